@@ -1,6 +1,7 @@
 /**
  * Backward compatibility with Highwater 0.1, which tunnels Highwater's private APIs through
- * standard Kafka requests, the carriers. `protocol/own/older-forms.ts` defines the encodings.
+ * standard Kafka APIs. A standard API that is used in this way is called a carrier.
+ * `protocol/own/older-forms.ts` defines the encodings.
  */
 import { legacyEncodings } from '../../protocol/own/index.ts'
 import type { LegacyEncoding } from '../../protocol/own/index.ts'

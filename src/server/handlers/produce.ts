@@ -1,11 +1,11 @@
 /**
  * Produce (0): validates each batch, appends it, and responds when `acks` is satisfied.
  *
- * Compressed batches may first be decompressed and scanned on worker threads. For each partition,
- * `findWritable` then checks authorization and leadership, and `#validateAndAppend` runs the other
- * checks. The append goes through `appendInOrder` and `Partition.append` to
- * `replication/leader/append.ts`, and the request then waits in `PendingAcks`, the equivalent of
- * Kafka's produce purgatory.
+ * Compressed batches may first be decompressed and scanned on worker threads, which return a
+ * summary of each batch for validation. For each partition, `findWritable` then checks
+ * authorization and leadership, and `#validateAndAppend` runs the other checks. The append goes
+ * through `appendInOrder` and `Partition.append` to `replication/leader/append.ts`, and the request
+ * then waits in `PendingAcks`, the equivalent of Kafka's produce purgatory.
  *
  * acks=0 gets no response. acks=1 waits for the leader's write, and with `flush.before.ack` for its
  * fsync. acks=all waits for the high watermark.
@@ -141,7 +141,16 @@ class ProduceCall {
   #decompressedSinceYield = 0
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
-  #hasTimedOutUnconfirmed = false
+  /**
+   * True if an acks=all append timed out while the partition's leader lease was expired, so that
+   * another broker may be the leader by now. The connection is then closed without a response,
+   * which makes the client refresh its metadata.
+   */
+  #hasTimedOutWithExpiredLease = false
+  /**
+   * Verifies that a transactional batch belongs to an ongoing transaction (KIP-890). The default is
+   * for a request without a transactional id, and rejects every transactional batch.
+   */
   #checkTransaction = rejectTransactionalBatch
   /** The wall-clock time, read again whenever the request resumes. */
   #nowMs = 0
@@ -151,7 +160,7 @@ class ProduceCall {
     this.#request = request
     this.#context = context
     this.#yielder = new Yielder(context.turns)
-    this.#responses = request.topicData.map(emptyResult)
+    this.#responses = request.topicData.map(emptyTopicResult)
   }
 
   /**
@@ -161,7 +170,7 @@ class ProduceCall {
   start(): HandlerResult<Response> {
     const summarizing = summarizeInThreads(this.#broker, this.#request, this.#context)
     if (summarizing !== null || !this.#context.order.isHeadOfLine)
-      return this.#appendInOrder(summarizing)
+      return this.#waitThenAppend(summarizing)
     return this.#append()
   }
 
@@ -169,7 +178,7 @@ class ProduceCall {
    * Waits for the worker threads, then for the connection's earlier requests, and then for a time
    * slice of the event loop.
    */
-  async #appendInOrder(summarizing: Promise<BatchSummaries> | null): Promise<Response | null> {
+  async #waitThenAppend(summarizing: Promise<BatchSummaries> | null): Promise<Response | null> {
     const { order, turns, chargeTime } = this.#context
     if (summarizing !== null) this.#summaries = await summarizing
     if (!order.isHeadOfLine) await order.waitUntilHeadOfLine()
@@ -208,7 +217,7 @@ class ProduceCall {
         )
           return this.#resumeLater(null)
         const data = topic.partitionData[results.length] as PartitionData
-        const partitionOrError = isAcks(this.#request.acks)
+        const partitionOrError = isValidAcks(this.#request.acks)
           ? findWritable(this.#broker, ref, data.index, this.#context.authorizeTopic, image)
           : errorCodes.INVALID_REQUIRED_ACKS
         if (partitionOrError instanceof Promise) return this.#resumeLater(partitionOrError)
@@ -219,11 +228,13 @@ class ProduceCall {
   }
 
   /**
-   * @param opening resolves to the next partition, whose log is being opened or moved between log
-   *   dirs. Null if the request only has to yield to the event loop.
+   * Yields to the event loop or waits for the next partition, and then continues to append.
+   *
+   * @param pendingPartition resolves to the next partition, whose log is being opened or moved
+   *   between log dirs. Null if the request only has to yield to the event loop.
    */
-  async #resumeLater(opening: Promise<PartitionOrError> | null): Promise<void> {
-    const partitionOrError = await (opening ?? this.#yielder.yield())
+  async #resumeLater(pendingPartition: Promise<PartitionOrError> | null): Promise<void> {
+    const partitionOrError = await (pendingPartition ?? this.#yielder.yield())
     if (partitionOrError !== undefined) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
@@ -251,19 +262,22 @@ class ProduceCall {
   #respond(): HandlerResult<Response> {
     const context = this.#context
     const pending = this.#pendingAcks
-    if (this.#request.acks === 0) throwOnError(this.#request, this.#responses, context)
+    if (this.#request.acks === 0) disconnectOnError(this.#request, this.#responses, context)
     context.order.markApplied()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#buildResponse()
     const removeCloseListener = context.onDisconnect(() => pending.cancel())
     return pending.waitForAll(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       removeCloseListener()
-      if (this.#hasTimedOutUnconfirmed) throw new LeadershipUnconfirmedError()
+      if (this.#hasTimedOutWithExpiredLease) throw new LeadershipUnconfirmedError()
       return this.#buildResponse()
     })
   }
 
-  /** Builds the response, with leader hints for the partitions that this node does not lead. */
+  /**
+   * Builds the response, with the current leader (KIP-951) of each partition that this node does
+   * not lead.
+   */
   #buildResponse(): Response {
     const responses = this.#responses
     if (!this.#needsLeaderHints) return { responses }
@@ -367,8 +381,9 @@ class ProduceCall {
       return this.#setError(result, errorCodes.INVALID_TOPIC_EXCEPTION)
     }
     const { replica } = partitionOrError
-    // Backpressure: records of timed-out acks=all requests no longer count against the memory
-    // budget, so limit how many of them may be unreplicated.
+    // Backpressure: an append is "abandoned" when its acks=all request times out. Its records then
+    // no longer count against the request memory limit, so limit how many of them may be
+    // unreplicated.
     if (acks === -1 && replica.abandonedAppends?.isOverLimit(replica.highWatermark) === true) {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#setError(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
@@ -423,7 +438,7 @@ class ProduceCall {
   #onAckFailed(append: UnackedAppend, errorCode: number): void {
     const { partition, acks, offsetEnd, topic, data, result } = append
     if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
-      this.#hasTimedOutUnconfirmed ||= partition.isLeaseExpired
+      this.#hasTimedOutWithExpiredLease ||= partition.isLeaseExpired
       const { replica } = partition
       replica.abandonedAppends ??= new AbandonedAppends()
       replica.abandonedAppends.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
@@ -448,12 +463,19 @@ function decompressedSizeOf(
   return largestRecordBytes * checked.batch.header.recordCount
 }
 
-function emptyResult({ name, topicId }: TopicData): TopicResult {
+function emptyTopicResult({ name, topicId }: TopicData): TopicResult {
   return { name, topicId, partitionResponses: [] }
 }
 
-/** With acks=0, a closed connection is the only way to tell the client. */
-function throwOnError(request: Request, responses: TopicResult[], context: RequestContext): void {
+/**
+ * Throws if any partition has failed, which closes the connection. With acks=0 there is no
+ * response, so that is the only way to report an error to the client.
+ */
+function disconnectOnError(
+  request: Request,
+  responses: TopicResult[],
+  context: RequestContext,
+): void {
   for (const { name, partitionResponses } of responses) {
     for (const { errorCode, errorMessage: message } of partitionResponses) {
       if (errorCode === 0) continue
@@ -463,7 +485,7 @@ function throwOnError(request: Request, responses: TopicResult[], context: Reque
   }
 }
 
-function isAcks(acks: number): acks is Acks {
+function isValidAcks(acks: number): acks is Acks {
   return acks === -1 || acks === 0 || acks === 1
 }
 

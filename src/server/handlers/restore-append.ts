@@ -20,7 +20,7 @@ import type { Broker } from '../services.ts'
 type Request = Decoded<typeof RestoreAppendRequest>
 type PartitionData = Request['partitions'][number]
 
-interface Result {
+interface PartitionResult {
   readonly partitionIndex: number
   errorCode: number
   errorMessage: string | null
@@ -45,18 +45,22 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
   },
 })
 
-/** One request in flight. */
+/** One RestoreAppend request in flight. */
 class RestoreCall {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
   readonly #pendingAcks = new PendingAcks()
-  readonly #results: Result[] = []
+  readonly #results: PartitionResult[] = []
   /**
    * The log start offsets to set once the appends are committed. Only the last request for a
    * partition, which has the field `ending`, carries one.
    */
-  readonly #pendingLogStarts: Array<{ partition: Partition; start: number; result: Result }> = []
+  readonly #pendingLogStarts: Array<{
+    partition: Partition
+    start: number
+    result: PartitionResult
+  }> = []
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
@@ -133,6 +137,10 @@ class RestoreCall {
   }
 }
 
-function setError(result: Result, errorCode: number, errorMessage: string | null = null): void {
+function setError(
+  result: PartitionResult,
+  errorCode: number,
+  errorMessage: string | null = null,
+): void {
   if (errorCode !== 0) Object.assign(result, { errorCode, errorMessage, logEnd: -1 })
 }

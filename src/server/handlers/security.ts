@@ -28,8 +28,8 @@ import { defineHandler } from '../handler.ts'
 import { requireClusterAcl } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
 
-type Resource = Pick<Acl, 'resourceType' | 'patternType' | 'resourceName'> & { acls: Acl[] }
-type Result = Draft<typeof DescribeUserScramCredentialsResponse>['results'][number]
+type ResourceAcls = Pick<Acl, 'resourceType' | 'patternType' | 'resourceName'> & { acls: Acl[] }
+type ScramUserResult = Draft<typeof DescribeUserScramCredentialsResponse>['results'][number]
 
 /** The ACLs that match a filter, grouped by resource pattern (KIP-140). */
 export const describeAcls = defineHandler(DescribeAclsApi, {
@@ -45,7 +45,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
     if (errorMessage !== null) {
       return DescribeAclsApi.refuse(filter, errorCodes.INVALID_REQUEST, errorMessage)
     }
-    const resources = new Map<string, Resource>()
+    const resources = new Map<string, ResourceAcls>()
     await new Yielder(turns).map(candidatesOf(services.image().acls, filter), (acl) => {
       if (!matchesAclFilter(acl, filter)) return
       const { resourceType, patternType, resourceName } = acl
@@ -61,7 +61,8 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
 /** The quotas whose entities match a filter (KIP-546). */
 export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
   sharesResponses: true,
-  // Each quota counts as three array elements: the entry, its entity and its values.
+  // For the response's memory estimate, each quota counts as three array elements: the entry, its
+  // entity and its values.
   estimateResponseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
   authorize: requireClusterAcl('DESCRIBE_CONFIGS'),
   handle(broker, filter) {
@@ -80,7 +81,7 @@ export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
   },
 })
 
-/** The mechanisms and iteration counts of users (KIP-554). */
+/** Describes the SCRAM mechanisms and iteration counts of users (KIP-554). */
 export const describeUserScramCredentials = defineHandler(DescribeUserScramCredentialsApi, {
   sharesResponses: true,
   estimateResponseElements: (broker, { users }) =>
@@ -93,7 +94,7 @@ export const describeUserScramCredentials = defineHandler(DescribeUserScramCrede
       requestedNames.length > 0
         ? requestedNames
         : new Set([...scram].map(({ name }) => name).sort())
-    const results = new Map<string, Result>()
+    const results = new Map<string, ScramUserResult>()
     for (const user of names) {
       const result = results.has(user)
         ? userError(user, errorCodes.DUPLICATE_RESOURCE, 'The request names this user twice')
@@ -104,7 +105,7 @@ export const describeUserScramCredentials = defineHandler(DescribeUserScramCrede
   },
 })
 
-function describeUser(scram: ScramImage, user: string): Result {
+function describeUser(scram: ScramImage, user: string): ScramUserResult {
   const credentialInfos = SCRAM_MECHANISMS.flatMap(
     ({ type }) => scram.credential(type, user) ?? [],
   ).map(({ mechanism, iterations }) => ({ mechanism, iterations }))
@@ -113,6 +114,6 @@ function describeUser(scram: ScramImage, user: string): Result {
   return { user, errorCode: errorCodes.NONE, errorMessage: null, credentialInfos }
 }
 
-function userError(user: string, errorCode: number, errorMessage: string): Result {
+function userError(user: string, errorCode: number, errorMessage: string): ScramUserResult {
   return { user, errorCode, errorMessage, credentialInfos: [] }
 }

@@ -30,8 +30,8 @@ import {
 } from '../authorization.ts'
 
 /**
- * The weight of one offset in the memory estimate of a response. Each offset requires calls to the
- * share coordinator and to the partition's leader.
+ * For the memory estimate of a response, one offset counts as this many array elements, because
+ * each offset requires calls to the share coordinator and to the partition's leader.
  */
 const SHARE_OFFSET_ELEMENTS = 5
 
@@ -86,7 +86,8 @@ export const shareGroupHandlers: readonly Handler[] = [
       broker.groups.submit(groupRequests.shareGroupDescribe, request, context),
   }),
 
-  // A topic without DESCRIBE gets an error if the request names it, and is otherwise omitted.
+  // If the caller lacks DESCRIBE on a topic, the topic gets an error if the request names it, and
+  // is otherwise omitted.
   defineHandler(DescribeShareGroupOffsetsApi, {
     sharesResponses: true,
     estimateResponseElements(broker, { groups }) {
@@ -140,16 +141,16 @@ export const shareGroupHandlers: readonly Handler[] = [
     async authorize(request, { access, image, serve, refuse }) {
       const errorCode = authorizeGroupRead(access, request)
       if (errorCode !== 0) return refuse(request, errorCode)
-      // Apache Kafka returns the id of an unauthorized topic to any caller. Here that requires
-      // DESCRIBE.
-      const idOf = (name: string) =>
+      // Apache Kafka returns the id of an unauthorized topic to any caller. Highwater returns it
+      // only to a caller with DESCRIBE on the topic.
+      const visibleTopicIdOf = (name: string) =>
         access.has('DESCRIBE', 'TOPIC', name) ? image().topics.byName(name)?.id : undefined
       const [topics, denied] = splitByAuthorization(
         request.topics,
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
         ({ topicName, partitions }) => ({
           topicName,
-          topicId: idOf(topicName) ?? ZERO_UUID,
+          topicId: visibleTopicIdOf(topicName) ?? ZERO_UUID,
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...DENIED })),
         }),
       )

@@ -33,11 +33,11 @@ export const shareStateHandlers: readonly Handler[] = [
   defineHandler(WriteShareGroupStateApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle(broker, request, context) {
-      const written = forEachPartition(shareStateRequests.write, broker, request, context)
+      const response = forEachPartition(shareStateRequests.write, broker, request, context)
       // Let the next request on this connection start now. A request covers one group, writes for
       // other groups must not wait for its commit, and the order of the writes does not matter.
       context.order.markApplied()
-      return written
+      return response
     },
   }),
 
@@ -52,7 +52,7 @@ export const shareStateHandlers: readonly Handler[] = [
   }),
 ]
 
-interface StateMessage<Item> {
+interface ShareStateRequestBody<Item> {
   readonly groupId: string
   readonly topics: ReadonlyArray<{ readonly topicId: Uuid; readonly partitions: readonly Item[] }>
 }
@@ -62,18 +62,21 @@ interface StateMessage<Item> {
  * committed together.
  */
 async function forEachPartition<Item extends { partition: number }, Result extends StateResult>(
-  request: StateRequest<NoInfer<Item> & SharePartitionKey, Result>,
+  operation: StateRequest<NoInfer<Item> & SharePartitionKey, Result>,
   { shareCoordinator }: Broker,
-  { groupId, topics }: StateMessage<Item>,
+  { groupId, topics }: ShareStateRequestBody<Item>,
   { turns }: RequestContext,
 ) {
-  const calls = topics.flatMap(({ topicId, partitions }) =>
+  const partitionRequests = topics.flatMap(({ topicId, partitions }) =>
     partitions.map((item) => ({ ...item, groupId, topicId })),
   )
-  const partitionResults = await new Yielder(turns).all(calls, async (call) => ({
-    ...(await shareCoordinator.submit(request, call)),
-    partition: call.partition,
-  }))
+  const partitionResults = await new Yielder(turns).all(
+    partitionRequests,
+    async (partitionRequest) => ({
+      ...(await shareCoordinator.submit(operation, partitionRequest)),
+      partition: partitionRequest.partition,
+    }),
+  )
   let end = 0
   return {
     results: topics.map(({ topicId, partitions }) => ({

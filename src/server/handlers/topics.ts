@@ -106,6 +106,7 @@ function makeRetriableDuringShutdown<Result extends { readonly errorCode?: numbe
 function redactUnauthorized(access: Access, created: CreateTopicResult): CreateTopicResult {
   const { name, topicId, errorCode } = created
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
+    // `has` and `may` both check an ACL, but only `may` writes to the audit log.
     const maySeeTopic = access.has('CREATE', 'TOPIC', name) || access.may('DESCRIBE', 'TOPIC', name)
     return maySeeTopic
       ? created

@@ -9,11 +9,13 @@ import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { serveAuthorizedItems } from '../authorization.ts'
 
-/** Apache Kafka has two more states, which it never stores. */
-const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
 /**
- * Limits the regex work for one transactional id, because the request can yield to the event loop
- * only between two ids. The pattern `.*` takes five steps per character.
+ * The valid state filters: the stored states, and two that Apache Kafka defines but never stores.
+ */
+const VALID_STATE_FILTERS: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
+/**
+ * Limits the steps of the regex engine for one transactional id, because the request can yield to
+ * the event loop only between two ids. The pattern `.*` takes five steps per character.
  */
 const MATCH_STEPS_MAX = 300_000
 /** The estimated array elements per transaction in the response, assuming a few topics each. */
@@ -100,13 +102,13 @@ export const transactionAdminHandlers: readonly Handler[] = [
       )
       const matching = listings.filter((listing) => listing !== null)
       const transactionStates = pattern
-        ? await withMatchingIds(matching, pattern, yielder)
+        ? await filterByIdPattern(matching, pattern, yielder)
         : matching
       if (transactionStates === null)
         return ListTransactionsApi.refuse(request, errorCodes.INVALID_REGULAR_EXPRESSION)
       return {
         errorCode: 0,
-        unknownStateFilters: [...states].filter((state) => !KNOWN_STATES.has(state)),
+        unknownStateFilters: [...states].filter((state) => !VALID_STATE_FILTERS.has(state)),
         transactionStates,
       }
     },
@@ -114,7 +116,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
 ]
 
 /** Filters by transactional id. Returns null if matching any id exceeds {@link MATCH_STEPS_MAX}. */
-async function withMatchingIds<T extends { readonly transactionalId: string }>(
+async function filterByIdPattern<T extends { readonly transactionalId: string }>(
   listings: readonly T[],
   pattern: Re2Pattern,
   yielder: Yielder,

@@ -24,7 +24,7 @@ import { downgradeTransactionAbortable, downgradeProducerFenced } from '../old-c
 
 type TransactionRequest = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 
-/** From this version on, AddPartitionsToTxn comes from brokers. */
+/** From this version on, AddPartitionsToTxn is sent by brokers, and batches many transactions. */
 const BATCHED_SINCE = 4
 /**
  * From this version of EndTxn on, the producer gets a new epoch after each transaction (transaction
@@ -33,7 +33,7 @@ const BATCHED_SINCE = 4
 const BUMPS_EPOCH_SINCE = 5
 
 export const transactionHandlers: readonly Handler[] = [
-  // An id and epoch for an idempotent or transactional producer (KIP-98).
+  // Assigns a producer id and epoch to an idempotent or transactional producer (KIP-98).
   defineHandler(InitProducerIdApi, {
     authorize: requireAcl((access, { transactionalId }) => {
       if (transactionalId !== null) return authorizeTransactionWrite(access, { transactionalId })
@@ -50,10 +50,10 @@ export const transactionHandlers: readonly Handler[] = [
         return InitProducerIdApi.refuse(request, errorCodes.INVALID_REQUEST)
       }
       if (transactionalId !== null) {
-        const call = { transactionalId, producerId, producerEpoch, timeoutMs }
+        const initRequest = { transactionalId, producerId, producerEpoch, timeoutMs }
         const { errorCode, producer } = await broker.transactions.submit(
           transactionRequests.initProducerId,
-          call,
+          initRequest,
         )
         return {
           errorCode: downgradeProducerFenced(4, apiVersion, errorCode),

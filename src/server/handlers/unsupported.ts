@@ -1,6 +1,7 @@
 /**
- * APIs of features that Highwater does not have. They are advertised and refused, as in Kafka with
- * the feature turned off, so that the client and the node's log both tell the reason.
+ * APIs of features that Highwater does not have. They are advertised but return an error, as in
+ * Kafka with the feature turned off, so that both the client's error and the node's log state the
+ * reason.
  */
 import { errorCodes, StreamsGroupHeartbeatApi } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'

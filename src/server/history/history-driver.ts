@@ -1,7 +1,8 @@
 /**
  * Samples a broker's traffic and offsets into an {@link HourlyHistory} on a timer, and serves the
  * HTTP routes for the web console's charts from it. Samples are aligned to the wall clock, so that
- * those of all nodes match. A slot is the number of a sampling interval since the Unix epoch.
+ * those of all nodes match. A slot is the sequence number of a sampling interval, counted from the
+ * Unix epoch.
  */
 import type { MetricsHistory } from '../../http/index.ts'
 import { Budget } from '../../io/index.ts'
@@ -63,11 +64,11 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
 /**
  * Runs a generator to completion, and yields to the event loop whenever its time slice is used up.
  */
-async function runInBackground<T>(clock: Clock, steps: Iterator<void, T>): Promise<T> {
-  const budget = new Budget(clock, 'background')
+async function runInBackground<T>(clock: Clock, task: Iterator<void, T>): Promise<T> {
+  const timeSlice = new Budget(clock, 'background')
   for (;;) {
-    const step = steps.next()
+    const step = task.next()
     if (step.done === true) return step.value
-    if (budget.isSpent()) await budget.yield()
+    if (timeSlice.isSpent()) await timeSlice.yield()
   }
 }

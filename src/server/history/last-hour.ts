@@ -5,8 +5,8 @@
  * `client/http/history.ts` computes the lag from the high watermarks and committed offsets of all
  * brokers.
  *
- * A slot is the number of a 15-second sampling interval. The generators yield after each small unit
- * of work, so that the caller can let the event loop run.
+ * A slot is the sequence number of a 15-second sampling interval. The generators yield after each
+ * small unit of work, so that the caller can let the event loop run.
  */
 import { partitionName } from '../../base/index.ts'
 import { consumedTopics } from '../../coordinators/groups/index.ts'
@@ -29,8 +29,8 @@ import { TRAFFIC_METRICS, TrafficHistory } from './traffic-tracks.ts'
 import type { TrafficCounts } from './traffic-tracks.ts'
 
 /**
- * These limits keep all series together below 8 MB. They are documented in
- * docs/reference/limits.md.
+ * Limits on the number of time series whose value changes, each of which needs a ring buffer. They
+ * keep all series together below 8 MB, and are documented in docs/reference/limits.md.
  */
 const ACTIVE_TOPICS_MAX = 500
 const ACTIVE_PARTITIONS_MAX = 2_000
@@ -55,6 +55,7 @@ export class HourlyHistory {
    * object. The counters start at 0, and are garbage-collected with their topic.
    */
   readonly #previousCounters = new WeakMap<TrafficCounts, TrafficCounts>()
+  /** The slots of the last hour that have a valid sample, oldest first. */
   #slots: readonly number[] = []
 
   constructor(broker: Broker) {
@@ -62,6 +63,8 @@ export class HourlyHistory {
   }
 
   /**
+   * Takes the samples for `slot`, and evicts those that are older than an hour.
+   *
    * @param coversOneInterval false if a sample was skipped, so that the traffic since the last
    *   sample spans several intervals
    */
@@ -80,6 +83,7 @@ export class HourlyHistory {
     yield* this.#highWatermarks.evictBefore(firstSlot)
   }
 
+  /** Reports the traffic of one topic, or, if `topic` is null, the sum over all visible topics. */
   *traffic(topic: string | null, isTopicVisible: TopicFilter): Generator<void, TrafficReport> {
     const slots = this.#slots
     const visibleTopics: string[] = []
@@ -89,18 +93,27 @@ export class HourlyHistory {
       else areAllVisible = false
       yield
     }
-    const figures: Partial<Record<TrafficMetric, TrafficReport['figures'][TrafficMetric]>> = {}
+    const seriesByMetric: Partial<Record<TrafficMetric, TrafficReport['figures'][TrafficMetric]>> =
+      {}
     for (const metric of TRAFFIC_METRICS) {
       const sums = new Map<number, SampledValue>()
       for (const slot of slots) {
         sums.set(slot, this.#sumOf(areAllVisible ? [null] : visibleTopics, metric, slot))
         yield
       }
-      figures[metric] = runLengthEncode(slots, (slot) => sums.get(slot) ?? null)
+      seriesByMetric[metric] = runLengthEncode(slots, (slot) => sums.get(slot) ?? null)
     }
-    return { stepMs: SAMPLE_INTERVAL_MS, slots, figures: figures as TrafficReport['figures'] }
+    return {
+      stepMs: SAMPLE_INTERVAL_MS,
+      slots,
+      figures: seriesByMetric as TrafficReport['figures'],
+    }
   }
 
+  /**
+   * Reports, for each visible topic, the sum of a group's committed offsets and the partitions that
+   * the sum covers.
+   */
   *commits(groupId: string, isTopicVisible: TopicFilter): Generator<void, CommitsReport> {
     const slots = this.#slots
     const topics: Array<CommitsReport['topics'][number]> = []
@@ -119,10 +132,13 @@ export class HourlyHistory {
     return { stepMs: SAMPLE_INTERVAL_MS, slots, topics }
   }
 
-  *ends(names: readonly string[]): Generator<void, EndsReport> {
+  /** Reports the high watermarks ("ends") of the partitions of the named topics. */
+  *ends(topicNames: readonly string[]): Generator<void, EndsReport> {
     const slots = this.#slots
     const partitions: Array<EndsReport['partitions'][number]> = []
-    for (const topic of names.flatMap((name) => this.#broker.image().topics.byName(name) ?? [])) {
+    for (const topic of topicNames.flatMap(
+      (name) => this.#broker.image().topics.byName(name) ?? [],
+    )) {
       for (const image of topic.partitions) {
         const ends = runLengthEncode(slots, this.#highWatermarkReader(topic, image))
         if (ends.some(([, end]) => end !== null))
@@ -134,14 +150,14 @@ export class HourlyHistory {
   }
 
   *#sampleCommits(slot: number): Generator<void> {
-    for (const consumed of consumedTopics(this.#broker.groups)) {
+    for (const groupTopic of consumedTopics(this.#broker.groups)) {
       const indexes: number[] = []
       let sum = 0
-      for (const { partition, committed } of committedPositions(consumed, this.#broker.image())) {
+      for (const { partition, committed } of committedPositions(groupTopic, this.#broker.image())) {
         indexes.push(partition.index)
         sum += committed
       }
-      const key = `${consumed.topic} ${consumed.groupId}`
+      const key = `${groupTopic.topic} ${groupTopic.groupId}`
       if (indexes.length > 0) this.#commits.record(key, slot, sum, encodePartitionSet(indexes))
       yield
     }

@@ -1,6 +1,6 @@
 /**
  * One hour of offset samples per key, for the web console's charts. Does no I/O. A slot is the
- * number of a sampling interval.
+ * sequence number of a sampling interval.
  *
  * An offset that does not change is stored as a single number. A ring buffer is allocated at its
  * first change, and freed an hour after its last change.
@@ -17,14 +17,16 @@ export type Label = number | string
 interface RingBuffer {
   /** Indexed by slot modulo the length. NaN for a slot without a sample. */
   readonly values: Float64Array
-  /** The earlier labels, oldest first. */
+  /** The earlier labels, oldest first. Each applied to the slots before its `slotEnd`. */
   labels: Array<{ readonly label: Label; readonly slotEnd: number }>
+  /** The last slot in which the offset or its label changed. */
   changedSlot: number
 }
 
 interface OffsetEntry {
   firstSlot: number
   lastSlot: number
+  /** The latest sample, taken at `lastSlot`. */
   value: number
   label: Label
   /**
@@ -32,10 +34,12 @@ interface OffsetEntry {
    * reached.
    */
   hasDroppedSamples: boolean
+  /** Null if the offset is constant from `firstSlot` to `lastSlot`. */
   series: RingBuffer | null
 }
 
 export interface OffsetHistoryOptions {
+  /** The maximum number of ring buffers. */
   readonly seriesMax: number
   /**
    * True if the offsets never decrease. Then equal values before and after a gap in the samples
@@ -65,7 +69,7 @@ export class OffsetHistory {
   record(key: string, slot: number, value: number, label: Label = 0): void {
     const entry = this.#entries.get(key)
     if (entry === undefined) {
-      const first = {
+      const newEntry = {
         firstSlot: slot,
         lastSlot: slot,
         value,
@@ -73,16 +77,16 @@ export class OffsetHistory {
         hasDroppedSamples: false,
         series: null,
       }
-      this.#entries.set(key, first)
+      this.#entries.set(key, newEntry)
       return
     }
     const hasNoGap = this.#options.isMonotonic || slot <= entry.lastSlot + 1
-    const isSame = hasNoGap && value === entry.value && label === entry.label
-    if (!isSame) this.#recordChange(entry, slot, label)
+    const isUnchanged = hasNoGap && value === entry.value && label === entry.label
+    if (!isUnchanged) this.#recordChange(entry, slot, label)
     const values = entry.series?.values
     if (values !== undefined) {
       for (let gapSlot = Math.max(entry.lastSlot + 1, slot - RING_SLOTS); gapSlot < slot; gapSlot++)
-        values[gapSlot % RING_SLOTS] = isSame ? value : Number.NaN
+        values[gapSlot % RING_SLOTS] = isUnchanged ? value : Number.NaN
       values[slot % RING_SLOTS] = value
     }
     entry.lastSlot = slot

@@ -1,11 +1,10 @@
 /**
- * The time axis of the one-hour history behind the web console's charts. A slot is the number of a
- * sampling interval: the wall-clock time divided by {@link SAMPLE_INTERVAL_MS}.
+ * The time axis of the one-hour history behind the web console's charts. A slot is the sequence
+ * number of a sampling interval: the wall-clock time divided by {@link SAMPLE_INTERVAL_MS}.
  */
 import type { Steps } from '../../http/index.ts'
 
 export const SAMPLE_INTERVAL_MS = 15_000
-/** One hour. */
 export const SLOTS_PER_HOUR = 240
 /**
  * The length of the ring buffers. Slightly more than an hour, so that a new sample does not

@@ -1,6 +1,6 @@
 /**
  * One hour of record and byte counts, for the whole node and per topic, in ring buffers. Does no
- * I/O. A slot is the number of a sampling interval. A topic without traffic has no entry.
+ * I/O. A slot is the sequence number of a sampling interval. A topic without traffic has no entry.
  */
 import type { SampledValue, TrafficMetric } from '../../http/index.ts'
 import { RING_SLOTS } from './slots.ts'
@@ -14,7 +14,7 @@ interface TopicEntry {
   values: Float32Array | null
   /** The last slot with traffic. */
   lastActiveSlot: number
-  /** Traffic before this slot may have been dropped. */
+  /** The counts before this slot may be missing, because the topic had no ring buffer. */
   droppedBeforeSlot: number
 }
 
