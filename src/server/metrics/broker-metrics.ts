@@ -17,7 +17,7 @@ import { registerShareMetrics } from './share-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
 
-/** Registers them all. Call once. */
+/** Registers the broker's metrics. Call once. */
 export function registerBrokerMetrics(broker: Broker): void {
   registerTraffic(broker)
   registerRequests(broker)
@@ -104,36 +104,36 @@ function registerLogs(broker: Broker): void {
     help: 'Log end offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLogExtent(broker, 'logEnd'),
+    collect: () => byLogField(broker, 'logEnd'),
   })
   metrics.register({
     name: 'kafka_log_log_logstartoffset',
     help: 'Log start offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLogExtent(broker, 'logStart'),
+    collect: () => byLogField(broker, 'logStart'),
   })
   metrics.register({
     name: 'kafka_log_log_size',
     help: 'Bytes of records of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLogExtent(broker, 'sizeBytes'),
+    collect: () => byLogField(broker, 'sizeBytes'),
   })
 }
 
 function* byTopic(broker: Broker, counter: keyof TopicTraffic): Samples {
   for (const { id, name } of broker.image().topics) {
-    const traffic = broker.partitions.trafficOf(id)
-    yield traffic === undefined ? null : { labels: { topic: name }, value: traffic[counter] }
+    const counters = broker.partitions.trafficOf(id)
+    yield counters === undefined ? null : { labels: { topic: name }, value: counters[counter] }
   }
 }
 
-function byLogExtent(broker: Broker, field: keyof LogOffsetsAndSize): Samples {
+function byLogField(broker: Broker, field: keyof LogOffsetsAndSize): Samples {
   const { logs } = broker
   return byReplica(broker, ({ index }, { name }) => {
-    const stored = logs.get(name, index)
-    if (stored !== null) return stored.offsetsAndSize?.[field] ?? null
+    const log = logs.get(name, index)
+    if (log !== null) return log.offsetsAndSize?.[field] ?? null
     // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
     // dir.
     return logs.dirs.every(({ failure }) => failure === null) ? 0 : null

@@ -11,7 +11,8 @@ import { CachedScan } from './readings.ts'
 
 /**
  * Each limiter's fraction of `http.metrics.max.series`. The fractions are fixed, so that a flood of
- * items in one limiter cannot displace those of another.
+ * items in one limiter cannot displace those of another. The limiters cover committed offsets,
+ * group member counts, share group lag (`backlogs`), share-partitions and client quotas.
  */
 const SERIES_FRACTIONS = {
   offsets: 0.5,
@@ -21,7 +22,10 @@ const SERIES_FRACTIONS = {
   quotas: 0.1,
 } as const
 
-/** A series counts as one more series for every this many bytes of its label values. */
+/**
+ * Long labels cost more: every this many bytes of a series' label values count as one additional
+ * series against the limit.
+ */
 const LABEL_BYTES_PER_SERIES = 128
 
 export interface ItemSource<Item> {
@@ -56,18 +60,23 @@ interface Candidate<Item> {
    */
   readonly index: number
   readonly series: number
+  /** What the item counts against the limit: its series, weighted by the length of their labels. */
   readonly cost: number
 }
 
-type Node = Pick<NodeServices, 'io' | 'brokerSettings'>
+type LimiterServices = Pick<NodeServices, 'io' | 'brokerSettings'>
 
 export class CardinalityLimiter<Item> {
   readonly name: keyof typeof SERIES_FRACTIONS
-  readonly #node: Node
+  readonly #node: LimiterServices
   readonly #source: ItemSource<Item>
   readonly #selection: CachedScan<Selection<Item>>
 
-  constructor(node: Node, name: keyof typeof SERIES_FRACTIONS, source: ItemSource<Item>) {
+  constructor(
+    node: LimiterServices,
+    name: keyof typeof SERIES_FRACTIONS,
+    source: ItemSource<Item>,
+  ) {
     this.name = name
     this.#node = node
     this.#source = source
@@ -92,6 +101,7 @@ export class CardinalityLimiter<Item> {
     }
   }
 
+  /** Yields this limiter's sample of `highwater_metrics_omitted_series`. */
   *omitted(): Samples {
     const { omittedSeries } = yield* this.#selection.result()
     yield { labels: { list: this.name }, value: omittedSeries }
@@ -101,10 +111,10 @@ export class CardinalityLimiter<Item> {
     const capacity =
       SERIES_FRACTIONS[this.name] * this.#node.brokerSettings().get('http.metrics.max.series')
     const items: Item[] = []
-    let used = 0
+    let totalCost = 0
     for (const item of this.#source.all()) {
-      used += this.#costOf(item)
-      if (used > capacity) return yield* this.#selectTopRanked(capacity)
+      totalCost += this.#costOf(item)
+      if (totalCost > capacity) return yield* this.#selectTopRanked(capacity)
       items.push(item)
       yield null
     }
@@ -114,17 +124,17 @@ export class CardinalityLimiter<Item> {
   *#selectTopRanked(capacity: number): Generator<null, Selection<Item>> {
     const source = this.#source
     const topRanked = new MinHeap<Candidate<Item>>(byRank)
-    let [index, used, omittedSeries] = [0, 0, 0]
+    let [index, totalCost, omittedSeries] = [0, 0, 0]
     for (const item of source.all()) {
       const [series, cost] = [source.seriesCountOf(item), this.#costOf(item)]
       if (cost > capacity) omittedSeries += series
       else {
         topRanked.push({ item, rank: source.rankOf(item), index: index++, series, cost })
-        used += cost
+        totalCost += cost
       }
-      while (used > capacity) {
+      while (totalCost > capacity) {
         const lowest = topRanked.pop() as Candidate<Item>
-        used -= lowest.cost
+        totalCost -= lowest.cost
         omittedSeries += lowest.series
       }
       yield null
@@ -166,7 +176,7 @@ function limitersOf(metrics: Metrics): Limiters {
     kind: 'gauge',
     labels: ['list'],
     *collect() {
-      for (const list of limiters) yield* list.omitted()
+      for (const limiter of limiters) yield* limiter.omitted()
     },
   })
   return limiters

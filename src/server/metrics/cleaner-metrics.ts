@@ -6,14 +6,14 @@ import { byOpenLog } from './collecting.ts'
 
 type CleanerStats = NonNullable<Broker['logs']['cleaner']>['stats']
 
-/** Registers them all. Call once. */
+/** Registers the log cleaner's metrics. Call once. */
 export function registerCleanerMetrics(broker: Broker): void {
   const { io, logs } = broker
   const stats = logs.cleaner?.stats
   if (stats === undefined) return
   const { metrics } = io.telemetry
   registerBacklog(io, stats)
-  registerRounds(metrics, stats)
+  registerCleaningRounds(metrics, stats)
   registerUncleanable(broker)
 }
 
@@ -39,7 +39,8 @@ function registerBacklog(io: Broker['io'], stats: CleanerStats): void {
   })
 }
 
-function registerRounds(metrics: Metrics, stats: CleanerStats): void {
+/** A round is one compaction pass over one log. */
+function registerCleaningRounds(metrics: Metrics, stats: CleanerStats): void {
   metrics.register({
     name: 'kafka_log_logcleaner_max_clean_time_secs',
     help: 'Duration of the last round',
@@ -88,14 +89,14 @@ function registerUncleanable(broker: Broker): void {
     help: 'Partitions whose compaction fails',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => perDir(broker, () => 1),
+    collect: () => sumUncleanableByLogDir(broker, () => 1),
   })
   metrics.register({
     name: 'kafka_log_logcleanermanager_uncleanable_bytes',
     help: 'Dirty bytes of the partitions whose compaction fails',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => perDir(broker, (bytes) => bytes),
+    collect: () => sumUncleanableByLogDir(broker, (bytes) => bytes),
   })
   metrics.register({
     name: 'highwater_log_uncleanable',
@@ -106,7 +107,10 @@ function registerUncleanable(broker: Broker): void {
   })
 }
 
-function* perDir({ logs }: Broker, valueOf: (dirtyBytes: number) => number): Samples {
+function* sumUncleanableByLogDir(
+  { logs }: Broker,
+  valueOf: (dirtyBytes: number) => number,
+): Samples {
   const sums = new Map(logs.dirs.map(({ path }) => [path, 0]))
   for (const { opened, logDir } of logs.list()) {
     const dirtyBytes = opened?.isUsable === true ? uncleanableBytes(opened) : null

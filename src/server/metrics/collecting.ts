@@ -42,8 +42,8 @@ export function byPartition(
 }
 
 /**
- * One sample for each open log. That includes logs of unused partitions that a background task has
- * opened.
+ * One sample for each open log. Logs are opened lazily, and this includes those that only a
+ * background task has opened, for a partition that no client uses.
  */
 export function byOpenLog(broker: Broker, valueOf: (log: PartitionLog) => number | null): Samples {
   return byReplica(broker, ({ index }, topic) => {

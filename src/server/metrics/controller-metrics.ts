@@ -7,9 +7,10 @@ import type { Metrics, Samples } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { countPartitions, singleSample } from './collecting.ts'
 
+/** Runs `collect` on the active controller, and reports 0 on any other node. */
 type IfActive = (collect: (image: MetadataImage) => Samples) => Samples
 
-/** Registers them all. Call once. */
+/** Registers the controller metrics. Call once. */
 export function registerControllerMetrics(
   metrics: Metrics,
   controller: Controller,
@@ -35,12 +36,17 @@ export function registerControllerMetrics(
     name: 'kafka_controller_kafkacontroller_offlinepartitionscount',
     help: 'Partitions without a leader',
     kind: 'gauge',
-    collect: () => ifActive((current) => countPartitions(current, ({ leader }) => leader < 0)),
+    collect: () =>
+      ifActive((currentImage) => countPartitions(currentImage, ({ leader }) => leader < 0)),
   })
-  if (isController) registerOnControllers(metrics, controller, ifActive)
+  if (isController) registerControllerOnlyMetrics(metrics, controller, ifActive)
 }
 
-function registerOnControllers(metrics: Metrics, controller: Controller, ifActive: IfActive): void {
+function registerControllerOnlyMetrics(
+  metrics: Metrics,
+  controller: Controller,
+  ifActive: IfActive,
+): void {
   metrics.register({
     name: 'kafka_controller_kafkacontroller_globaltopiccount',
     help: 'Topics of the cluster',
@@ -52,8 +58,8 @@ function registerOnControllers(metrics: Metrics, controller: Controller, ifActiv
     help: 'Partitions that their first replica does not lead',
     kind: 'gauge',
     collect: () =>
-      ifActive((current) =>
-        countPartitions(current, ({ leader, replicas }) => leader !== replicas[0]),
+      ifActive((currentImage) =>
+        countPartitions(currentImage, ({ leader, replicas }) => leader !== replicas[0]),
       ),
   })
   metrics.register({

@@ -1,4 +1,6 @@
-/** Metrics of the group coordinator: Kafka's `group-coordinator-metrics` (GroupCoordinatorMetrics). */
+/**
+ * Metrics of the group coordinator: Kafka's `group-coordinator-metrics` (GroupCoordinatorMetrics).
+ */
 import { groupSummaries } from '../../coordinators/groups/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
@@ -15,7 +17,7 @@ const STATES = {
 /** With more groups than this, the counts are cached for a minute. */
 const UNCACHED_GROUPS_MAX = 10_000
 
-/** How many groups there are, by kind and state. */
+/** The number of groups, by group type and then by state. */
 type GroupCounts = Map<string, Map<string, number>>
 
 export function registerCoordinatorMetrics(broker: Broker): void {
@@ -32,21 +34,22 @@ function registerGroups(broker: Broker): void {
       sumOf([...groupCounts.values()].flatMap((counts) => [...counts.values()])) >
       UNCACHED_GROUPS_MAX,
   )
-  function* byKind(): Samples {
+  function* byGroupType(): Samples {
     for (const [protocol, counts] of yield* scan.result()) {
       yield { labels: { protocol }, value: sumOf([...counts.values()]) }
     }
   }
-  function* byState(kind: keyof typeof STATES): Samples {
+  function* byState(groupType: keyof typeof STATES): Samples {
     const groupCounts = yield* scan.result()
-    for (const [state, value] of groupCounts.get(kind) ?? []) yield { labels: { state }, value }
+    for (const [state, value] of groupCounts.get(groupType) ?? [])
+      yield { labels: { state }, value }
   }
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_group_count',
     help: 'Groups that this node coordinates, by kind',
     kind: 'gauge',
     labels: ['protocol'],
-    collect: byKind,
+    collect: byGroupType,
   })
   metrics.register({
     name: 'highwater_classic_groups',
@@ -101,8 +104,8 @@ function registerRebalancesAndCommits({ io, groups }: Broker): void {
 
 function* countGroups({ groups }: Broker): Generator<null, GroupCounts> {
   const groupCounts: GroupCounts = new Map()
-  for (const [kind, states] of Object.entries(STATES)) {
-    groupCounts.set(kind, new Map(states.map((state) => [state, 0])))
+  for (const [groupType, states] of Object.entries(STATES)) {
+    groupCounts.set(groupType, new Map(states.map((state) => [state, 0])))
   }
   for (const { type, state } of groupSummaries(groups)) {
     const counts = groupCounts.get(type) ?? new Map<string, number>()

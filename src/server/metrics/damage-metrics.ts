@@ -9,7 +9,7 @@ import { byOpenLog } from './collecting.ts'
 
 type DamagedRange = PartitionLog['damage'][number]
 
-/** Registers them all. Call once. */
+/** Registers the corruption, repair and scrub metrics. Call once. */
 export function registerDamageMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
@@ -87,8 +87,11 @@ function registerScrub(broker: Broker): void {
   })
 }
 
-function byDamagedLog(broker: Broker, value: (damage: readonly DamagedRange[]) => number): Samples {
-  return byOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : value(damage)))
+function byDamagedLog(
+  broker: Broker,
+  valueOf: (damage: readonly DamagedRange[]) => number,
+): Samples {
+  return byOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : valueOf(damage)))
 }
 
 function sum(values: readonly number[]): number {

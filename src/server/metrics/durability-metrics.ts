@@ -1,8 +1,11 @@
-/** Flush and durability metrics of the partitions in use. Computed during a scrape. */
+/**
+ * Flush and durability metrics of the open partitions, computed during a scrape. A log's "durable
+ * end" is the offset below which all records are fsynced, and so survive a power failure.
+ */
 import type { Broker } from '../services.ts'
 import { byPartition, MS_PER_SECOND } from './collecting.ts'
 
-/** Registers them all. Call once. */
+/** Registers the durability metrics. Call once. */
 export function registerDurabilityMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({

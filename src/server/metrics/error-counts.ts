@@ -14,7 +14,10 @@ interface ErrorFields {
 
 type Struct = Readonly<Record<string, unknown>>
 
-/** The counts of one API. As in Kafka, each partition or other item of a response counts. */
+/**
+ * The error code counts of one API. As in Kafka, the code of each partition or other item in a
+ * response is counted separately.
+ */
 export class ErrorCounts {
   readonly #shape: Shape
   readonly #errorFieldsByVersion: ErrorFields[] = []

@@ -6,7 +6,7 @@ import type { Sample } from '../../io/index.ts'
 import type { JournalStats } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 
-/** Registers them all. Call once. */
+/** Registers the commit journal metrics. Call once. */
 export function registerJournalMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({

@@ -6,7 +6,7 @@ import type { LogDirStatus } from '../../log/index.ts'
 import { histogramSamples, singleSample } from './collecting.ts'
 import { AsyncGauge } from './readings.ts'
 
-/** Registers failures and flush times. Call once. */
+/** Registers the metrics of offline log dirs and of fsync latency. Call once. */
 export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {
   metrics.register({
     name: 'kafka_log_logmanager_offlinelogdirectorycount',
@@ -37,15 +37,15 @@ export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly Log
   })
 }
 
-/** Registers the free and the total space. Call once. */
+/** Registers the metrics of each log dir's free and total disk space. Call once. */
 export function registerSpaceMetrics({ disk, telemetry }: Io, dirs: readonly LogDirStatus[]): void {
   const { metrics } = telemetry
-  const measured = dirs.map((dir) => ({ dir, space: new AsyncGauge(() => spaceOf(disk, dir)) }))
+  const spaceGauges = dirs.map((dir) => ({ dir, space: new AsyncGauge(() => spaceOf(disk, dir)) }))
   const refresh = async (): Promise<void> => {
-    await Promise.all(measured.map(({ space }) => space.refresh()))
+    await Promise.all(spaceGauges.map(({ space }) => space.refresh()))
   }
   const byDir = (field: 'freeBytes' | 'totalBytes'): Sample[] =>
-    measured.flatMap(({ dir, space }) =>
+    spaceGauges.flatMap(({ dir, space }) =>
       space.value === null || dir.failure !== null
         ? []
         : { labels: { logdirectory: dir.path }, value: space.value[field] },

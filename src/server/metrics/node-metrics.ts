@@ -9,7 +9,7 @@ import { registerLogDirMetrics, registerSpaceMetrics } from './log-dir-metrics.t
 import { registerProcessMetrics } from './process-metrics.ts'
 import { registerQuorumMetrics } from './quorum-metrics.ts'
 
-interface MeasuredNode {
+interface NodeMetricSources {
   readonly io: Io
   readonly logs: LogManager
   readonly quorum: Quorum
@@ -18,8 +18,8 @@ interface MeasuredNode {
   readonly metadata: { readonly image: MetadataImage }
 }
 
-/** Registers them all. Call once. */
-export function registerNodeMetrics(node: MeasuredNode): void {
+/** Registers the controller, quorum, log dir and process metrics. Call once. */
+export function registerNodeMetrics(node: NodeMetricSources): void {
   const { io, logs, quorum, controller, config, metadata } = node
   const { metrics } = io.telemetry
   registerControllerMetrics(metrics, controller, () => metadata.image, config)

@@ -4,17 +4,17 @@ import type { Io, Metrics, Sample, Usage } from '../../io/index.ts'
 import { histogramSamples, MS_PER_SECOND, singleSample } from './collecting.ts'
 import { WindowedRatio, AsyncGauge } from './readings.ts'
 
-/** Registers them all. Call once. */
+/** Registers the process and event loop metrics. Call once. */
 export function registerProcessMetrics(io: Io): void {
   const { usage, telemetry } = io
   if (usage === undefined) return
-  registerLoop(io, usage)
+  registerEventLoop(io, usage)
   registerCpuAndMemory(io, usage)
   registerFiles(telemetry.metrics, usage)
 }
 
-function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void {
-  const idleShare = new WindowedRatio(clock, () => {
+function registerEventLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void {
+  const idleRatio = new WindowedRatio(clock, () => {
     const { busyMs = 0, idleMs = 0 } = usage.loopTimes() ?? {}
     return [idleMs, busyMs + idleMs]
   })
@@ -37,13 +37,13 @@ function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void
     name: 'kafka_network_socketserver_networkprocessoravgidle_percent',
     help: 'Share of the recent time in which the event loop was idle, from 0 to 1',
     kind: 'gauge',
-    collect: () => singleSample(idleShare.value()),
+    collect: () => singleSample(idleRatio.value()),
   })
   metrics.register({
     name: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
     help: 'The same share, because the event loop also handles the requests',
     kind: 'gauge',
-    collect: () => singleSample(idleShare.value()),
+    collect: () => singleSample(idleRatio.value()),
   })
 }
 

@@ -7,7 +7,7 @@ import { WindowedRatio } from './readings.ts'
 /** Kafka's value for an id or an offset that is not known. */
 const UNKNOWN = -1
 
-/** Registers them all. Call once. */
+/** Registers the quorum metrics. Call once. */
 export function registerQuorumMetrics(io: Io, quorum: Quorum): void {
   const { metrics } = io.telemetry
   registerElection(metrics, quorum)
@@ -78,10 +78,10 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
 
 function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): void {
   const { records } = quorum.stats
-  const seconds = (): number => clock.monotonicMs() / MS_PER_SECOND
-  const appendRate = new WindowedRatio(clock, () => [records.appended, seconds()])
-  const fetchRate = new WindowedRatio(clock, () => [records.fetched, seconds()])
-  const commitMs = new WindowedRatio(clock, () => [records.commitMs, records.commits])
+  const nowSeconds = (): number => clock.monotonicMs() / MS_PER_SECOND
+  const appendRate = new WindowedRatio(clock, () => [records.appended, nowSeconds()])
+  const fetchRate = new WindowedRatio(clock, () => [records.fetched, nowSeconds()])
+  const commitLatencyMs = new WindowedRatio(clock, () => [records.commitMs, records.commits])
   metrics.register({
     name: 'kafka_server_raftmetrics_append_records_rate',
     help: 'Metadata records per second that this node has recently appended as leader',
@@ -98,7 +98,7 @@ function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): v
     name: 'kafka_server_raftmetrics_commit_latency_avg',
     help: "Milliseconds from append to commit, averaged over this leader's recent batches; NaN without any",
     kind: 'gauge',
-    collect: () => singleSample(commitMs.value()),
+    collect: () => singleSample(commitLatencyMs.value()),
   })
 }
 

@@ -16,27 +16,27 @@ type Totals = readonly [dividend: number, divisor: number]
 export class WindowedRatio {
   readonly #clock: Clock
   readonly #read: () => Totals
-  #older: Totals
-  #newer: Totals
-  #newerMs: number
+  #windowStartTotals: Totals
+  #nextWindowStartTotals: Totals
+  #nextWindowStartMs: number
 
   constructor(clock: Clock, read: () => Totals) {
     this.#clock = clock
     this.#read = read
-    this.#older = this.#newer = read()
-    this.#newerMs = clock.monotonicMs()
+    this.#windowStartTotals = this.#nextWindowStartTotals = read()
+    this.#nextWindowStartMs = clock.monotonicMs()
   }
 
   /** NaN if the divisor has not grown, as in Kafka. */
   value(): number {
     const totals = this.#read()
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - this.#newerMs >= WINDOW_MS) {
-      this.#older = this.#newer
-      this.#newer = totals
-      this.#newerMs = nowMs
+    if (nowMs - this.#nextWindowStartMs >= WINDOW_MS) {
+      this.#windowStartTotals = this.#nextWindowStartTotals
+      this.#nextWindowStartTotals = totals
+      this.#nextWindowStartMs = nowMs
     }
-    return (totals[0] - this.#older[0]) / (totals[1] - this.#older[1])
+    return (totals[0] - this.#windowStartTotals[0]) / (totals[1] - this.#windowStartTotals[1])
   }
 }
 
@@ -45,7 +45,7 @@ export class WindowedRatio {
  * a hung device blocks one thread of the libuv pool, and not one per scrape.
  */
 export class AsyncGauge<T> {
-  /** Null until a call has given a value. */
+  /** The result of the last call. Null until a call has returned a value. */
   value: T | null = null
   readonly #read: () => Promise<T | null>
   #inFlight: Promise<void> | null = null
@@ -61,12 +61,13 @@ export class AsyncGauge<T> {
   }
 }
 
-/** How long the result of a long scan is cached. */
+/** How long the result of an expensive scan is cached. */
 export const FULL_SCAN_INTERVAL_MS = 60_000
 
 /**
- * Caches the result of a scan over items of which clients can create any number. A short scan runs
- * for each caller, and a long one once a minute, however many scrapes and metrics ask.
+ * Caches the result of a scan over items, such as groups, whose number is unbounded because clients
+ * create them. `shouldCache` tells from the result whether the scan was expensive. If so, the
+ * result is reused for a minute by all scrapes and metrics. Otherwise each caller scans again.
  */
 export class CachedScan<T> {
   readonly #clock: Clock

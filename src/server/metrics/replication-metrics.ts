@@ -10,9 +10,9 @@ import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
 import { byReplica, countPartitions } from './collecting.ts'
 
-type Condition = (partition: PartitionImage, topic: TopicImage, broker: Broker) => boolean
+type PartitionPredicate = (partition: PartitionImage, topic: TopicImage, broker: Broker) => boolean
 
-/** Registers them all. Call once. */
+/** Registers the replication metrics. Call once. */
 export function registerReplicationMetrics(broker: Broker): void {
   registerReplicas(broker)
   registerIsr(broker)
@@ -89,10 +89,12 @@ function registerIsr(broker: Broker): void {
   })
 }
 
-/** As in Kafka, every replica has a sample, and only the leader's is not 0. */
+/** As in Kafka, every replica reports these per-partition gauges, and followers always report 0. */
 function registerPartitions(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const leaderGauge = (valueOf: (...args: Parameters<Condition>) => number | boolean): Samples =>
+  const leaderGauge = (
+    valueOf: (...args: Parameters<PartitionPredicate>) => number | boolean,
+  ): Samples =>
     byReplica(broker, (partition, topic) =>
       partition.leader === broker.nodeId ? Number(valueOf(partition, topic, broker)) : 0,
     )
@@ -159,7 +161,7 @@ function registerRecordsAtRisk(broker: Broker): void {
   })
 }
 
-function countLocalReplicas(broker: Broker, matches: Condition): Samples {
+function countLocalReplicas(broker: Broker, matches: PartitionPredicate): Samples {
   return countPartitions(
     broker.image(),
     (partition, topic) =>
@@ -167,7 +169,7 @@ function countLocalReplicas(broker: Broker, matches: Condition): Samples {
   )
 }
 
-function countLeaderPartitions(broker: Broker, matches: Condition): Samples {
+function countLeaderPartitions(broker: Broker, matches: PartitionPredicate): Samples {
   return countPartitions(
     broker.image(),
     (partition, topic) => partition.leader === broker.nodeId && matches(partition, topic, broker),
@@ -212,7 +214,10 @@ function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker)
  * Yields the samples that `visit` returns for each open and online partition. Also yields null once
  * per partition, so that the scrape can pause for the event loop.
  */
-function* visitUsable(broker: Broker, visit: (partition: Partition) => Samples | void): Samples {
+function* visitOnlinePartitions(
+  broker: Broker,
+  visit: (partition: Partition) => Samples | void,
+): Samples {
   for (const { id, partitions } of broker.image().topics) {
     for (const { index } of partitions) {
       const partition = broker.partitions.getIfOpen(id, index)
@@ -224,14 +229,15 @@ function* visitUsable(broker: Broker, visit: (partition: Partition) => Samples |
 
 function* maxFollowerLag(broker: Broker): Samples {
   let value = 0
-  yield* visitUsable(broker, ({ follower }) => {
+  yield* visitOnlinePartitions(broker, ({ follower }) => {
     value = Math.max(value, follower?.lag ?? 0)
   })
   yield { labels: { clientid: 'Replica' }, value }
 }
 
+/** `ackedEnd` is the follower's log end offset, as the leader knows it from its fetches. */
 function followerLags(broker: Broker): Samples {
-  return visitUsable(broker, ({ leader, log, topic, index }) =>
+  return visitOnlinePartitions(broker, ({ leader, log, topic, index }) =>
     leader?.state.followers.map(({ nodeId, ackedEnd }) => ({
       labels: { topic, partition: String(index), follower: String(nodeId) },
       value: log.logEnd - Math.max(ackedEnd, log.logStart),
@@ -240,12 +246,12 @@ function followerLags(broker: Broker): Samples {
 }
 
 function atRiskByPartition(broker: Broker): Samples {
-  return visitUsable(broker, ({ leader, log, topic, index, highWatermark }) => {
+  return visitOnlinePartitions(broker, ({ leader, log, topic, index, highWatermark }) => {
     if (leader === null) return []
-    const ends = leader.isrOffsets()
+    const isrOffsets = leader.isrOffsets()
     return (leader.state.followers.length === 0 ? [1] : [1, 2]).map((disks) => ({
       labels: { topic, partition: String(index), fewer_than_disks: String(disks) },
-      value: countRecordsOnFewerDisks(ends, disks, log.logStart, highWatermark),
+      value: countRecordsOnFewerDisks(isrOffsets, disks, log.logStart, highWatermark),
     }))
   })
 }
@@ -253,18 +259,19 @@ function atRiskByPartition(broker: Broker): Samples {
 function* atRiskByRack(broker: Broker): Samples {
   const { cluster } = broker.image()
   const rackOf = (id: number): string => cluster.broker(id)?.rack ?? ''
-  const lost = new Map<string, number>()
-  for (const { id } of cluster.brokers.values()) lost.set(rackOf(id), 0)
-  yield* visitUsable(broker, ({ leader, log, highWatermark }) => {
+  const atRiskCountByRack = new Map<string, number>()
+  for (const { id } of cluster.brokers.values()) atRiskCountByRack.set(rackOf(id), 0)
+  yield* visitOnlinePartitions(broker, ({ leader, log, highWatermark }) => {
     if (leader === null) return
-    const ends = leader.isrOffsets()
-    for (const [rack, before] of lost) {
+    const isrOffsets = leader.isrOffsets()
+    for (const [rack, countSoFar] of atRiskCountByRack) {
       const losesPower = (id: number): boolean => rackOf(id) === rack
-      lost.set(
+      atRiskCountByRack.set(
         rack,
-        before + countRecordsLostOnPowerLoss(ends, losesPower, log.logStart, highWatermark),
+        countSoFar +
+          countRecordsLostOnPowerLoss(isrOffsets, losesPower, log.logStart, highWatermark),
       )
     }
   })
-  for (const [rack, value] of lost) yield { labels: { rack }, value }
+  for (const [rack, value] of atRiskCountByRack) yield { labels: { rack }, value }
 }

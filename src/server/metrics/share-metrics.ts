@@ -20,11 +20,11 @@ const ACK_TYPES = {
 /** The number of metrics in this file that have a `group` label. */
 const SERIES_PER_PARTITION = 7
 
-type LoadedSharePartitions = CardinalityLimiter<SharePartitionStats>
+type SharePartitionLimiter = CardinalityLimiter<SharePartitionStats>
 
 export function registerShareMetrics(broker: Broker): void {
   const { shares } = broker
-  const loaded: LoadedSharePartitions = new CardinalityLimiter<SharePartitionStats>(
+  const limiter: SharePartitionLimiter = new CardinalityLimiter<SharePartitionStats>(
     broker,
     'share_partitions',
     {
@@ -39,8 +39,8 @@ export function registerShareMetrics(broker: Broker): void {
     },
   )
   registerTotals(broker)
-  registerPartitions(broker, loaded)
-  registerDeadLetters(broker, loaded)
+  registerPartitions(broker, limiter)
+  registerDeadLetters(broker, limiter)
 }
 
 function registerTotals({ io, shares, shareCoordinator }: Broker): void {
@@ -63,9 +63,9 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
     kind: 'counter',
     labels: ['ackType'],
     collect: () =>
-      Object.entries(ACK_TYPES).map(([ackType, total]) => ({
+      Object.entries(ACK_TYPES).map(([ackType, counterName]) => ({
         labels: { ackType },
-        value: shares.totals[total],
+        value: shares.totals[counterName],
       })),
   })
   metrics.register({
@@ -76,7 +76,7 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
   })
 }
 
-function registerPartitions(broker: Broker, loaded: LoadedSharePartitions): void {
+function registerPartitions(broker: Broker, limiter: SharePartitionLimiter): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_inflightmessagecount',
@@ -84,46 +84,46 @@ function registerPartitions(broker: Broker, loaded: LoadedSharePartitions): void
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      bySharePartition(loaded, ({ startOffset, endOffset }) => endOffset - startOffset),
+      bySharePartition(limiter, ({ startOffset, endOffset }) => endOffset - startOffset),
   })
   metrics.register({
     name: 'highwater_share_acquired_records',
     help: 'Records that members have locked now',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(loaded, ({ acquired }) => acquired),
+    collect: () => bySharePartition(limiter, ({ acquired }) => acquired),
   })
   metrics.register({
     name: 'highwater_share_waiting_records',
     help: 'Records that wait to be delivered again',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(loaded, ({ waiting }) => waiting),
+    collect: () => bySharePartition(limiter, ({ waiting }) => waiting),
   })
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
     help: 'Records whose lock ended before they were acknowledged',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(loaded, ({ counts }) => counts.lockTimeouts),
+    collect: () => bySharePartition(limiter, ({ counts }) => counts.lockTimeouts),
   })
   metrics.register({
     name: 'highwater_share_redeliveries_total',
     help: "Deliveries that were not a record's first",
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(loaded, ({ counts }) => counts.redeliveries),
+    collect: () => bySharePartition(limiter, ({ counts }) => counts.redeliveries),
   })
   metrics.register({
     name: 'highwater_share_dead_records_total',
     help: 'Records that were rejected, or have used up their deliveries',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(loaded, ({ counts }) => counts.dead),
+    collect: () => bySharePartition(limiter, ({ counts }) => counts.dead),
   })
 }
 
-function registerDeadLetters(broker: Broker, loaded: LoadedSharePartitions): void {
+function registerDeadLetters(broker: Broker, limiter: SharePartitionLimiter): void {
   const { metrics } = broker.io.telemetry
   const { shares } = broker
   metrics.register({
@@ -151,7 +151,7 @@ function registerDeadLetters(broker: Broker, loaded: LoadedSharePartitions): voi
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      bySharePartition(loaded, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+      bySharePartition(limiter, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
   })
 }
 
@@ -175,10 +175,10 @@ function* pendingDeadLetters(broker: Broker): Samples {
 
 /** One sample for each share-partition that this broker leads and has loaded. */
 function bySharePartition(
-  loaded: LoadedSharePartitions,
+  limiter: SharePartitionLimiter,
   valueOf: (stats: SharePartitionStats) => number | null,
 ): Samples {
-  return loaded.flatMap((stats) => {
+  return limiter.flatMap((stats) => {
     const value = valueOf(stats)
     const labels = { group: stats.groupId, topic: stats.topic, partition: String(stats.partition) }
     return [value === null ? null : { labels, value }]

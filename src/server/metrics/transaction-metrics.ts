@@ -3,7 +3,10 @@ import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 import { byOpenLog, countPartitions, openLogOf } from './collecting.ts'
 
-/** A transaction counts as late this long after the longest possible timeout (KIP-664). */
+/**
+ * A transaction counts as late once its producer's last write is older than
+ * `transaction.max.timeout.ms` plus this padding (KIP-664).
+ */
 const LATE_AFTER_MS = 5 * 60_000
 
 export function registerTransactionMetrics(broker: Broker): void {
@@ -40,25 +43,27 @@ export function registerTransactionMetrics(broker: Broker): void {
 
 function registerCoordinator({ io, transactions }: Broker): void {
   const { metrics } = io.telemetry
-  const states = () => transactions.states()
+  // One state for each partition of `__transaction_state` that this node has loaded.
+  const shardStates = () => transactions.states()
   metrics.register({
     name: 'highwater_transactional_ids',
     help: 'Transactional ids that this node coordinates',
     kind: 'gauge',
-    collect: () => [{ value: sum(states().map(({ stored }) => stored.size)) }],
+    collect: () => [{ value: sum(shardStates().map(({ stored }) => stored.size)) }],
   })
   metrics.register({
     name: 'highwater_transactions_ongoing',
     help: 'Open transactions that this node coordinates',
     kind: 'gauge',
-    collect: () => [{ value: sum(states().map(({ ongoing }) => ongoing.size)) }],
+    collect: () => [{ value: sum(shardStates().map(({ ongoing }) => ongoing.size)) }],
   })
   metrics.register({
     name: 'highwater_transaction_markers_pending',
     help: 'Markers of decided transactions that are not committed yet',
     kind: 'gauge',
     collect: () => {
-      const pending = states().flatMap(({ unmarked }) => [...unmarked.values()])
+      // `unmarked` has, for each prepared transaction, the partitions that still lack its marker.
+      const pending = shardStates().flatMap(({ unmarked }) => [...unmarked.values()])
       return [{ value: sum(pending.map(({ length }) => length)) }]
     },
   })

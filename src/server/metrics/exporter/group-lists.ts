@@ -23,9 +23,13 @@ import type { GroupPosition } from './positions.ts'
 const RECENTLY_ACTIVE_MS = 3_600_000
 const RANK_WITH_MEMBERS = Number.MAX_SAFE_INTEGER
 
+/** One cardinality limiter for each family of group metrics. */
 export interface GroupLists {
+  /** For committed offsets and lag. An item is a group's offsets in one topic. */
   readonly offsets: CardinalityLimiter<ConsumedTopic>
+  /** For member counts. An item is a group. */
   readonly members: CardinalityLimiter<GroupSummary>
+  /** For the lag ("backlog") of share groups. An item is a share-partition. */
   readonly backlogs: CardinalityLimiter<StoredShareState>
 }
 
@@ -41,10 +45,14 @@ export function createGroupLists(broker: Broker, lagOf: LagOf): GroupLists {
     labelTextOf: ({ groupId }) => groupId,
     rankOf: ({ memberCount }) => [memberCount, 0],
   })
-  return { offsets: offsetList(broker, lagOf), members, backlogs: backlogList(broker, lagOf) }
+  return {
+    offsets: createOffsetLimiter(broker, lagOf),
+    members,
+    backlogs: createBacklogLimiter(broker, lagOf),
+  }
 }
 
-function offsetList(broker: Broker, lagOf: LagOf): GroupLists['offsets'] {
+function createOffsetLimiter(broker: Broker, lagOf: LagOf): GroupLists['offsets'] {
   const { groups } = broker
   return new CardinalityLimiter<ConsumedTopic>(broker, 'offsets', {
     all: () => consumedTopics(groups),
@@ -52,31 +60,33 @@ function offsetList(broker: Broker, lagOf: LagOf): GroupLists['offsets'] {
     // An offset and a lag for each partition, and their sums.
     seriesCountOf: ({ offsets }) => 2 * offsets.size + 2,
     labelTextOf: ({ groupId, topic }) => groupId + topic,
-    rankOf(consumed) {
-      let [committedMs, lag] = [0, 0]
-      for (const { commitTimestampMs } of consumed.offsets.values()) {
-        committedMs = Math.max(committedMs, commitTimestampMs)
+    rankOf(groupTopic) {
+      let [lastCommitMs, lag] = [0, 0]
+      for (const { commitTimestampMs } of groupTopic.offsets.values()) {
+        lastCommitMs = Math.max(lastCommitMs, commitTimestampMs)
       }
-      for (const position of committedPositions(consumed, broker.image())) lag += lagOf(position)
-      const hasMembers = (groupSummary(groups, consumed.groupId)?.memberCount ?? 0) > 0
-      return [hasMembers ? RANK_WITH_MEMBERS : recencyRank(broker, committedMs), lag]
+      for (const position of committedPositions(groupTopic, broker.image())) lag += lagOf(position)
+      const hasMembers = (groupSummary(groups, groupTopic.groupId)?.memberCount ?? 0) > 0
+      return [hasMembers ? RANK_WITH_MEMBERS : recencyRank(broker, lastCommitMs), lag]
     },
   })
 }
 
-function backlogList(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
+function createBacklogLimiter(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
   return new CardinalityLimiter<StoredShareState>(broker, 'backlogs', {
     all: () => storedShareStates(broker),
     refresh({ key }) {
-      const name = shareKeyOf(key)
-      return broker.shareCoordinator.confirmedShardStateOf(name)?.stored.get(name)
+      const shareKey = shareKeyOf(key)
+      // Undefined if this node no longer leads the key's partition of `__share_group_state` (its
+      // "shard"), or cannot confirm that it does.
+      return broker.shareCoordinator.confirmedShardStateOf(shareKey)?.stored.get(shareKey)
     },
     seriesCountOf: () => 1,
     labelTextOf: ({ key }) => key.groupId + (broker.image().topics.byId(key.topicId)?.name ?? ''),
-    rankOf(stored) {
-      const position = shareGroupPosition(stored, broker.image())
-      const usedMs = Math.max(stored.usedMs, stored.value.createTimestamp)
-      return [recencyRank(broker, usedMs), position === null ? 0 : lagOf(position)]
+    rankOf(shareState) {
+      const position = shareGroupPosition(shareState, broker.image())
+      const lastActiveMs = Math.max(shareState.usedMs, shareState.value.createTimestamp)
+      return [recencyRank(broker, lastActiveMs), position === null ? 0 : lagOf(position)]
     },
   })
 }
@@ -85,18 +95,20 @@ function backlogList(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
  * Ranks by recent activity, which takes precedence over lag, because abandoned groups have the
  * highest lag. All recently active groups get the same rank.
  */
-function recencyRank({ io }: Broker, usedMs: number): number {
-  return io.clock.wallMs() - usedMs < RECENTLY_ACTIVE_MS ? RANK_WITH_MEMBERS - 1 : usedMs
+function recencyRank({ io }: Broker, lastActiveMs: number): number {
+  return io.clock.wallMs() - lastActiveMs < RECENTLY_ACTIVE_MS
+    ? RANK_WITH_MEMBERS - 1
+    : lastActiveMs
 }
 
 /**
- * Yields the positions of the groups that scrapes report. Null values only let the caller yield to
- * the event loop.
+ * Yields the positions (committed offset per partition) of the groups that scrapes report. Null
+ * values only let the caller yield to the event loop.
  */
 export function* reportedPositions(
   broker: Broker,
-  lists: GroupLists,
+  limiters: GroupLists,
 ): Generator<GroupPosition | null> {
-  yield* lists.offsets.flatMap((consumed) => committedPositions(consumed, broker.image()))
-  yield* lists.backlogs.flatMap((stored) => [shareGroupPosition(stored, broker.image())])
+  yield* limiters.offsets.flatMap((groupTopic) => committedPositions(groupTopic, broker.image()))
+  yield* limiters.backlogs.flatMap((shareState) => [shareGroupPosition(shareState, broker.image())])
 }

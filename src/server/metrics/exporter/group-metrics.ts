@@ -1,4 +1,7 @@
-/** kafka_exporter's metrics of consumer groups, and the backlog of share groups, which is measured like their lag. */
+/**
+ * kafka_exporter's metrics of consumer groups, and the lag ("backlog") of share groups, which is
+ * measured in the same way.
+ */
 import type { Samples } from '../../../io/index.ts'
 import type { Broker } from '../../services.ts'
 import type { GroupLists } from './group-lists.ts'
@@ -12,28 +15,32 @@ import type { GroupPosition } from './positions.ts'
  */
 type PositionGauge = (position: GroupPosition) => number | null
 
-export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: LagMeter): void {
+export function registerGroupMetrics(
+  broker: Broker,
+  limiters: GroupLists,
+  lagMeter: LagMeter,
+): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_consumergroup_members',
     help: 'Members of a group',
     kind: 'gauge',
     labels: ['consumergroup'],
-    collect: () => members(lists),
+    collect: () => memberCountSamples(limiters),
   })
   metrics.register({
     name: 'kafka_consumergroup_current_offset',
     help: 'Committed offset',
     kind: 'gauge',
     labels: ['consumergroup', 'topic', 'partition'],
-    collect: () => byPartition(broker, lists, ({ committed }) => committed),
+    collect: () => byPartition(broker, limiters, ({ committed }) => committed),
   })
   metrics.register({
     name: 'kafka_consumergroup_current_offset_sum',
     help: 'Committed offsets, added up by topic',
     kind: 'gauge',
     labels: ['consumergroup', 'topic'],
-    collect: () => sumByTopic(broker, lists, ({ committed }) => committed),
+    collect: () => sumByTopic(broker, limiters, ({ committed }) => committed),
   })
   metrics.register({
     name: 'kafka_consumergroup_lag',
@@ -41,8 +48,8 @@ export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: L
     kind: 'gauge',
     labels: ['consumergroup', 'topic', 'partition'],
     collect() {
-      meter.keepRunning()
-      return byPartition(broker, lists, (position) => meter.lagOf(position))
+      lagMeter.keepRunning()
+      return byPartition(broker, limiters, (position) => lagMeter.lagOf(position))
     },
   })
   metrics.register({
@@ -50,37 +57,37 @@ export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: L
     help: 'Lag, added up by topic; no sample while a part is not known',
     kind: 'gauge',
     labels: ['consumergroup', 'topic'],
-    collect: () => sumByTopic(broker, lists, (position) => meter.lagOf(position)),
+    collect: () => sumByTopic(broker, limiters, (position) => lagMeter.lagOf(position)),
   })
   metrics.register({
     name: 'highwater_share_backlog',
     help: 'Records that a share group has neither accepted nor given up; no sample while that is not known',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => backlogs(broker, lists, meter),
+    collect: () => backlogSamples(broker, limiters, lagMeter),
   })
 }
 
-function backlogs(broker: Broker, lists: GroupLists, meter: LagMeter): Samples {
-  return lists.backlogs.flatMap((stored) => {
-    const position = shareGroupPosition(stored, broker.image())
-    const value = position && meter.lagOf(position)
+function backlogSamples(broker: Broker, limiters: GroupLists, lagMeter: LagMeter): Samples {
+  return limiters.backlogs.flatMap((shareState) => {
+    const position = shareGroupPosition(shareState, broker.image())
+    const value = position && lagMeter.lagOf(position)
     if (position === null || value === null) return [null]
     const { groupId: group, topic, partition } = position
     return [{ labels: { group, topic: topic.name, partition: String(partition.index) }, value }]
   })
 }
 
-function members(lists: GroupLists): Samples {
-  return lists.members.flatMap(({ groupId, memberCount }) => [
+function memberCountSamples(limiters: GroupLists): Samples {
+  return limiters.members.flatMap(({ groupId, memberCount }) => [
     { labels: { consumergroup: groupId }, value: memberCount },
   ])
 }
 
-function byPartition(broker: Broker, lists: GroupLists, valueOf: PositionGauge): Samples {
-  return lists.offsets.flatMap(function* (consumed) {
-    const { groupId: consumergroup, topic } = consumed
-    for (const position of committedPositions(consumed, broker.image())) {
+function byPartition(broker: Broker, limiters: GroupLists, valueOf: PositionGauge): Samples {
+  return limiters.offsets.flatMap(function* (groupTopic) {
+    const { groupId: consumergroup, topic } = groupTopic
+    for (const position of committedPositions(groupTopic, broker.image())) {
       const value = valueOf(position)
       const partition = String(position.partition.index)
       yield value === null ? null : { labels: { consumergroup, topic, partition }, value }
@@ -88,16 +95,16 @@ function byPartition(broker: Broker, lists: GroupLists, valueOf: PositionGauge):
   })
 }
 
-function sumByTopic(broker: Broker, lists: GroupLists, valueOf: PositionGauge): Samples {
-  return lists.offsets.flatMap(function* (consumed) {
+function sumByTopic(broker: Broker, limiters: GroupLists, valueOf: PositionGauge): Samples {
+  return limiters.offsets.flatMap(function* (groupTopic) {
     let sum: number | null = null
-    for (const position of committedPositions(consumed, broker.image())) {
+    for (const position of committedPositions(groupTopic, broker.image())) {
       const value = valueOf(position)
       sum = value === null ? null : (sum ?? 0) + value
       yield null
       if (sum === null) break
     }
-    const labels = { consumergroup: consumed.groupId, topic: consumed.topic }
+    const labels = { consumergroup: groupTopic.groupId, topic: groupTopic.topic }
     yield sum === null ? null : { labels, value: sum }
   })
 }

@@ -11,11 +11,16 @@ import { registerGroupMetrics } from './group-metrics.ts'
 import { LagMeter } from './lag-meter.ts'
 import { registerTopicMetrics } from './topic-metrics.ts'
 
-/** Registers them all. Call once. Returns a function that ends their background work. */
+/**
+ * Registers the kafka_exporter metrics. Call once. Returns a function that stops the background
+ * polling for consumer lag.
+ */
 export function registerExporterMetrics(broker: Broker, connectTo: ConnectTo): () => void {
-  const lists = createGroupLists(broker, (position) => meter.approximateLagOf(position))
-  const meter: LagMeter = new LagMeter(broker, connectTo, () => reportedPositions(broker, lists))
+  const limiters = createGroupLists(broker, (position) => lagMeter.approximateLagOf(position))
+  const lagMeter: LagMeter = new LagMeter(broker, connectTo, () =>
+    reportedPositions(broker, limiters),
+  )
   registerTopicMetrics(broker)
-  registerGroupMetrics(broker, lists, meter)
-  return () => meter.close()
+  registerGroupMetrics(broker, limiters, lagMeter)
+  return () => lagMeter.close()
 }

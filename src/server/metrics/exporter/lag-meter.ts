@@ -24,7 +24,7 @@ import type { GroupPosition } from './positions.ts'
 
 const ROUND_INTERVAL_MS = 5_000
 /** A measurement expires after this time, which tolerates one failed round but not two. */
-const AGE_MS_MAX = 12_000
+const MEASUREMENT_AGE_MS_MAX = 12_000
 /** How often the meter checks whether this node has become the coordinator of more groups. */
 const TICK_MS = 250
 /**
@@ -72,10 +72,11 @@ export class LagMeter {
    */
   #measurements = new WeakMap<GroupPosition['cacheKey'], Map<number, Measurement>>()
   /**
-   * The state objects of the coordinator shards seen so far. A new object means that this node has
-   * just loaded a shard.
+   * The state objects of the coordinator shards seen so far. A shard is a partition of
+   * `__consumer_offsets` or `__share_group_state` that this node leads. A new object means that
+   * this node has just loaded a shard, as after a coordinator failover.
    */
-  #knownShardStates = new WeakSet<object>()
+  #seenShardStates = new WeakSet<object>()
   /** Null while the meter is idle. */
   #timer: Timer | null = null
   #lastScrapeMs = -Infinity
@@ -94,7 +95,7 @@ export class LagMeter {
     this.#reportedPositions = reportedPositions
   }
 
-  /** Call it at each scrape. */
+  /** Starts the polling, or keeps it from stopping as idle. Call it at each scrape. */
   keepRunning(): void {
     this.#lastScrapeMs = this.#nowMs
     if (this.#timer === null) this.#scheduleTick()
@@ -104,13 +105,15 @@ export class LagMeter {
    * Returns the exact lag if this node leads the partition, otherwise the lag from a recent round,
    * or null if there is none.
    */
-  lagOf(position: GroupPosition, ageMsMax = AGE_MS_MAX): number | null {
+  lagOf(position: GroupPosition, ageMsMax = MEASUREMENT_AGE_MS_MAX): number | null {
     const { cacheKey, topic, partition, committed } = position
     if (partition.leader < 0) return null
     const localOffsets = leaderOffsets(this.#broker, topic, partition)
     if (localOffsets !== null) return localOffsets.highWatermark - committed
-    const last = this.#measurements.get(cacheKey)?.get(partition.index)
-    return last !== undefined && this.#nowMs - last.atMs <= ageMsMax ? last.lag : null
+    const measurement = this.#measurements.get(cacheKey)?.get(partition.index)
+    return measurement !== undefined && this.#nowMs - measurement.atMs <= ageMsMax
+      ? measurement.lag
+      : null
   }
 
   /**
@@ -138,12 +141,13 @@ export class LagMeter {
     const nowMs = this.#nowMs
     if (nowMs - this.#lastScrapeMs > IDLE_TIMEOUT_MS) return this.#stop()
     const { groups, shareCoordinator } = this.#broker
+    // "Confirmed" leaves out the shards that another node may have taken over.
     for (const state of [
       ...groups.confirmedShardStates(),
       ...shareCoordinator.confirmedShardStates(),
     ]) {
-      if (!this.#knownShardStates.has(state)) this.#lastFailoverMs = nowMs
-      this.#knownShardStates.add(state)
+      if (!this.#seenShardStates.has(state)) this.#lastFailoverMs = nowMs
+      this.#seenShardStates.add(state)
     }
     if (
       nowMs - this.#lastRoundMs >= ROUND_INTERVAL_MS ||
@@ -162,7 +166,7 @@ export class LagMeter {
     this.#timer?.cancel()
     this.#timer = null
     this.#measurements = new WeakMap()
-    this.#knownShardStates = new WeakSet()
+    this.#seenShardStates = new WeakSet()
     void this.#connections.dropAll()
   }
 
@@ -172,12 +176,12 @@ export class LagMeter {
    */
   async #collectLookups(atMs: number): Promise<Map<number, Map<PartitionImage, EndOffsetLookup>>> {
     const broker = this.#broker
-    const budget = new Budget(broker.io.clock, 'background')
+    const timeSlice = new Budget(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, EndOffsetLookup>>()
-    const isFull = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
-    if (isFull) this.#lastFullRoundMs = atMs
-    for (const position of isFull ? allPositions(broker) : this.#reportedPositions()) {
-      if (budget.isSpent()) await budget.yield()
+    const isFullRound = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
+    if (isFullRound) this.#lastFullRoundMs = atMs
+    for (const position of isFullRound ? allPositions(broker) : this.#reportedPositions()) {
+      if (timeSlice.isSpent()) await timeSlice.yield()
       if (position === null) continue
       const { topic, partition } = position
       const { leader, leaderEpoch, index } = partition
@@ -231,9 +235,9 @@ export class LagMeter {
     leader: number,
     lookups: readonly EndOffsetLookup[],
   ): Promise<Map<string, number>> {
-    const node = await this.#connections.get(String(leader), () => this.#connectTo(leader))
+    const connection = await this.#connections.get(String(leader), () => this.#connectTo(leader))
     const query = { partitions: lookups, timestamp: offsetTimestamps.LATEST }
-    const results = await sendListOffsets(node, query, { timeoutMs: ROUND_INTERVAL_MS })
+    const results = await sendListOffsets(connection, query, { timeoutMs: ROUND_INTERVAL_MS })
     const valid = results.filter(({ errorCode, offset }) => errorCode === 0 && offset >= 0)
     return new Map(valid.map((result) => [partitionName(result), result.offset]))
   }
@@ -243,12 +247,12 @@ export class LagMeter {
     highWatermarks: ReadonlyMap<string, number>,
     atMs: number,
   ): Promise<void> {
-    const budget = new Budget(this.#broker.io.clock, 'background')
+    const timeSlice = new Budget(this.#broker.io.clock, 'background')
     for (const lookup of lookups) {
       const highWatermark = highWatermarks.get(partitionName(lookup))
       if (highWatermark === undefined) continue
       for (const position of lookup.positions) {
-        if (budget.isSpent()) await budget.yield()
+        if (timeSlice.isSpent()) await timeSlice.yield()
         this.#recordLag(position, highWatermark, atMs)
       }
     }

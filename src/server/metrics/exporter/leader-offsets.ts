@@ -36,11 +36,11 @@ export function leaderOffsets(
   // A replicated partition that is not open yet will be soon, and its high watermark is unknown
   // until the followers have fetched.
   if (replicas.length > 1) return null
-  const stored = logs.get(topic.name, index)
+  const storedLog = logs.get(topic.name, index)
   // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
   // dir.
-  if (stored === null) return logs.dirs.every(({ failure }) => failure === null) ? EMPTY : null
-  const { offsetsAndSize } = stored
+  if (storedLog === null) return logs.dirs.every(({ failure }) => failure === null) ? EMPTY : null
+  const { offsetsAndSize } = storedLog
   return (
     offsetsAndSize && { logStart: offsetsAndSize.logStart, highWatermark: offsetsAndSize.logEnd }
   )

@@ -25,13 +25,16 @@ export interface GroupPosition {
   readonly committed: number
 }
 
-/** Leaves out deleted topics, and the offset -1, which means "none". */
+/**
+ * Yields a group's positions in one topic. Skips deleted topics, and the offset -1, which means
+ * that nothing is committed.
+ */
 export function* committedPositions(
-  consumed: ConsumedTopic,
+  groupTopic: ConsumedTopic,
   image: MetadataImage,
 ): Generator<GroupPosition> {
-  const { groupId, offsets: cacheKey } = consumed
-  const topic = image.topics.byName(consumed.topic)
+  const { groupId, offsets: cacheKey } = groupTopic
+  const topic = image.topics.byName(groupTopic.topic)
   if (topic === undefined) return
   for (const index of Array.from(cacheKey.keys())) {
     const partition = topic.partitions[index]
@@ -42,8 +45,9 @@ export function* committedPositions(
 }
 
 /**
- * Yields the share-partition states that this node stores as share coordinator. The coordinator has
- * them even while no member fetches, which is when the backlog matters most.
+ * Yields the share-partition states that this node stores as share coordinator, without the
+ * partitions of `__share_group_state` ("shards") that another node may have taken over. The
+ * coordinator has the states even while no member fetches, which is when the lag matters most.
  */
 export function* storedShareStates({ shareCoordinator }: Broker): Generator<StoredShareState> {
   for (const { stored } of shareCoordinator.confirmedShardStates())
@@ -68,6 +72,7 @@ export function shareGroupPosition(
 
 export function* allPositions(broker: Broker): Generator<GroupPosition | null> {
   const image = broker.image()
-  for (const consumed of consumedTopics(broker.groups)) yield* committedPositions(consumed, image)
+  for (const groupTopic of consumedTopics(broker.groups))
+    yield* committedPositions(groupTopic, image)
   for (const stored of storedShareStates(broker)) yield shareGroupPosition(stored, image)
 }

@@ -39,42 +39,43 @@ function registerCluster(broker: Broker): void {
 
 function registerReplicas(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const reported = (valueOf: PartitionGauge) =>
+  const byPartitionIfReporter = (valueOf: PartitionGauge) =>
     ifReporter(broker, (image) => byPartition(image, valueOf))
   metrics.register({
     name: 'kafka_topic_partition_leader',
     help: 'Id of the leader; no sample without one',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => reported(({ leader }) => (leader < 0 ? null : leader)),
+    collect: () => byPartitionIfReporter(({ leader }) => (leader < 0 ? null : leader)),
   })
   metrics.register({
     name: 'kafka_topic_partition_leader_is_preferred',
     help: '1 if the first replica leads',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => reported(({ leader, replicas }) => Number(leader === replicas[0])),
+    collect: () => byPartitionIfReporter(({ leader, replicas }) => Number(leader === replicas[0])),
   })
   metrics.register({
     name: 'kafka_topic_partition_replicas',
     help: 'Replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => reported(({ replicas }) => replicas.length),
+    collect: () => byPartitionIfReporter(({ replicas }) => replicas.length),
   })
   metrics.register({
     name: 'kafka_topic_partition_in_sync_replica',
     help: 'Replicas that are in sync',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => reported(({ isr }) => isr.length),
+    collect: () => byPartitionIfReporter(({ isr }) => isr.length),
   })
   metrics.register({
     name: 'kafka_topic_partition_under_replicated_partition',
     help: '1 if a replica is out of sync, also one that a reassignment is adding',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => reported(({ isr, replicas }) => Number(isr.length < replicas.length)),
+    collect: () =>
+      byPartitionIfReporter(({ isr, replicas }) => Number(isr.length < replicas.length)),
   })
 }
 
@@ -113,10 +114,10 @@ function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples
 
 function* brokerInfos({ cluster }: MetadataImage): Samples {
   for (const { id, endpoints } of cluster.aliveBrokers()) {
-    const [first] = endpoints
-    if (first === undefined) continue
-    const host = first.host.includes(':') ? `[${first.host}]` : first.host
-    yield { labels: { id: String(id), address: `${host}:${first.port}` }, value: 1 }
+    const [firstEndpoint] = endpoints
+    if (firstEndpoint === undefined) continue
+    const host = firstEndpoint.host.includes(':') ? `[${firstEndpoint.host}]` : firstEndpoint.host
+    yield { labels: { id: String(id), address: `${host}:${firstEndpoint.port}` }, value: 1 }
   }
 }
 
