@@ -6,15 +6,18 @@ import type { NodeServices } from '../services.ts'
 import { MUTE_MS_MAX } from './throttle.ts'
 
 const RATE_KEY = 'max.connection.creation.rate'
-/** Clients give up after about this time, so a longer queue would serve nobody. */
+/**
+ * A connection that would be delayed this long is closed instead, because clients time out after
+ * about this time.
+ */
 const WAIT_MS_MAX = 10_000
 
 /** How a new connection that exceeds a rate limit is throttled. */
 export interface ConnectionDelay {
   readonly delayMs: number
   /**
-   * The config key of the limit because of which the connection is closed after the delay. Null if
-   * the connection is served after the delay.
+   * If the connection is to be closed after the delay, the config key of the limit that it
+   * exceeded. Null if the connection is served after the delay.
    */
   readonly exceededLimit: string | null
 }
@@ -58,10 +61,11 @@ export class ConnectionRates {
     const brokerRate = settings.get(RATE_KEY)
     const buckets: TokenBucket[] = []
     if (brokerRate < INT32_MAX && !this.#isInternalListener(name))
-      buckets.push(this.#bucket(null, brokerRate))
+      buckets.push(this.#refilledBucket(null, brokerRate))
     if (settings.isSetForListener(name, RATE_KEY)) {
-      buckets.push(this.#bucket(name, settings.getForListener(name, RATE_KEY)))
+      buckets.push(this.#refilledBucket(name, settings.getForListener(name, RATE_KEY)))
     }
+    // `debtMs` is the time until a bucket's negative token balance is back at zero.
     if (buckets.some(({ debtMs }) => debtMs >= WAIT_MS_MAX))
       return { delayMs: 0, exceededLimit: RATE_KEY }
     for (const bucket of buckets) bucket.tokens -= 1
@@ -69,7 +73,7 @@ export class ConnectionRates {
     return delayMs === 0 ? null : { delayMs, exceededLimit: null }
   }
 
-  #bucket(name: string | null, rate: number): TokenBucket {
+  #refilledBucket(name: string | null, rate: number): TokenBucket {
     const nowMs = this.#node.io.clock.monotonicMs()
     const bucket = this.#buckets.get(name) ?? new TokenBucket(Infinity, nowMs)
     this.#buckets.set(name, bucket)

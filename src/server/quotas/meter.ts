@@ -1,4 +1,6 @@
-/** Charges one request to its client's quotas, and works out the `throttle_time_ms` of its response. */
+/**
+ * Charges one request to its client's quotas, and computes the `throttle_time_ms` of its response.
+ */
 import type { Clock, TurnSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { AppendAtEndRequest } from '../../protocol/own/index.ts'
@@ -46,7 +48,7 @@ export class QuotaMeter {
     // before this one completes.
     const hasRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
     if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
-    if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
+    if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#computeFetchBytesMax()
     const chargeTime = (spentMs: number): void => this.time.add(spentMs)
     const result = handle({
       ...context,
@@ -95,8 +97,8 @@ export class QuotaMeter {
     this.time.tick()
     bucket.recordUsage(this.time.spentMs / MS_PER_PERCENT)
     this.time.spentMs = 0
-    // Cap the token bucket's debt. The throttle time of this quota is capped, so the debt could
-    // otherwise grow without bound.
+    // Cap the token bucket's debt (its negative balance). The throttle time of this quota is
+    // capped, so the debt could otherwise grow without bound.
     const debtMax = bucket.perSecond * this.#quotas.burstSeconds('request_percentage')
     bucket.tokens = Math.max(bucket.tokens, -debtMax)
     return bucket
@@ -131,7 +133,7 @@ export class QuotaMeter {
    * read, even if other connections have exhausted the shared quota since. Otherwise one consumer
    * could starve the others that share its quota.
    */
-  #fetchAllowance(): number {
+  #computeFetchBytesMax(): number {
     const bucket = this.#bucketOf('consumer_byte_rate')
     if (bucket === null) return Infinity
     // A new connection is first throttled for the quota's current excess, so that reconnecting does
@@ -169,7 +171,10 @@ export class QuotaMeter {
 class RequestTimer implements TurnSource {
   spentMs = 0
   readonly #clock: Clock
-  /** The wrapped scheduler, which belongs to the request's traffic class. */
+  /**
+   * The wrapped event loop scheduler. Each class of traffic, such as clients' or other nodes'
+   * requests, has its own, and this is the one for the request's class.
+   */
   turns: TurnSource
   /** When the request was last seen running; null while it waits. */
   #lastTickMs: number | null = null
@@ -179,7 +184,10 @@ class RequestTimer implements TurnSource {
     this.turns = turns
   }
 
-  /** Counts the time since the last call, unless the request has waited in between. */
+  /**
+   * Adds the time since the last call to `spentMs`, unless the request has waited in between. A
+   * microtask detects the wait: it runs as soon as the current synchronous code has finished.
+   */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
     if (this.#lastTickMs === null) queueMicrotask(() => (this.#lastTickMs = null))
@@ -198,8 +206,13 @@ class RequestTimer implements TurnSource {
     return this.turns.hasTimeLeft()
   }
 
-  wait(resume: () => void, isPassedOver?: boolean): void {
+  /**
+   * Queues `resume` for a later time slice.
+   *
+   * @param isRequeued true if the request was just resumed, but found the time slice used up
+   */
+  wait(resume: () => void, isRequeued?: boolean): void {
     this.tick()
-    this.turns.wait(resume, isPassedOver)
+    this.turns.wait(resume, isRequeued)
   }
 }

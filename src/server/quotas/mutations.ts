@@ -44,6 +44,7 @@ export function submitWithMutationQuota<Request, Response>(
   const isStrict = context.apiVersion >= strictSince
   let isThrottled = false
   const admit = (partitionCount: number): boolean => {
+    // A positive `debtMs` means that the quota is exceeded.
     const isRejected = isStrict && bucket.debtMs > 0
     isThrottled ||= isRejected || !isStrict
     if (!isRejected) bucket.recordUsage(partitionCount)

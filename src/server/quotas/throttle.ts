@@ -12,11 +12,12 @@ import type { Session } from '../../security/index.ts'
 /** The longest time for which one throttled response mutes the whole connection. */
 export const MUTE_MS_MAX = 1_000
 /**
- * A client cannot re-authenticate (KIP-368) while its earlier requests are throttled. Within this
- * margin before its SASL session expires, as many requests as an idempotent producer can have in
- * flight are therefore exempt from throttling.
+ * A client cannot re-authenticate (KIP-368) while its earlier requests are throttled. So within
+ * this margin before its SASL session expires, {@link REAUTH_EXEMPT_REQUESTS} requests are exempt
+ * from throttling.
  */
 const REAUTH_MARGIN_MS = 3_000
+/** The most requests that an idempotent producer can have in flight. */
 const REAUTH_EXEMPT_REQUESTS = 5
 
 interface Delay {

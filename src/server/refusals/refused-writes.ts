@@ -21,14 +21,20 @@ import type { NodeServices } from '../services.ts'
 import { writeErrorsOf } from './write-errors.ts'
 import type { WriteError } from './write-errors.ts'
 
-/** Clients choose their ids and topics, so the number of entries and their texts need limits. */
+/**
+ * Client ids and topic names come from clients, so the number of tracked errors and the length of
+ * their strings must be bounded.
+ */
 const ENTRIES_MAX = 200
 const TOPICS_PER_RESPONSE_MAX = 20
 const TEXT_BYTES_MAX = 256
 const RETENTION_MS = 600_000
 const LOG_EVERY_MS = 60_000
 
-/** Clients retry sooner than this. After a longer pause, a retriable error starts a new streak. */
+/**
+ * The longest gap between two errors of one streak (see {@link ErrorStreak}), if the error is
+ * retriable. Clients retry sooner than this, so a longer gap starts a new streak.
+ */
 const RETRY_GAP_MS_MAX = 10_000
 /**
  * A retriable error is reported only if it has occurred in at least this many different seconds.
@@ -38,14 +44,14 @@ const FAILING_SECONDS_MIN = 3
 const SECOND_MS = 1_000
 /** Longer than a failover takes, even with Apache Kafka's timeouts. */
 const FAILOVER_MS = 30_000
-/** kafkajs gives up after about 9 s. */
+/** Short enough to report the error before kafkajs stops retrying, after about 9 s. */
 const BRIEF_OUTAGE_MS = 5_000
 
 /**
  * How long a retriable error must persist before it is reported. Errors that are not listed here
  * are normal during a failover, and get {@link FAILOVER_MS}.
  */
-const GRACE_MS: ReadonlyMap<number, number> = new Map([
+const GRACE_MS_BY_ERROR: ReadonlyMap<number, number> = new Map([
   [errorCodes.CORRUPT_MESSAGE, 0],
   [errorCodes.KAFKA_STORAGE_ERROR, 0],
   [errorCodes.NOT_ENOUGH_REPLICAS, BRIEF_OUTAGE_MS],
@@ -72,7 +78,7 @@ interface ErrorStreak {
 export class RefusedWrites {
   readonly #node: Pick<NodeServices, 'image'>
   readonly #clock: Clock
-  readonly #limiter: LogLimiter
+  readonly #logLimiter: LogLimiter
   /** Ordered by their last refusal, oldest first. */
   readonly #streaks = new Map<string, ErrorStreak>()
 
@@ -80,7 +86,7 @@ export class RefusedWrites {
     const { clock, telemetry } = node.io
     this.#node = node
     this.#clock = clock
-    this.#limiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
+    this.#logLimiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
   }
 
   /**
@@ -135,7 +141,7 @@ export class RefusedWrites {
     }
     const key = JSON.stringify(identity)
     const nowMs = this.#clock.monotonicMs()
-    const graceMs = isRetriable(errorCode) ? (GRACE_MS.get(errorCode) ?? FAILOVER_MS) : 0
+    const graceMs = isRetriable(errorCode) ? (GRACE_MS_BY_ERROR.get(errorCode) ?? FAILOVER_MS) : 0
     const existing = this.#streaks.get(key)
     const gapMsMax = graceMs === 0 ? RETENTION_MS : RETRY_GAP_MS_MAX
     const ongoing = existing && nowMs - existing.lastMs <= gapMsMax ? existing : undefined
@@ -165,10 +171,10 @@ export class RefusedWrites {
     const { clientId, host, principal, api, topic, error, message, count } = refusal
     // Quote the names, which come from clients, so that a line break in them cannot forge a log
     // line.
-    const where = topic === null ? '' : ` for topic ${JSON.stringify(topic)}`
-    const line = `Refused ${api} of the client ${JSON.stringify(clientId)} at ${host}${where} with ${error}: ${message}`
+    const topicSuffix = topic === null ? '' : ` for topic ${JSON.stringify(topic)}`
+    const line = `Refused ${api} of the client ${JSON.stringify(clientId)} at ${host}${topicSuffix} with ${error}: ${message}`
     const fields = { clientId, host, principal, api, topic, error, count }
-    this.#limiter.log('warn', 'request.write_refused', line, fields, key)
+    this.#logLimiter.log('warn', 'request.write_refused', line, fields, key)
   }
 }
 

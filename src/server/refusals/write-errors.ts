@@ -23,7 +23,7 @@ import type {
 import type { Decoded, Draft } from '../../wire/index.ts'
 
 export interface WriteError {
-  /** The topic's name, or its id if the id is unknown. Null if the request has no topic. */
+  /** The topic's name, or its id if no topic has that id. Null if the request has no topic. */
   readonly topic: string | null
   readonly errorCode: number
   readonly message?: string | null | undefined
@@ -52,12 +52,15 @@ export function* writeErrorsOf(
     case ProduceRequest.key: {
       const { responses } = response as Draft<typeof ProduceResponse>
       for (const { name, topicId, partitionResponses } of responses) {
-        const failed = partitionResponses.find(({ errorCode }) => !IGNORED_ERRORS.has(errorCode))
-        if (failed === undefined) continue
+        const failedPartition = partitionResponses.find(
+          ({ errorCode }) => !IGNORED_ERRORS.has(errorCode),
+        )
+        if (failedPartition === undefined) continue
         const topic = name || (topicId && (image.topics.byId(topicId)?.name ?? topicId)) || ''
         // The error of the first invalid record is more specific than the batch's error message.
-        const message = failed.recordErrors?.[0]?.batchIndexErrorMessage ?? failed.errorMessage
-        yield { topic, errorCode: failed.errorCode, message }
+        const message =
+          failedPartition.recordErrors?.[0]?.batchIndexErrorMessage ?? failedPartition.errorMessage
+        yield { topic, errorCode: failedPartition.errorCode, message }
       }
       return
     }
@@ -70,8 +73,9 @@ export function* writeErrorsOf(
     }
     case FindCoordinatorRequest.key: {
       const { keyType } = request as Decoded<typeof FindCoordinatorRequest>
-      const found = response as Draft<typeof FindCoordinatorResponse>
-      const { errorCode = 0, errorMessage } = found.coordinators?.[0] ?? found
+      const coordinatorResponse = response as Draft<typeof FindCoordinatorResponse>
+      const { errorCode = 0, errorMessage } =
+        coordinatorResponse.coordinators?.[0] ?? coordinatorResponse
       if (keyType === TRANSACTION_KEY_TYPE && errorCode !== 0)
         yield { topic: null, errorCode, message: errorMessage }
       return
@@ -85,10 +89,11 @@ export function* writeErrorsOf(
       // Later versions come from brokers, which pass the error on in their response to the Produce.
       const { resultsByTopicV3AndBelow = [] } = response as Draft<typeof AddPartitionsToTxnResponse>
       for (const { name, resultsByPartition } of resultsByTopicV3AndBelow) {
-        const failed = resultsByPartition.find(
+        const failedPartition = resultsByPartition.find(
           (result) => !IGNORED_ERRORS.has(result.partitionErrorCode),
         )
-        if (failed !== undefined) yield { topic: name, errorCode: failed.partitionErrorCode }
+        if (failedPartition !== undefined)
+          yield { topic: name, errorCode: failedPartition.partitionErrorCode }
       }
     }
   }

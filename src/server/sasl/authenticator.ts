@@ -1,6 +1,7 @@
 /**
  * The SASL state machine of one connection (SaslServerAuthenticator in Apache Kafka). It sees each
- * frame before the dispatcher does.
+ * frame (a size-prefixed request) before the request dispatcher does. "Login" in this file means a
+ * client's authentication or re-authentication.
  *
  *     new --SaslHandshake--> exchanging --last message--> open --SaslHandshake (KIP-368)--> exchanging
  *
@@ -29,29 +30,36 @@ import type { SaslMessage } from './sasl-frames.ts'
 
 const LOGIN_MS_MAX = 10_000
 const REAUTH_INTERVAL_MS_MIN = 1_000
-/** Some clients pass the lifetime to `setTimeout`, which fires at once above 2^31 ms. */
+/**
+ * The longest session lifetime. Some clients pass the lifetime to `setTimeout`, which fires at once
+ * above 2^31 ms.
+ */
 const LIFETIME_MS_MAX = 24 * 24 * 60 * 60 * 1000
 /** A client may repeat ApiVersions if its version was too new for us. */
-const API_VERSIONS_TRIES = 3
+const API_VERSIONS_ATTEMPTS_MAX = 3
 
 /** The operations that the authenticator needs from its connection. */
 export interface SaslConnection {
   readonly transferredBytes: number
+  /** Limits the request size during authentication. Null restores the normal limit. */
   setLoginFrameLimit(sizeBytesMax: number | null): void
   closeAfterPendingResponses(): void
   destroy(): void
   onceClosed(handler: () => void): void
 }
 
-interface Exchanging {
+interface ExchangingState {
   readonly name: 'exchanging'
+  /** The mechanism that the client chose, with the listener's settings for it. */
   readonly offer: Offer
+  /** True after SaslHandshake version 0, whose tokens are not wrapped in SaslAuthenticate. */
   readonly usesRawTokens: boolean
+  /** Evaluates the client's next token, like `SaslServer.evaluateResponse` in Java. */
   readonly step: ServerStep
 }
 
-type State = { readonly name: 'new' | 'open' | 'closing' } | Exchanging
-type Response = Buffer[] | null
+type State = { readonly name: 'new' | 'open' | 'closing' } | ExchangingState
+type EncodedResponse = Buffer[] | null
 
 export class Authenticator {
   readonly #sasl: ListenerSasl
@@ -59,25 +67,31 @@ export class Authenticator {
   readonly #connection: SaslConnection
   #session: Session
   #state: State = { name: 'new' }
-  #apiVersionsLeft = API_VERSIONS_TRIES
+  #apiVersionsLeft = API_VERSIONS_ATTEMPTS_MAX
   #loginTimer: Timer
-  /** These two use the monotonic clock, so that a clock change cannot extend a session. */
+  /**
+   * This and `#lastReauthMs` use the monotonic clock, so that a clock change cannot extend a
+   * session.
+   */
   #sessionEndMs = Infinity
   #lastReauthMs = -Infinity
-  #isReported = false
+  #isFailureReported = false
 
-  /** @param acceptedMs monotonic time of the TCP accept: a TLS handshake counts towards the deadline */
+  /**
+   * @param acceptedMs monotonic time of the TCP accept, so that a TLS handshake counts towards the
+   *   authentication timeout
+   */
   constructor(
     sasl: ListenerSasl,
     clock: Clock,
     connection: SaslConnection,
-    anonymous: Session,
+    anonymousSession: Session,
     acceptedMs = clock.monotonicMs(),
   ) {
     this.#sasl = sasl
     this.#clock = clock
     this.#connection = connection
-    this.#session = anonymous
+    this.#session = anonymousSession
     this.#loginTimer = this.#beginLogin(acceptedMs)
     connection.onceClosed(() => {
       // After a failed authentication the timer keeps running, so that it disconnects a client that
@@ -95,7 +109,7 @@ export class Authenticator {
   }
 
   /** Returns the response to a frame, or null if the dispatcher may handle the frame. */
-  intercept(frame: Buffer): Promise<Response> | null {
+  intercept(frame: Buffer): Promise<EncodedResponse> | null {
     if (this.#mayDispatch(frame)) return null
     return this.#respond(frame).catch((error: unknown) => {
       if (!(error instanceof WireError)) throw error
@@ -105,15 +119,16 @@ export class Authenticator {
 
   /** Counts and logs a failed login, at most once for a connection. */
   reportFailure(reason: string): void {
-    if (this.#isReported) return
-    this.#isReported = true
-    const result = this.#isReauthentication
+    if (this.#isFailureReported) return
+    this.#isFailureReported = true
+    const metricName = this.#isReauthentication
       ? 'failed_reauthentication_total'
       : 'failed_authentication_total'
-    this.#sasl.report.fail(result, this.#session, reason)
+    this.#sasl.report.fail(metricName, this.#session, reason)
   }
 
   get #isReauthentication(): boolean {
+    // `proof` is the method by which the session's principal was authenticated.
     return this.#session.proof !== 'none'
   }
 
@@ -122,8 +137,8 @@ export class Authenticator {
       return this.#clock.monotonicMs() < this.#sessionEndMs && !this.#startsReauthentication(frame)
     const isAllowed = this.#state.name === 'new' && this.#apiVersionsLeft > 0
     if (!isAllowed || apiKeyOf(frame) !== ApiVersionsRequest.key) return false
-    const isTooNew = frame.readInt16BE(2) > ApiVersionsRequest.versions[1]
-    this.#apiVersionsLeft = isTooNew ? this.#apiVersionsLeft - 1 : 0
+    const isVersionTooNew = frame.readInt16BE(2) > ApiVersionsRequest.versions[1]
+    this.#apiVersionsLeft = isVersionTooNew ? this.#apiVersionsLeft - 1 : 0
     return true
   }
 
@@ -137,7 +152,7 @@ export class Authenticator {
     return this.#clock.monotonicMs() - this.#lastReauthMs >= REAUTH_INTERVAL_MS_MIN
   }
 
-  async #respond(frame: Buffer): Promise<Response> {
+  async #respond(frame: Buffer): Promise<EncodedResponse> {
     const state = this.#state
     if (state.name === 'closing') return null
     if (state.name === 'exchanging') {
@@ -151,7 +166,7 @@ export class Authenticator {
       )
     }
     if (state.name === 'open') {
-      if (!this.#startsReauthentication(frame)) return this.#expire()
+      if (!this.#startsReauthentication(frame)) return this.#closeExpiredSession()
       this.#lastReauthMs = this.#clock.monotonicMs()
       this.#loginTimer = this.#beginLogin(this.#lastReauthMs)
     }
@@ -172,7 +187,7 @@ export class Authenticator {
     )
   }
 
-  async #handshake(frame: Buffer): Promise<Response> {
+  async #handshake(frame: Buffer): Promise<EncodedResponse> {
     const { api, header, body, version } = decodeLoginRequest(frame)
     if (api.key !== SaslHandshakeRequest.key) {
       return this.#failLogin(
@@ -183,7 +198,7 @@ export class Authenticator {
     const { mechanism } = SaslHandshakeRequest.decode(body, version)
     const { offers } = this.#sasl.settings()
     const mechanisms = offers.map((offer) => offer.mechanism)
-    const response = (errorCode: number): Response =>
+    const response = (errorCode: number): EncodedResponse =>
       encodeResponse(SaslHandshakeResponse, version, header.correlationId, {
         errorCode,
         mechanisms,
@@ -204,7 +219,7 @@ export class Authenticator {
     return response(errorCodes.NONE)
   }
 
-  async #exchange(state: Exchanging, message: SaslMessage): Promise<Response> {
+  async #exchange(state: ExchangingState, message: SaslMessage): Promise<EncodedResponse> {
     const stepResult = await state.step(message.bytes)
     if (stepResult.kind === 'unavailable') return this.#failLogin(stepResult.reason, null)
     if (stepResult.kind === 'challenge') {
@@ -228,10 +243,10 @@ export class Authenticator {
 
   /** Begins the session, and returns its lifetime; 0 means unlimited. */
   #openSession(login: Login, { sessionMsMax }: Offer): number {
-    const result = this.#isReauthentication
+    const metricName = this.#isReauthentication
       ? 'successful_reauthentication_total'
       : 'successful_authentication_total'
-    this.#sasl.report.count(result, this.#session)
+    this.#sasl.report.count(metricName, this.#session)
     const wallMs = this.#clock.wallMs()
     const remainingMs = Math.max(1, Math.floor(Math.min(sessionMsMax, login.expiresAtMs - wallMs)))
     const lifetimeMs = remainingMs === Infinity ? Infinity : Math.min(remainingMs, LIFETIME_MS_MAX)
@@ -243,15 +258,15 @@ export class Authenticator {
     return lifetimeMs === Infinity ? 0 : lifetimeMs
   }
 
-  #expire(): null {
+  #closeExpiredSession(): null {
     const reason = `the session of ${this.#session.principal} has expired and was not renewed`
     this.#sasl.report.fail('expired_connections_killed_count', this.#session, reason)
-    this.#isReported = true
+    this.#isFailureReported = true
     this.#close()
     return null
   }
 
-  #failLogin(reason: string, response: Response): Promise<Response> {
+  #failLogin(reason: string, response: EncodedResponse): Promise<EncodedResponse> {
     this.reportFailure(reason)
     this.#close()
     return this.#afterFailureDelay(response)
@@ -262,7 +277,7 @@ export class Authenticator {
     this.#connection.closeAfterPendingResponses()
   }
 
-  #afterFailureDelay(response: Response): Promise<Response> {
+  #afterFailureDelay(response: EncodedResponse): Promise<EncodedResponse> {
     const { failureDelayMs } = this.#sasl.settings()
     return new Promise((resolve) => this.#clock.after(failureDelayMs, () => resolve(response)))
   }

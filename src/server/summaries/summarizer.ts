@@ -18,7 +18,7 @@ import type { Broker } from '../services.ts'
 type Request = Decoded<typeof ProduceRequest>
 
 export interface BatchSummaries {
-  /** By the `records` of the request. */
+  /** Keyed by the `records` buffer of each partition in the request. */
   readonly byRecords: ReadonlyMap<Buffer | null, BatchSummary>
   /** The time that the threads have used. */
   readonly spentMs: number
@@ -28,7 +28,10 @@ export function openSummaryPool({ openJobPool }: Io): JobPool | null {
   return openJobPool?.({ job: summarizeBatch, entry: threadEntry('summaries/worker') }) ?? null
 }
 
-/** Offers the request's compressed batches to the threads. Null if they take none. */
+/**
+ * Submits the request's compressed batches to the worker threads. Returns null if the pool accepts
+ * none of them.
+ */
 export function summarizeInThreads(
   broker: Broker,
   request: Request,
@@ -40,7 +43,7 @@ export function summarizeInThreads(
   for (const { name, topicId, partitionData } of request.topicData) {
     for (const { records } of partitionData) {
       if (records === null || !isCompressedBatch(records)) continue
-      // Only a topic's writers may occupy the threads.
+      // Only a client with WRITE on the topic may use the worker threads.
       if (authorizeTopicRef(broker, name === '' ? { topicId } : { name }, authorizeTopic) !== 0)
         break
       jobs ??= new SummaryJobs()
@@ -53,19 +56,19 @@ export function summarizeInThreads(
 class SummaryJobs implements BatchSummaries {
   readonly byRecords = new Map<Buffer | null, BatchSummary>()
   spentMs = 0
-  #openCount = 0
+  #pendingJobCount = 0
   #resolve: ((summaries: BatchSummaries) => void) | null = null
 
   offer(pool: JobPool, records: Buffer): void {
     const done: JobDone = (result, spentMs) => {
       if (result !== null) this.byRecords.set(records, result as BatchSummary)
       this.spentMs += spentMs
-      if (--this.#openCount === 0) this.#resolve?.(this)
+      if (--this.#pendingJobCount === 0) this.#resolve?.(this)
     }
-    if (pool.offer(records, done)) this.#openCount += 1
+    if (pool.offer(records, done)) this.#pendingJobCount += 1
   }
 
   whenDone(): Promise<BatchSummaries> | null {
-    return this.#openCount === 0 ? null : new Promise((resolve) => (this.#resolve = resolve))
+    return this.#pendingJobCount === 0 ? null : new Promise((resolve) => (this.#resolve = resolve))
   }
 }

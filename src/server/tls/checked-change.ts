@@ -12,13 +12,14 @@ interface ConfigResource {
   readonly resourceName: string
 }
 
-interface Result extends ConfigResource {
+interface ResourceResult extends ConfigResource {
   readonly errorCode: number
   readonly errorMessage: string | null
 }
 
 type ConfigValues = ReadonlyMap<string, string>
 
+/** The operations that differ between AlterConfigs and IncrementalAlterConfigs. */
 export interface ConfigChange<R> {
   /** The changed keys (null: removed), or the error for a malformed change. */
   changesOf(
@@ -29,7 +30,7 @@ export interface ConfigChange<R> {
   forwardToController(
     resources: R[],
     validateOnly: boolean,
-  ): Promise<{ readonly responses: readonly Result[] }>
+  ): Promise<{ readonly responses: readonly ResourceResult[] }>
 }
 
 /**
@@ -44,29 +45,29 @@ export function forwardWithSecurityCheck<R extends ConfigResource>(
   const { nodeId, checkSecurity } = services
   const isThisBroker = ({ resourceType, resourceName }: ConfigResource): boolean =>
     resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
-  const thisBroker = resources.find(isThisBroker)
-  if (thisBroker === undefined || !checkSecurity)
+  const thisBrokerResource = resources.find(isThisBroker)
+  if (thisBrokerResource === undefined || !checkSecurity)
     return change.forwardToController(resources, validateOnly)
 
-  const validateThisBroker = async (): Promise<Result | null> => {
+  const validateThisBroker = async (): Promise<ResourceResult | null> => {
     // Let the controller validate the change first, so that only an authorized client can make this
     // broker open a file.
-    const [dryRunResult] = (await change.forwardToController([thisBroker], true)).responses
+    const [dryRunResult] = (await change.forwardToController([thisBrokerResource], true)).responses
     if (dryRunResult?.errorCode) return dryRunResult
-    const changes = change.changesOf(thisBroker, services.image().configs.ofBroker(nodeId))
+    const changes = change.changesOf(thisBrokerResource, services.image().configs.ofBroker(nodeId))
     const errorMessage = 'code' in changes ? null : await checkSecurity(changes)
     if (errorMessage === null) return null
-    const { resourceType, resourceName } = thisBroker
+    const { resourceType, resourceName } = thisBrokerResource
     const error = errorFields({ code: errorCodes.INVALID_REQUEST, message: errorMessage })
     return { resourceType, resourceName, ...error }
   }
   return validateThisBroker().then(async (errorResult) => {
     if (errorResult === null) return change.forwardToController(resources, validateOnly)
-    const others = resources.filter((resource) => !isThisBroker(resource))
+    const otherResources = resources.filter((resource) => !isThisBroker(resource))
     return {
       responses: [
         errorResult,
-        ...(await change.forwardToController(others, validateOnly)).responses,
+        ...(await change.forwardToController(otherResources, validateOnly)).responses,
       ],
     }
   })

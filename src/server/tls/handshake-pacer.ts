@@ -12,13 +12,13 @@ const COST_MS = 50
 
 export class HandshakeRateLimiter {
   readonly #clock: Clock
-  /** By address. The address that was served last is at the end. */
-  readonly #waiting = new Map<string, Set<() => void>>()
+  /** The queued handshakes of each address. The most recently served address is last. */
+  readonly #queuesByHost = new Map<string, Set<() => void>>()
   /**
    * A leaky bucket per address, stored as the time at which it will be empty. Each handshake adds
    * {@link COST_MS}.
    */
-  readonly #debtFreeAtMs = new Map<string, number>()
+  readonly #bucketEmptyAtMs = new Map<string, number>()
   #isScheduled = false
   #timer: Timer | null = null
 
@@ -28,44 +28,47 @@ export class HandshakeRateLimiter {
 
   /** Calls `start` in a later event loop iteration, and charges the address for one handshake. */
   enqueue(host: string, start: () => void): void {
-    this.#waiting.set(host, (this.#waiting.get(host) ?? new Set()).add(start))
+    this.#queuesByHost.set(host, (this.#queuesByHost.get(host) ?? new Set()).add(start))
     this.#schedule()
   }
 
   cancel(host: string, start: () => void): void {
-    const queue = this.#waiting.get(host)
+    const queue = this.#queuesByHost.get(host)
     queue?.delete(start)
-    if (queue?.size === 0) this.#waiting.delete(host)
+    if (queue?.size === 0) this.#queuesByHost.delete(host)
   }
 
   charge(host: string, handshakes = 1): void {
     // The cap lets an address recover within seconds after it has stopped failing.
-    this.#setDebt(host, Math.min(this.#debtMs(host) + handshakes * COST_MS, 2 * BURST * COST_MS))
+    this.#setBucketLevel(
+      host,
+      Math.min(this.#bucketLevelMs(host) + handshakes * COST_MS, 2 * BURST * COST_MS),
+    )
   }
 
   /** Refunds the charge for a handshake that has succeeded. */
   refund(host: string): void {
-    this.#setDebt(host, this.#debtMs(host) - COST_MS)
+    this.#setBucketLevel(host, this.#bucketLevelMs(host) - COST_MS)
     this.#schedule()
   }
 
   /** Removes the addresses whose bucket is empty. Call it periodically. */
   prune(): void {
-    for (const host of this.#debtFreeAtMs.keys()) {
-      if (this.#debtMs(host) === 0) this.#debtFreeAtMs.delete(host)
+    for (const host of this.#bucketEmptyAtMs.keys()) {
+      if (this.#bucketLevelMs(host) === 0) this.#bucketEmptyAtMs.delete(host)
     }
   }
 
-  #debtMs(host: string): number {
-    return Math.max(0, (this.#debtFreeAtMs.get(host) ?? -Infinity) - this.#clock.monotonicMs())
+  #bucketLevelMs(host: string): number {
+    return Math.max(0, (this.#bucketEmptyAtMs.get(host) ?? -Infinity) - this.#clock.monotonicMs())
   }
 
-  #setDebt(host: string, debtMs: number): void {
-    this.#debtFreeAtMs.set(host, this.#clock.monotonicMs() + debtMs)
+  #setBucketLevel(host: string, levelMs: number): void {
+    this.#bucketEmptyAtMs.set(host, this.#clock.monotonicMs() + levelMs)
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0) return
+    if (this.#isScheduled || this.#queuesByHost.size === 0) return
     this.#isScheduled = true
     this.#timer?.cancel()
     this.#clock.soon(() => {
@@ -76,12 +79,12 @@ export class HandshakeRateLimiter {
   }
 
   #startNext(): boolean {
-    for (const [host, queue] of this.#waiting) {
+    for (const [host, queue] of this.#queuesByHost) {
       const [start] = queue
-      if (start === undefined || this.#debtMs(host) >= BURST * COST_MS) continue
+      if (start === undefined || this.#bucketLevelMs(host) >= BURST * COST_MS) continue
       queue.delete(start)
-      this.#waiting.delete(host)
-      if (queue.size > 0) this.#waiting.set(host, queue)
+      this.#queuesByHost.delete(host)
+      if (queue.size > 0) this.#queuesByHost.set(host, queue)
       this.charge(host)
       start()
       return true

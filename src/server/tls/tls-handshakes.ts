@@ -22,9 +22,13 @@ export interface TlsHandshakesOptions {
   readonly tls: ListenerTls
   /** No handshake starts before this resolves, when the node knows its dynamic TLS settings. */
   readonly ready: Promise<void>
-  /** @param principal the principal from the client's certificate, or null if there is none */
+  /**
+   * Called when a handshake has succeeded.
+   *
+   * @param principal the principal from the client's certificate, or null if there is none
+   */
   onSecure(connection: Connection, principal: string | null, acceptedMs: number): void
-  /** A connection has closed without `onSecure`. */
+  /** Called when a connection closes before `onSecure` was called for it. */
   onClosed(host: string): void
 }
 
@@ -70,21 +74,22 @@ export class TlsHandshakes {
     const acceptedMs = io.clock.monotonicMs()
     // A peer that sends no ClientHello is a health check or another node's liveness probe, and is
     // not logged.
-    let failureAtDeadline: Failure | null = null
-    const deadline = io.clock.after(HANDSHAKE_MS_MAX, () => this.#drop(peer, failureAtDeadline))
+    let failureOnTimeout: Failure | null = null
+    const timeoutTimer = io.clock.after(HANDSHAKE_MS_MAX, () => this.#drop(peer, failureOnTimeout))
     const start = (): void => peer.handshake(tls.options)
     const enqueue = (): void => {
-      failureAtDeadline = TIMED_OUT
+      failureOnTimeout = TIMED_OUT
       if (this.#pending.has(peer)) this.rateLimiter.enqueue(host, start)
     }
     this.#pending.set(peer, () => {
-      deadline.cancel()
+      timeoutTimer.cancel()
       this.rateLimiter.cancel(host, start)
     })
     peer.watch({
       onHello: () => void ready.then(enqueue),
       onFailure: (failure) => this.#drop(peer, failure),
-      onSecure: (connection) => this.#finish(peer, connection, acceptedMs),
+      onSecure: (connection) => this.#completeHandshake(peer, connection, acceptedMs),
+      // After the handshake, the peer tried to renegotiate or violated the TLS protocol.
       onViolation: (failure) => {
         this.rateLimiter.charge(host, RENEGOTIATION_COST_HANDSHAKES)
         this.#report(peer, failure)
@@ -96,7 +101,7 @@ export class TlsHandshakes {
     for (const peer of this.#pending.keys()) this.#drop(peer, null)
   }
 
-  #finish(peer: TlsPeer, connection: Connection, acceptedMs: number): void {
+  #completeHandshake(peer: TlsPeer, connection: Connection, acceptedMs: number): void {
     const { protocol, tls } = this.#options
     // On SASL_SSL the principal comes from SASL, not from the certificate.
     const certificate = protocol === 'SSL' ? (connection.peerCertificate ?? null) : null
