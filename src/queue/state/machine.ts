@@ -3,12 +3,16 @@
  * pausing, schedules and the dead-letter lock. It is a deterministic state machine: every client
  * applies the same changes in the same order. ../README.md says how the features use them.
  *
- * Changes and snapshots are stored, so their fields keep their names and meanings.
+ * Changes and snapshots are persisted as JSON, so their types and fields must not be renamed or
+ * change their meaning.
  */
 import { crc32c, present } from '../../base/index.ts'
 import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
 
-/** Identifies a job. All its copies have the same id and deduplication claim. */
+/**
+ * Identifies a job. A job is written as a new record (a copy) at each retry or move. All its copies
+ * have the same id and `claim`, which is a deduplication key with a time window.
+ */
 export type JobRef = Pick<JobRecord, 'id' | 'claim' | 'dueMs'>
 
 /** Includes a CRC of the value, because another producer may reuse the id for a new job. */
@@ -17,7 +21,10 @@ type FinishedJob = JobRef & { readonly valueCrc: number }
 /** What a worker does with a delivered job. `return` means to requeue it without running it. */
 export type Verdict = 'run' | 'drop' | 'return'
 
-/** By partition, named with its topic's id: the offset after the last job that a worker has taken. */
+/**
+ * For each partition (named by topic id and index), the offset after the last job that a worker has
+ * taken, that is, acquired in order to run it.
+ */
 export type TakenEnds = ReadonlyArray<readonly [partition: string, end: number]>
 
 export type Timing =
@@ -27,8 +34,8 @@ export type Timing =
 /** The first job with a deduplication key. Later ones within its time window are duplicates. */
 interface Winner extends Omit<DedupClaim, 'key'> {
   /**
-   * When this entry expires. Null until the job has started: a duplicate may be queued just as
-   * long.
+   * When this entry expires. Null until the job has started, because a duplicate may wait in the
+   * queue as long as the job itself.
    */
   forgetMs: number | null
 }
@@ -42,7 +49,7 @@ interface Discard {
    */
   readonly status: 'cancelling' | 'waiting' | 'dropped'
   readonly dueMs: number
-  /** When this entry expires. Null: not before a worker has dropped the job. */
+  /** When this entry expires. If null, the entry is kept until a worker has dropped the job. */
   readonly forgetMs: number | null
 }
 
@@ -53,37 +60,44 @@ export interface StoredSchedule {
   /** Null if the timing has no more due times. */
   nextDueMs: number | null
   lastDueMs: number | null
-  /** A worker has begun to add the job for `nextDueMs`. */
+  /** True once a worker has reserved the right to add the job for `nextDueMs`. */
   isReserved: boolean
-  /**
-   * The log offsets of the change that set the timing, and of the last change to `nextDueMs` or
-   * `isReserved`.
-   */
+  /** The log offset of the change that set `timing`. */
   readonly timingVersion: number
+  /** The log offset of the last change to `nextDueMs` or `isReserved`. */
   version: number
 }
 
 export interface QueueState {
+  /** The first job for each deduplication key, by that key. */
   readonly winners: Map<string, Winner>
-  /** By {@link discardKey} or {@link finishedKey}. */
+  /** The jobs that must not start, by {@link discardKey} or {@link finishedKey}. */
   readonly discards: Map<string, Discard>
+  /** See {@link TakenEnds}. */
   readonly takenEnds: Map<string, number>
   readonly schedules: Map<string, StoredSchedule>
   /** Members of the share group that have seen `asksForAll`, oldest first. */
   readonly members: Set<string>
-  /** Workers commit `take` before every job, not only before deduplicated ones. Never reset. */
+  /**
+   * If true, workers must commit a `take` change before starting any job, not only a deduplicated
+   * one. Set by the first pause or cancellation, and never reset.
+   */
   asksForAll: boolean
   isPaused: boolean
   /** The offset of the last change to a schedule or to `isPaused`. */
   schedulesVersion: number
-  /** Who is retrying or deleting dead letters, and the offset of the lock's last renewal. */
+  /**
+   * The dead-letter lock: the client that is retrying or deleting dead letters, and the offset of
+   * the lock's last renewal.
+   */
   letterLock: { readonly owner: string; readonly version: number } | null
+  /** When expired entries were last removed from `winners` and `discards`. */
   sweptMs: number
   /** How many entries of `winners` were evicted early, because there were too many. */
   overflowCount: number
 }
 
-/** About 200 MB in each worker. */
+/** The limit on tracked deduplication keys. That many take about 200 MB in each worker. */
 export const WINNERS_MAX = 1_000_000
 export const SCHEDULES_MAX = 10_000
 /** A group has at most 1,000 members. One that is evicted from the set enrols again. */
@@ -109,8 +123,8 @@ export function initialState(): QueueState {
 }
 
 /**
- * Each must tolerate being applied twice, because a caller retries a commit whose response was
- * lost.
+ * The state machine's commands, by change type. Each must tolerate being applied twice, because a
+ * caller retries a commit whose response was lost.
  */
 const CHANGES = {
   /** Records the deduplication claims of jobs that have been written. */
@@ -118,32 +132,39 @@ const CHANGES = {
     for (const job of jobs) claim(state, job)
   },
 
-  /** A worker asks whether it may start these jobs. */
+  /** A worker's request to start these jobs. Returns a verdict for each. */
   take(
     state: QueueState,
     { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: TakenEnds; nowMs: number },
   ): Verdict[] {
     if (state.isPaused) return jobs.map(() => 'return')
-    noteTaken(state, ends)
+    advanceTakenEnds(state, ends)
     const verdicts = jobs.map((job) => take(state, job, nowMs))
-    sweep(state, nowMs)
+    removeExpiredEntries(state, nowMs)
     return verdicts
   },
 
-  /** A handler has succeeded after its job's lock had expired, so other workers may have copies. */
+  /**
+   * Marks a job as finished whose handler succeeded after its acquisition lock had expired, so that
+   * other workers drop the redelivered copies.
+   */
   finish(state: QueueState, { job, nowMs }: { job: FinishedJob; nowMs: number }): void {
     const forgetMs = nowMs + DISCARD_RETENTION_MS
     state.discards.set(finishedKey(job), { status: 'dropped', dueMs: 0, forgetMs })
-    sweep(state, nowMs)
+    removeExpiredEntries(state, nowMs)
   },
 
+  /** Makes workers request permission for every job: see {@link QueueState.asksForAll}. */
   askForAll(state: QueueState): void {
     state.asksForAll = true
   },
 
-  /** These members check every job from now on. `ends` covers the jobs that they took unchecked. */
+  /**
+   * Records that these share group members commit `take` before every job from now on. `ends`
+   * covers the jobs that they started without doing so.
+   */
   enrol(state: QueueState, { members, ends }: { members: readonly string[]; ends: TakenEnds }) {
-    noteTaken(state, ends)
+    advanceTakenEnds(state, ends)
     for (const member of members) state.members.add(member)
     for (const member of state.members) {
       if (state.members.size <= MEMBERS_MAX) break
@@ -157,6 +178,7 @@ const CHANGES = {
     state.schedulesVersion = offset
   },
 
+  /** Phase one of a cancellation: prevents the job's copies from starting. */
   beginCancel(state: QueueState, { jobs, nowMs }: { jobs: readonly JobRef[]; nowMs: number }) {
     for (const job of jobs) {
       if (state.discards.has(discardKey(job))) continue
@@ -165,7 +187,10 @@ const CHANGES = {
     }
   },
 
-  /** Returns whether the job is cancelled. If so, its duplicates must not take its place. */
+  /**
+   * Phase two of a cancellation. `isWaiting` is true if the caller found that no copy has started.
+   * Returns whether the job is cancelled. If so, its duplicates are too, so that none runs instead.
+   */
   endCancel(
     state: QueueState,
     change: { jobs: readonly JobRef[]; duplicates: readonly JobRef[]; isWaiting: boolean },
@@ -188,13 +213,13 @@ const CHANGES = {
     offset: number,
   ): boolean {
     const { name, timing, value, nextDueMs } = change
-    const known = state.schedules.get(name)
-    if (known === undefined && state.schedules.size >= SCHEDULES_MAX) return false
-    if (known !== undefined && isSameTiming(known.timing, timing)) {
-      known.value = value
+    const existing = state.schedules.get(name)
+    if (existing === undefined && state.schedules.size >= SCHEDULES_MAX) return false
+    if (existing !== undefined && isSameTiming(existing.timing, timing)) {
+      existing.value = value
       return true
     }
-    const lastDueMs = known?.lastDueMs ?? null
+    const lastDueMs = existing?.lastDueMs ?? null
     const versions = { timingVersion: offset, version: offset }
     state.schedules.set(name, {
       timing,
@@ -213,7 +238,10 @@ const CHANGES = {
     return state.schedules.delete(name)
   },
 
-  /** Returns true to the one worker that shall add the job for this due time. */
+  /**
+   * A compare-and-set on `version`. Returns true to the one worker that may add the job for this
+   * due time.
+   */
   reserveDueTime(
     state: QueueState,
     { name, version, dueMs }: { name: string; version: number; dueMs: number },
@@ -249,7 +277,10 @@ const CHANGES = {
     schedule.version = state.schedulesVersion = offset
   },
 
-  /** @param change `version` is that of an expired lock to take over, or null */
+  /**
+   * Tries to acquire the dead-letter lock, and returns true on success. `change.version` is the
+   * version of an expired lock to take over, or null.
+   */
   lockLetters(
     state: QueueState,
     change: { owner: string; version: number | null },
@@ -304,8 +335,8 @@ export function isFinished(state: Readonly<QueueState>, job: JobRecord): boolean
 }
 
 /**
- * Differs from {@link discardKey}, which would also drop later jobs of another producer with that
- * id.
+ * The key of a finished job in `discards`. It includes the value's CRC, because {@link discardKey}
+ * alone would also match a later job for which another producer reuses the id.
  */
 function finishedKey(job: FinishedJob): string {
   return `finished ${job.valueCrc} ${discardKey(job)}`
@@ -342,7 +373,7 @@ function claim(state: QueueState, job: JobRef): void {
 function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
   claim(state, job)
   if (state.discards.has(discardKey(job))) {
-    // The caller of `cancel` may have died before its last step.
+    // Complete the cancellation, because the client may have died before it committed `endCancel`.
     cancel(state, job)
     const forgetMs = nowMs + DISCARD_RETENTION_MS
     state.discards.set(discardKey(job), { status: 'dropped', dueMs: 0, forgetMs })
@@ -359,7 +390,8 @@ function cancel(state: QueueState, job: JobRef): void {
   }
   const winner = winnerOf(state, job)
   if (winner === null) return
-  // A caller-chosen id is free again. The key of a scheduled run or a dead letter stays taken.
+  // A job id that the caller chose may be reused after a cancellation. The deduplication key of a
+  // scheduled run or a retried dead letter stays in use.
   if (present(job.claim, 'A winner has a claim').key === job.id) state.winners.delete(job.id)
   else winner.forgetMs ??= winner.untilMs + DISCARD_RETENTION_MS
 }
@@ -370,13 +402,13 @@ function winnerOf({ winners }: QueueState, { claim }: JobRef): Winner | null {
   return winner !== undefined && winner.token === claim?.token ? winner : null
 }
 
-function noteTaken({ takenEnds }: QueueState, ends: TakenEnds): void {
+function advanceTakenEnds({ takenEnds }: QueueState, ends: TakenEnds): void {
   for (const [partition, end] of ends) {
     takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
   }
 }
 
-function sweep(state: QueueState, nowMs: number): void {
+function removeExpiredEntries(state: QueueState, nowMs: number): void {
   if (Math.abs(nowMs - state.sweptMs) < SWEEP_INTERVAL_MS) return
   state.sweptMs = nowMs
   for (const entries of [state.winners, state.discards]) {

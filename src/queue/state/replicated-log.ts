@@ -1,4 +1,7 @@
-/** Loads the replicated log at its first use, so that a queue without shared state does not pay for it. */
+/**
+ * Imports the replicated log module lazily, to save its load time in a queue that never uses shared
+ * state (deduplication, cancellation, pausing or schedules).
+ */
 import type * as Replicated from '../../replicated/client/index.ts'
 
 let loading: Promise<typeof Replicated> | undefined

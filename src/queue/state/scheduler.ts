@@ -1,8 +1,9 @@
 /**
  * Adds the jobs of a queue's schedules. Every worker runs a scheduler.
  *
- * A worker reserves a due time, writes its job, and then advances the schedule. If it dies in
- * between, another writes the job again. Both jobs have the same deduplication key, so only one
+ * Schedules are kept in the queue's shared state, a replicated state machine (machine.ts). A worker
+ * reserves a schedule's due time there, writes the job, and then advances the schedule. If it dies
+ * in between, another writes the job again. Both jobs have the same deduplication key, so only one
  * runs.
  */
 import { Wakeup } from '../../io/index.ts'
@@ -18,8 +19,8 @@ import { dueTimeAfter, latestDueTime } from './timing.ts'
 /** How long a worker waits before it takes over a due time that another has reserved. */
 const TAKEOVER_MS = 5_000
 /** The longest sleep between two reads of the clock, which may jump. */
-const ROUND_MS = 1_000
-/** How often it reads the brokers' clock while nothing is due. */
+const SLEEP_MS_MAX = 1_000
+/** How often the scheduler reads the brokers' clock while nothing is due. */
 const CLOCK_SYNC_INTERVAL_MS = 600_000
 
 export class Scheduler {
@@ -28,14 +29,16 @@ export class Scheduler {
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
   /** By name: schedules that this worker skips until `endMs`, unless their version changes. */
-  readonly #waits = new Map<string, { readonly version: number; readonly endMs: number }>()
+  readonly #backoffs = new Map<string, { readonly version: number; readonly endMs: number }>()
+  /** The state's `schedulesVersion` when the schedules were last checked. */
   #seenVersion: number | undefined
-  /** Null if the application has set the option `now`. */
+  /** Null if the application supplies its own clock with the option `now`. */
   #clocks: LeaderClocks | null
-  #reading = { aheadMs: 0, readMs: -Infinity }
+  /** How far the broker's clock is ahead of the local one, and when that was measured. */
+  #clockSkew = { aheadMs: 0, readMs: -Infinity }
 
-  constructor(context: WorkerContext, shared: SharedState, hasOwnClock: boolean) {
-    this.#clocks = hasOwnClock ? null : new LeaderClocks(context.store)
+  constructor(context: WorkerContext, shared: SharedState, hasCustomClock: boolean) {
+    this.#clocks = hasCustomClock ? null : new LeaderClocks(context.store)
     this.#context = context
     this.#shared = shared
     this.#retries = new RetryTracker(
@@ -66,19 +69,21 @@ export class Scheduler {
   async #addDueJobs(): Promise<number> {
     const state = this.#shared.current
     this.#seenVersion = state?.schedulesVersion
-    for (const [name, { version }] of this.#waits) {
-      if (state?.schedules.get(name)?.version !== version) this.#waits.delete(name)
+    for (const [name, { version }] of this.#backoffs) {
+      if (state?.schedules.get(name)?.version !== version) this.#backoffs.delete(name)
     }
     if (state === null || state.isPaused || state.schedules.size === 0) return Infinity
-    let firstMs = Infinity
-    for (const it of state.schedules.values()) firstMs = Math.min(firstMs, it.nextDueMs ?? Infinity)
-    const nowMs = await this.#nowMs(firstMs)
+    let earliestDueMs = Infinity
+    for (const it of state.schedules.values())
+      earliestDueMs = Math.min(earliestDueMs, it.nextDueMs ?? Infinity)
+    const nowMs = await this.#nowMs(earliestDueMs)
     const adding: Array<Promise<void>> = []
-    let sleepMs = ROUND_MS
+    let sleepMs = SLEEP_MS_MAX
     for (const [name, schedule] of state.schedules) {
       const dueMs = schedule.nextDueMs ?? Infinity
       if (dueMs > nowMs) sleepMs = Math.min(sleepMs, dueMs - nowMs)
-      else if (this.#mayAddJob(name, schedule)) adding.push(this.#add(name, schedule, dueMs, nowMs))
+      else if (this.#mayAddJob(name, schedule))
+        adding.push(this.#addJob(name, schedule, dueMs, nowMs))
     }
     await Promise.all(adding)
     return adding.length > 0 ? 0 : sleepMs
@@ -92,51 +97,55 @@ export class Scheduler {
    */
   async #nowMs(dueMs: number): Promise<number> {
     const { client, layout } = this.#shared
-    const estimate = (): number => client.io.clock.wallMs() + this.#reading.aheadMs
+    const estimate = (): number => client.io.clock.wallMs() + this.#clockSkew.aheadMs
     if (this.#clocks === null) return estimate()
-    const isOld = client.nowMs() - this.#reading.readMs > CLOCK_SYNC_INTERVAL_MS
+    const isSkewStale = client.nowMs() - this.#clockSkew.readMs > CLOCK_SYNC_INTERVAL_MS
     if (this.#clocks.hasLocalClockJumped) this.#clocks = new LeaderClocks(this.#context.store)
-    else if (!isOld && estimate() < dueMs) return estimate()
+    else if (!isSkewStale && estimate() < dueMs) return estimate()
     const { partitions } = await client.topic(layout.delayed)
     const withLeader = partitions.filter(({ leaderId }) => leaderId >= 0)
-    // Use the leader of the lowest delay level, from which the probe record is removed soonest.
+    // Reading a broker's clock writes a probe record to the topic of delayed jobs. Use the leader
+    // of the lowest partition, which holds its records for the shortest time.
     const [lowest] = withLeader.sort((one, other) => one.partitionIndex - other.partitionIndex)
     const aheadMs = (await this.#clocks.aheadMs(lowest?.leaderId ?? -1)) ?? 0
-    this.#reading = { aheadMs, readMs: client.nowMs() }
+    this.#clockSkew = { aheadMs, readMs: client.nowMs() }
     return estimate()
   }
 
   #mayAddJob(name: string, { isReserved, version }: StoredSchedule): boolean {
-    if (isReserved && !this.#waits.has(name)) this.#wait(name, version, TAKEOVER_MS)
-    return (this.#waits.get(name)?.endMs ?? -Infinity) <= this.#shared.client.nowMs()
+    if (isReserved && !this.#backoffs.has(name)) this.#backOff(name, version, TAKEOVER_MS)
+    return (this.#backoffs.get(name)?.endMs ?? -Infinity) <= this.#shared.client.nowMs()
   }
 
-  #wait(name: string, version: number, waitMs: number): void {
-    this.#waits.set(name, { version, endMs: this.#shared.client.nowMs() + waitMs })
+  #backOff(name: string, version: number, waitMs: number): void {
+    this.#backoffs.set(name, { version, endMs: this.#shared.client.nowMs() + waitMs })
   }
 
-  /** Never rejects, so that one schedule cannot hold up the others. */
-  async #add(
+  /**
+   * Adds the job of a due schedule. Never rejects, so that one schedule cannot hold up the others.
+   */
+  async #addJob(
     name: string,
     schedule: StoredSchedule,
-    firstMs: number,
+    storedDueMs: number,
     nowMs: number,
   ): Promise<void> {
     const { store, stopping } = this.#context
     const { timing, timingVersion, version, isReserved, value } = schedule
     try {
-      // Keep a reserved due time, because its job may be stored already. Else skip to the latest.
-      const dueMs = isReserved ? firstMs : latestDueTime(timing, firstMs, nowMs)
+      // Keep a reserved due time, because its job may be stored already. Otherwise skip missed due
+      // times, and use the latest.
+      const dueMs = isReserved ? storedDueMs : latestDueTime(timing, storedDueMs, nowMs)
       const nextDueMs = dueTimeAfter(timing, dueMs)
       if (!(await this.#shared.commitIfOpen('reserveDueTime', { name, version, dueMs }))) return
       const id = `${name}@${new Date(dueMs).toISOString()}`
       const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
       const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
       await store.requeue(job)
-      const passed = { name, timingVersion, job: refOf(job), dueMs, nextDueMs }
-      await this.#shared.commitIfOpen('passDueTime', passed)
+      const change = { name, timingVersion, job: refOf(job), dueMs, nextDueMs }
+      await this.#shared.commitIfOpen('passDueTime', change)
     } catch (error) {
-      if (!stopping.aborted) this.#wait(name, version, this.#retries.onFailure(error))
+      if (!stopping.aborted) this.#backOff(name, version, this.#retries.onFailure(error))
     }
   }
 }

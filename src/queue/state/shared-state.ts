@@ -1,7 +1,8 @@
 /**
- * The client of a queue's shared state (machine.ts), which is a replicated state machine. Nothing
- * is opened or created before it is needed. A process that only adds jobs appends to the machine's
- * log, and never loads the state.
+ * The client of a queue's shared state (machine.ts): a replicated state machine that holds the
+ * deduplication keys, cancellations, schedules and paused flag. Nothing is opened or created before
+ * it is needed. A process that only adds jobs appends to the machine's log, and never loads the
+ * state.
  */
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -27,7 +28,7 @@ type Machine = ReplicatedMachine<QueueState, Change, unknown>
 /** A call that takes this long may be waiting for a topic that has been deleted. */
 const DELETION_CHECK_MS = 1_000
 /** How long a close waits for a snapshot that is being stored. */
-const CLOSING_MS = 5_000
+const CLOSE_GRACE_MS = 5_000
 
 const CHANGE_FORMAT = {
   encode: (change: Change) => JSON.stringify(change),
@@ -37,7 +38,7 @@ const CHANGE_FORMAT = {
 export class SharedState {
   readonly client: ClusterClient
   readonly layout: Layout
-  /** Called when the state has changed, or was loaded or unloaded. They must not throw. */
+  /** Called when the state has changed, or was loaded or unloaded. Listeners must not throw. */
   readonly listeners = new Set<() => void>()
   readonly #finder: TopicFinder
   readonly #machine: LazyHandle<Machine>
@@ -51,7 +52,8 @@ export class SharedState {
     this.layout = layout
     this.#finder = new TopicFinder(client, layout.state)
     const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
-      // Skip a stopped machine: it is reopened, which fails if the problem persists.
+      // Do not report that the machine has stopped: it is reopened, and that open fails if the
+      // problem persists.
       if (event !== 'log.machine.stopped') report?.(new QueueError('REFUSED', message))
     }
     this.#machine = new LazyHandle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
@@ -61,11 +63,11 @@ export class SharedState {
     })
     this.#claims = new Batcher(client.io.clock, (jobs) => {
       const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as Change)
-      return this.#useCreating(this.#log, (log) => log.commit(change))
+      return this.#useWithRetry(this.#log, (log) => log.commit(change))
     })
   }
 
-  /** This copy of the state, which may lag. Null unless it is open. */
+  /** The local copy of the state, which may lag. Null unless the state machine is open. */
   get current(): Readonly<QueueState> | null {
     try {
       return this.#machine.value?.state ?? null
@@ -84,20 +86,28 @@ export class SharedState {
    * whether its topic exists, chosen round-robin by this number
    */
   async refresh(round?: number): Promise<boolean> {
-    const isQuick = round !== undefined && this.#machine.value === null
-    const presence = isQuick ? await this.#finder.askOne(round) : await this.#dropIfDeleted()
+    const queriesOneBroker = round !== undefined && this.#machine.value === null
+    const presence = queriesOneBroker
+      ? await this.#finder.askOne(round)
+      : await this.#dropIfDeleted()
     if (typeof presence === 'string') return presence === 'absent'
     await this.#use(this.#machine, (machine) => machine.sync())
     return true
   }
 
-  /** Applies a change, and returns its result. The first one creates the state. Throws QueueError. */
+  /**
+   * Applies a change, and returns its result. The first commit creates the state's topics. Throws
+   * QueueError.
+   */
   commit<Type extends ChangeType>(type: Type, fields: FieldsOf<Type>): Promise<ResultOf<Type>> {
     const change = { type, ...fields }
-    return this.#useCreating(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>)
+    return this.#useWithRetry(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>)
   }
 
-  /** As {@link commit}, but never creates the state, which somebody may just have deleted. */
+  /**
+   * As {@link commit}, but never creates the state, which another client may just have deleted.
+   * Resolves with null if the state machine is not open.
+   */
   commitIfOpen<Type extends ChangeType>(
     type: Type,
     fields: FieldsOf<Type>,
@@ -117,13 +127,16 @@ export class SharedState {
     if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
   }
 
-  /** Records the deduplication claim of a job that has been written. Throws QueueError. */
+  /**
+   * Records the deduplication key and time window (the claim) of a job that has been written.
+   * Throws QueueError.
+   */
   claim(job: JobRef): Promise<unknown> {
     return this.#claims.add(refOf(job)).outcome
   }
 
   /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
-  async close(graceMs = CLOSING_MS): Promise<void> {
+  async close(graceMs = CLOSE_GRACE_MS): Promise<void> {
     this.#isClosed = true
     await Promise.all([this.#machine.close(graceMs), this.#log.close(graceMs)])
   }
@@ -149,30 +162,38 @@ export class SharedState {
     return machine
   }
 
-  /** A machine cannot tell a deleted topic from an outage, and would wait for ever. */
+  /**
+   * Closes the machine and the log if their topic was deleted or recreated. They cannot distinguish
+   * that from an outage, and would wait forever.
+   */
   async #dropIfDeleted(): Promise<TopicPresence> {
     const [machine, log] = [this.#machine.value, this.#log.value]
     const presence = await this.#finder.askAll()
-    const isGone = (topicId: Uuid) => typeof presence === 'string' || presence.topicId !== topicId
-    if (machine !== null && isGone(machine.log.topicId)) this.#machine.drop(machine)
-    if (log !== null && isGone(log.topicId)) this.#log.drop(log)
+    const isDeleted = (topicId: Uuid) =>
+      typeof presence === 'string' || presence.topicId !== topicId
+    if (machine !== null && isDeleted(machine.log.topicId)) this.#machine.drop(machine)
+    if (log !== null && isDeleted(log.topicId)) this.#log.drop(log)
     return presence
   }
 
-  /** Tries once more if the state was deleted or has failed. Every change may be applied twice. */
-  async #useCreating<T extends Closable, R>(
+  /**
+   * Like `#use`, but retries once if the handle was dropped meanwhile because the state was deleted
+   * or has failed. The retry is safe, because every change tolerates being applied twice.
+   */
+  async #useWithRetry<T extends Closable, R>(
     handle: LazyHandle<T>,
     call: (opened: T) => Promise<R>,
   ): Promise<R> {
-    const before = handle.value
+    const openedBefore = handle.value
     try {
       return await this.#use(handle, call)
     } catch (error) {
-      if (before === null || handle.value === before) throw error
+      if (openedBefore === null || handle.value === openedBefore) throw error
       return this.#use(handle, call)
     }
   }
 
+  /** Opens the handle if needed, runs `call` on it, and converts a LogError to a QueueError. */
   async #use<T extends Closable, R>(
     handle: LazyHandle<T>,
     call: (opened: T) => Promise<R>,
@@ -189,14 +210,14 @@ export class SharedState {
     } catch (cause) {
       if (!isLogError(cause)) throw cause
       if (opened !== null && cause.code === 'FAILED') handle.drop(opened)
-      throw new QueueError(codeOf(cause), `Cannot ${action}: ${cause.message}`, { cause })
+      throw new QueueError(toQueueErrorCode(cause), `Cannot ${action}: ${cause.message}`, { cause })
     } finally {
       timer.cancel()
     }
   }
 }
 
-function codeOf({ code }: LogError): QueueError['code'] {
+function toQueueErrorCode({ code }: LogError): QueueError['code'] {
   if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
   return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
 }

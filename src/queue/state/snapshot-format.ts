@@ -1,7 +1,7 @@
 /**
- * A snapshot is newline-delimited JSON. The first line has the state without its maps. Each other
- * line has the name of a map and some of its entries, because a single JSON text could exceed V8's
- * maximum string length.
+ * A snapshot of a queue's state machine (machine.ts) is newline-delimited JSON. The first line has
+ * the state without its maps. Each other line has the name of a map and some of its entries,
+ * because a single JSON text could exceed V8's maximum string length.
  */
 import { slices } from '../../base/index.ts'
 import { initialState } from './machine.ts'
@@ -13,18 +13,18 @@ const NEWLINE = 0x0a
 
 export const SNAPSHOT_FORMAT = {
   encode(state: QueueState): Buffer {
-    const rest = Object.entries(state).filter(([, value]) => !(value instanceof Map))
-    const lines = [lineOf({ ...Object.fromEntries(rest), members: [...state.members] })]
+    const otherFields = Object.entries(state).filter(([, value]) => !(value instanceof Map))
+    const lines = [encodeLine({ ...Object.fromEntries(otherFields), members: [...state.members] })]
     for (const name of MAPS) {
       for (const entries of slices<unknown>([...state[name]], ENTRIES_PER_LINE)) {
-        lines.push(lineOf([name, entries]))
+        lines.push(encodeLine([name, entries]))
       }
     }
     return Buffer.concat(lines)
   },
 
   decode(bytes: Buffer): QueueState {
-    const lines = linesOf(bytes)
+    const lines = decodeLines(bytes)
     const first = lines.next().value as { members: string[] }
     const state = { ...initialState(), ...first, members: new Set(first.members) }
     for (const line of lines) {
@@ -35,11 +35,11 @@ export const SNAPSHOT_FORMAT = {
   },
 }
 
-function lineOf(value: unknown): Buffer {
+function encodeLine(value: unknown): Buffer {
   return Buffer.from(`${JSON.stringify(value)}\n`)
 }
 
-function* linesOf(bytes: Buffer): Generator<unknown, void> {
+function* decodeLines(bytes: Buffer): Generator<unknown, void> {
   for (let start = 0, end = 0; (end = bytes.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
     yield JSON.parse(bytes.toString('utf8', start, end))
   }

@@ -10,12 +10,12 @@ import type { Timing } from './machine.ts'
 export function dueTimeAfter(timing: Timing, afterMs: number): number | null {
   if (timing.cron === null) return (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
   const { Cron } = loadPackage('croner') as typeof Croner
-  // Without a function to call, it only calculates, and sets no timer.
+  // Without a callback, Cron only calculates dates and starts no timer.
   const cron = new Cron(timing.cron, { timezone: timing.timeZone })
   return cron.nextRun(new Date(afterMs))?.getTime() ?? null
 }
 
-/** The last due time up to `nowMs`. `dueMs` is an earlier one, which may be years ago. */
+/** The last due time up to `nowMs`. `dueMs` is an earlier due time, which may be years ago. */
 export function latestDueTime(timing: Timing, dueMs: number, nowMs: number): number {
   let latestMs = dueMs
   // Binary search. Invariant: there is no due time in (endMs, nowMs].

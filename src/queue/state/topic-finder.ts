@@ -1,6 +1,6 @@
 /**
- * Checks whether the topic of a queue's shared state exists. All queues of a process share the
- * Metadata requests.
+ * Checks whether the topic that stores a queue's shared state (machine.ts) exists. All queues of a
+ * process share the Metadata requests.
  */
 import type { Uuid } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
@@ -29,42 +29,42 @@ export class TopicFinder {
     this.#topic = topic
   }
 
-  /** Asks one broker, chosen round-robin by `round`. Throws the client's errors. */
+  /** Queries one broker, chosen round-robin by `round`. Throws the client's errors. */
   async askOne(round: number): Promise<TopicPresence> {
-    const ids = await this.#knownBrokers()
-    return this.#ask(ids[round % ids.length] ?? -1)
+    const ids = await this.#getBrokerIds()
+    return this.#queryBroker(ids[round % ids.length] ?? -1)
   }
 
   /**
-   * Asks all brokers, because one may have stale metadata. Throws the client's errors if none
+   * Queries all brokers, because one may have stale metadata. Throws the client's errors if none
    * responds.
    */
   async askAll(): Promise<TopicPresence> {
-    const asked = (await this.#knownBrokers()).map((id) => this.#ask(id))
-    const first = await Promise.any(asked).catch(({ errors }: AggregateError) => {
+    const queries = (await this.#getBrokerIds()).map((id) => this.#queryBroker(id))
+    const first = await Promise.any(queries).catch(({ errors }: AggregateError) => {
       this.#brokerIds = []
       throw errors[0] ?? new KafkaError(errorCodes.BROKER_NOT_AVAILABLE, 'find a broker')
     })
     if (first !== 'absent') return first
-    const all = await Promise.all(
-      asked.map((it) => within(this.#client.io.clock, OTHER_RESPONSES_MS, it)),
+    const results = await Promise.all(
+      queries.map((it) => within(this.#client.io.clock, OTHER_RESPONSES_MS, it)),
     )
-    return all.find((it) => it !== null && it !== 'absent') ?? 'absent'
+    return results.find((it) => it !== null && it !== 'absent') ?? 'absent'
   }
 
-  async #knownBrokers(): Promise<readonly number[]> {
-    if (this.#brokerIds.length === 0) this.#noteBrokers(await this.#client.metadata([]))
+  async #getBrokerIds(): Promise<readonly number[]> {
+    if (this.#brokerIds.length === 0) this.#updateBrokerIds(await this.#client.metadata([]))
     return this.#brokerIds
   }
 
-  #noteBrokers({ brokers }: Decoded<typeof MetadataResponse>): void {
+  #updateBrokerIds({ brokers }: Decoded<typeof MetadataResponse>): void {
     this.#brokerIds = brokers.map(({ nodeId }) => nodeId).sort((one, other) => one - other)
   }
 
-  async #ask(brokerId: number): Promise<TopicPresence> {
+  async #queryBroker(brokerId: number): Promise<TopicPresence> {
     const node = await this.#client.node(brokerId)
     const response = await this.#batcherOf(node).add(this.#topic).outcome
-    this.#noteBrokers(response)
+    this.#updateBrokerIds(response)
     const topic = response.topics.find(({ name }) => name === this.#topic)
     if (topic === undefined || topic.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
       return 'absent'
