@@ -52,10 +52,11 @@ import { Trash } from './trash.ts'
 const CONCURRENT_PARTITIONS_MAX = 8
 
 export interface LogDirOptions extends LogManagerOptions {
-  /** This log dir's share of the open files. */
+  /** This log dir's share of the node's limit on open file descriptors. */
   readonly openFilesMax: number
   /** How many logs the node has, in all log dirs. */
   readonly logCount: () => number
+  /** Called with the name of a log in which damage (corrupt flushed bytes) was found. */
   readonly onDamage: (name: string) => void
   readonly onFailure: (dir: LogDir, error: LogError) => void
 }
@@ -76,7 +77,9 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   readonly journal: Journal | null
   readonly commitQueue: CommitQueue
-  /** A file that holds disk space, so that the node can still delete data on a full disk. */
+  /**
+   * A ballast file that reserves disk space, so that the node can still delete data on a full disk.
+   */
   readonly reserve: DiskReserve | null
   readonly flushTimes = new FlushTimes()
   /**
@@ -90,6 +93,7 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   readonly partitionRenamePermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   directoryId: Uuid | null = null
+  /** False for a log dir that holds only the metadata log. */
   holdsPartitions: boolean
   /** Whether the previous process shut down cleanly. */
   lastShutdown: CleanShutdown = { clean: false, brokerEpoch: null }
@@ -97,6 +101,10 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly #rawDisk: Disk
   readonly #flusher: Flusher
   readonly #directorySync = new CoalescingTask(() => this.disk.syncDirectory(this.path))
+  /**
+   * The names of stray directories: those that look like partitions, but are not replicas of this
+   * node.
+   */
   readonly #strays = new Set<string>()
   #unlock: (() => void) | null = null
 
@@ -195,8 +203,8 @@ export class LogDir implements LogEnv, LogDirStatus {
   }
 
   /**
-   * The directories that are not replicas of this node. Each is checked to still exist, because
-   * operators may remove them while the node runs.
+   * The names of the stray directories. Checks that each still exists, because operators may remove
+   * them while the node runs.
    */
   get strays(): readonly string[] {
     if (this.failure !== null) return []
@@ -207,6 +215,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.#strays.has(name)
   }
 
+  /** Registers a stray directory, and logs `message` as a warning if it was not registered yet. */
   addStray(name: string, message?: string): void {
     if (message !== undefined && !this.#strays.has(name)) {
       this.telemetry.log('warn', 'log.stray', message)
@@ -222,14 +231,19 @@ export class LogDir implements LogEnv, LogDirStatus {
     return producerExpirationMsOf(this.#options)
   }
 
+  /** How many producers that look expired each log may keep in memory. */
   staleProducersKept(): number {
     return staleProducersKept(this.#options.logCount())
   }
 
+  /**
+   * Schedules a full flush, which fsyncs all of the log's files and advances its recovery point.
+   */
   enqueueFullFlush(log: LogState): void {
     this.#flusher.track(log)
   }
 
+  /** Records a flush that began at `startedMs` (monotonic). Returns the wall-clock time. */
   recordFlush(startedMs: number): number {
     const atMs = this.clock.wallMs()
     this.flushTimes.recordFlush(this.clock.monotonicMs() - startedMs, atMs)
@@ -266,8 +280,8 @@ export class LogDir implements LogEnv, LogDirStatus {
       await this.trash.removeAllNow()
       await this.writer.whenWritten()
       await this.checkpoints.writeAll()
-      const isJournalGone = (await this.journal?.remove()) ?? true
-      if (isClean && isJournalGone) await this.#markClean(brokerEpoch)
+      const isJournalRemoved = (await this.journal?.remove()) ?? true
+      if (isClean && isJournalRemoved) await this.#markClean(brokerEpoch)
     })
   }
 
@@ -284,9 +298,9 @@ export class LogDir implements LogEnv, LogDirStatus {
     await writeCleanShutdown(this.disk, this.path, brokerEpoch)
   }
 
-  async #unlockAfter(lastWrites: () => Promise<void>): Promise<void> {
+  async #unlockAfter(finalWrites: () => Promise<void>): Promise<void> {
     try {
-      if (this.failure === null) await lastWrites()
+      if (this.failure === null) await finalWrites()
     } catch (error) {
       this.health.handleError(error)
     } finally {

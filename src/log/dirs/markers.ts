@@ -70,8 +70,8 @@ export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): 
 }
 
 // `highwater.lost`, in a partition's directory, holds the end offset that the log had reached
-// before it lost records. The checkpoints show that only until their next write, and the loss must
-// still be known after a restart.
+// before it lost records. The checkpoint files reveal the loss only until they are next
+// overwritten, but the loss must still be known after a restart.
 
 /**
  * Returns the end offset before the loss; 0 if the marker is missing or malformed. Throws

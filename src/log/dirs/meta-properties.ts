@@ -68,9 +68,9 @@ export const ZOOKEEPER_LOG_DIR_MESSAGE =
  */
 export async function addDirectoryId(disk: AsyncDisk, dirPath: string, id: Uuid): Promise<void> {
   const text = disk.readFile(`${dirPath}/${META_PROPERTIES}`).toString('latin1')
-  const before = text === '' || /[\r\n]$/.test(text) ? text : `${text}\n`
-  const added = Buffer.from(`${before}directory.id=${id}\n`, 'latin1')
-  await writeDurably(disk, dirPath, META_PROPERTIES, added)
+  const existingLines = text === '' || /[\r\n]$/.test(text) ? text : `${text}\n`
+  const content = Buffer.from(`${existingLines}directory.id=${id}\n`, 'latin1')
+  await writeDurably(disk, dirPath, META_PROPERTIES, content)
 }
 
 type FullMetaProperties = Omit<MetaProperties, 'version'> & { readonly directoryId: Uuid }
@@ -91,14 +91,14 @@ export async function writeMetaProperties(
 /** Throws LogError WRONG_IDENTITY when the dir belongs to another node or cluster. */
 export function checkIdentity(
   dirPath: string,
-  found: MetaProperties,
+  actual: MetaProperties,
   expected: { readonly clusterId: string; readonly nodeId: number },
 ): void {
   for (const key of ['clusterId', 'nodeId'] as const) {
-    if (found[key] === expected[key]) continue
+    if (actual[key] === expected[key]) continue
     throw new LogError(
       'WRONG_IDENTITY',
-      `Cannot use log dir ${dirPath}: its ${META_PROPERTIES} has ${key} ${found[key]}, this node has ${expected[key]}`,
+      `Cannot use log dir ${dirPath}: its ${META_PROPERTIES} has ${key} ${actual[key]}, this node has ${expected[key]}`,
     )
   }
 }

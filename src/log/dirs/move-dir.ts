@@ -15,7 +15,8 @@ import type { DirSuffix } from '../names.ts'
  * name. Rejects with LogError.
  *
  * @param moveId the id of a move between log dirs, used instead of a random id. Startup matches the
- *   move's directories by name, so the name is then never shortened.
+ *   move's directories by name, so with this id a name that is too long for the file system is an
+ *   error, instead of being shortened.
  */
 export function renamePartitionDir(
   dir: LogDir,
@@ -55,14 +56,14 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
 
 /**
  * Removes the checkpoint entries of deleted partitions, and then their `…-delete` directories.
- * While the entries exist, only that directory shows that the partition was deleted and not lost.
- * So an offline log dir keeps the directory for the next startup. If the checkpoints cannot be
- * written because the disk is full, the directory is emptied to free space, and removed once a
- * retry has removed the entries.
+ * While the entries exist, only the `…-delete` directory shows that the partition was deleted and
+ * not lost. So an offline log dir keeps the directory for the next startup. If the checkpoints
+ * cannot be written because the disk is full, the directory is emptied to free space, and removed
+ * once a retry has removed the entries.
  */
 export async function finishDeletion(
   dir: LogDir,
-  names: readonly string[],
+  partitionNames: readonly string[],
   dirNames: readonly string[],
   delayMs: number,
 ): Promise<void> {
@@ -72,7 +73,7 @@ export async function finishDeletion(
     if (dir.failure === null) trash.scheduleRemoval(paths, delayMs)
   }
   try {
-    await Promise.all(names.map((name) => checkpoints.remove(name)))
+    await Promise.all(partitionNames.map((name) => checkpoints.remove(name)))
   } catch (error) {
     if (dir.failure === null) {
       trash.scheduleRemoval(paths, delayMs, { onlyContents: true })

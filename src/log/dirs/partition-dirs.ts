@@ -62,8 +62,9 @@ export function listPartitionDirs(disk: AsyncDisk, logDir: string): PartitionDir
 }
 
 /**
- * Renames the directory to `…-delete` first. If the removal is interrupted, the rest cannot be
- * mistaken for a log, and the node's next start removes it. Rejects with DiskError.
+ * Removes a partition's directory, after renaming it to `…-delete`. If the removal is interrupted,
+ * the remaining files cannot be mistaken for a log, and the node's next start removes them. Rejects
+ * with DiskError.
  */
 export async function removePartitionDir(
   { disk, entropy }: { readonly disk: AsyncDisk; readonly entropy: Entropy },
@@ -87,7 +88,7 @@ export interface LogDirContents {
   readonly partitions: readonly string[]
   /** The partitions for which a node has checkpointed a recovery point or a high watermark. */
   readonly checkpointed: readonly string[]
-  /** A node has opened this log dir. */
+  /** True if a node has ever opened this log dir, judging by its checkpoint files. */
   readonly wasOpened: boolean
   readonly lastShutdown: CleanShutdown
 }

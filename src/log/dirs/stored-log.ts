@@ -37,7 +37,10 @@ export class StoredLog {
   readonly partition: number
   /** `topic-partition` */
   readonly name: string
-  /** The log dir that holds the directory. Only the catalog changes it, after a move. */
+  /**
+   * The log dir that holds the directory. Only the catalog (the node's registry of logs) changes
+   * it, after a move between log dirs.
+   */
   parentDir: LogDir
   /** The log, once it is open. */
   opened: PartitionLog | null = null
@@ -96,6 +99,7 @@ export class StoredLog {
     }
   }
 
+  /** Whether the directory holds a log, is empty, or holds only unrelated files (`other`). */
   get content(): DirContent {
     return classifyDirContent(this.parentDir.disk, this.dir)
   }
@@ -119,8 +123,8 @@ export class StoredLog {
 
   /** True if the checkpoints show that a log with this name has had records in this log dir. */
   get hasCheckpointedRecords(): boolean {
-    // The high watermark proves nothing: Apache Kafka leaves that entry behind when it deletes a
-    // log dir's last log.
+    // A high watermark entry is no evidence: Apache Kafka leaves it in the checkpoint when it
+    // deletes a log dir's last log.
     return this.#hasRecoveryPoint
   }
 
@@ -138,8 +142,8 @@ export class StoredLog {
    *
    * A stray is never recovered, but a later process may use it as a replica again. So it gets a
    * recovery point, which makes that process verify it despite the marker. Only a stray without a
-   * topic id forbids the marker, because {@link belongsTo} would then accept it for any topic with
-   * its name.
+   * topic id prevents writing the marker, because {@link belongsTo} would then accept it for any
+   * topic with its name.
    */
   prepareCleanShutdown(): boolean {
     const { parentDir, name } = this
@@ -164,7 +168,7 @@ export class StoredLog {
   belongsTo(topicId: Uuid): boolean {
     try {
       if (this.topicId !== null) return this.topicId === topicId
-      return this.#wasFullyFlushed && this.content !== 'other'
+      return this.#wasClosedCleanlyOrCheckpointed && this.content !== 'other'
     } catch (error) {
       throw this.parentDir.health.handleError(error)
     }
@@ -215,14 +219,14 @@ export class StoredLog {
   }
 
   /**
-   * True only above 0, because the checkpoint also lists logs whose recovery point has never
-   * advanced.
+   * True if the checkpointed recovery point is above 0. An entry alone is not enough, because the
+   * checkpoint also lists logs whose recovery point has never advanced.
    */
   get #hasRecoveryPoint(): boolean {
     return (this.parentDir.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
   }
 
-  get #wasFullyFlushed(): boolean {
+  get #wasClosedCleanlyOrCheckpointed(): boolean {
     return this.parentDir.lastShutdown.clean || this.#hasRecoveryPoint
   }
 
@@ -233,7 +237,7 @@ export class StoredLog {
   #expectedTopicId(): Uuid | null {
     const { topicIdOf } = this.#options
     if (topicIdOf === undefined) {
-      if (this.topicId !== null || this.#wasFullyFlushed) return this.topicId
+      if (this.topicId !== null || this.#wasClosedCleanlyOrCheckpointed) return this.topicId
       // Give the log a random id. Once its recovery point has advanced, `belongsTo` would accept a
       // log without an id for any later topic with the same name.
       return randomUuid((size) => this.parentDir.entropy.randomBytes(size))
@@ -273,8 +277,8 @@ export class StoredLog {
     // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const persistedEnd = readLostMarker(parentDir.disk, path)
-    const knownEnd = Math.max(this.#checkpointedEnd, persistedEnd)
+    const lostMarkerEnd = readLostMarker(parentDir.disk, path)
+    const previousEnd = Math.max(this.#checkpointedEnd, lostMarkerEnd)
     const loaded = await loadLog({
       env: parentDir,
       path,
@@ -291,9 +295,10 @@ export class StoredLog {
     })
     this.opened = new PartitionLog(this, loaded, config === undefined ? configOf : null)
     this.#offsetsAndSizeWhileClosed = null
-    if (this.opened.logEnd < knownEnd) this.#reportLostEnd(this.opened.logEnd, knownEnd)
-    if (this.endBeforeLoss !== persistedEnd) await this.#persistLostMarker()
+    if (this.opened.logEnd < previousEnd) this.#reportLostRecords(this.opened.logEnd, previousEnd)
+    if (this.endBeforeLoss !== lostMarkerEnd) await this.#persistLostMarker()
     this.#checkUsable()
+    // `damage` lists the ranges of flushed records that were found corrupt.
     if (this.opened.damage.length > 0) parentDir.notifyDamage(name)
     return this.opened
   }
@@ -318,8 +323,8 @@ export class StoredLog {
   }
 
   /**
-   * Writes or removes `highwater.lost`. Never rejects: on a full disk, the loss is known only for
-   * as long as this process lives.
+   * Writes or removes `highwater.lost`. Never rejects: on a full disk, the loss is recorded only in
+   * memory, until this process exits.
    */
   #persistLostMarker(): Promise<void> {
     // The marker only serves replication, so an embedded log and the metadata log have none.
@@ -334,19 +339,19 @@ export class StoredLog {
   get #checkpointedEnd(): number {
     const { checkpoints } = this.parentDir
     // An embedded log (the library, without a cluster) may truncate below its high watermark, and
-    // checkpoints that only later. So only its recovery point is reliable.
+    // updates the high watermark checkpoint only later. So only its recovery point is reliable.
     const isEmbedded = this.#options.topicIdOf === undefined
     if (isEmbedded) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
     return checkpoints.highestOffsetOf(this.name)
   }
 
-  #reportLostEnd(logEnd: number, knownEnd: number): void {
-    this.endBeforeLoss = knownEnd
-    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${knownEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records get the offsets from ${logEnd} on again`
+  #reportLostRecords(logEnd: number, previousEnd: number): void {
+    this.endBeforeLoss = previousEnd
+    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records get the offsets from ${logEnd} on again`
     this.parentDir.telemetry.log('warn', 'log.lost', message, {
       partition: this.name,
       logEnd,
-      knownEnd,
+      knownEnd: previousEnd,
     })
   }
 
@@ -381,7 +386,7 @@ export interface LogOffsetsAndSize {
 /**
  * Only for a log that was closed cleanly, because only then do the checkpoints have its end offset.
  * Reads no file. Returns null if the directory cannot be listed, or has records that the
- * checkpoints do not know.
+ * checkpoints do not cover.
  */
 function offsetsAndSizeOfClosedLog(
   { disk, checkpoints, path }: LogDir,

@@ -23,8 +23,8 @@ interface PendingRemoval {
  */
 export class Trash {
   readonly #logDir: TrashEnv
-  /** Ordered by due time. */
-  readonly #items: PendingRemoval[] = []
+  /** Ordered by `dueMs`, the monotonic time at which the delay expires. */
+  readonly #pendingRemovals: PendingRemoval[] = []
   #timer: Timer | null = null
   #removing: Promise<void> | null = null
 
@@ -35,32 +35,32 @@ export class Trash {
   scheduleRemoval(paths: readonly string[], delayMs: number, { onlyContents = false } = {}): void {
     const dueMs = this.#logDir.clock.monotonicMs() + delayMs
     const renamed = this.#logDir.writer.whenWritten().catch(() => undefined)
-    const index = this.#items.findLastIndex((other) => other.dueMs <= dueMs) + 1
-    this.#items.splice(index, 0, { paths, onlyContents, dueMs, renamed })
+    const index = this.#pendingRemovals.findLastIndex((other) => other.dueMs <= dueMs) + 1
+    this.#pendingRemovals.splice(index, 0, { paths, onlyContents, dueMs, renamed })
     if (index === 0) this.#schedule()
   }
 
   /** Removes everything without further delay. */
   async removeAllNow(): Promise<void> {
-    for (const item of this.#items.splice(0)) await this.#remove(item)
+    for (const item of this.#pendingRemovals.splice(0)) await this.#remove(item)
     await this.#removing
   }
 
   /** Stops removing files. The next startup removes those that are left. */
   close(): void {
     this.#timer?.cancel()
-    this.#items.length = 0
+    this.#pendingRemovals.length = 0
   }
 
   #schedule(): void {
     this.#timer?.cancel()
-    const [first] = this.#items
+    const [first] = this.#pendingRemovals
     if (first === undefined || this.#removing !== null) return
     const { clock } = this.#logDir
     this.#timer = clock.after(Math.max(0, first.dueMs - clock.monotonicMs()), () => {
-      const due = this.#items.shift()
-      if (due === undefined) return
-      this.#removing = this.#remove(due).then(() => {
+      const item = this.#pendingRemovals.shift()
+      if (item === undefined) return
+      this.#removing = this.#remove(item).then(() => {
         this.#removing = null
         this.#schedule()
       })
