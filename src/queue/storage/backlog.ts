@@ -20,7 +20,7 @@ export type JobState = 'waiting' | 'delayed'
 
 export interface StoredJob {
   readonly job: JobRecord
-  /** When this copy was written. */
+  /** When this record was written. Each retry or move of a job writes a new record. */
   readonly timestampMs: number
   /** The same as {@link Backlog.partitionLabel}. */
   readonly partitionLabel: string
@@ -46,7 +46,7 @@ export async function countBacklog(
   return unreadRecords(await backlogLag(client, layout, state))
 }
 
-/** The lag in each partition that the jobs' group reads. Throws if the end of one is unknown. */
+/** The lag in each partition that the jobs' group reads. Throws if a log end offset is unknown. */
 export async function backlogLag(
   client: ClusterClient,
   layout: Layout,
@@ -54,8 +54,8 @@ export async function backlogLag(
 ): Promise<PartitionLag[]> {
   const group = groupOf(layout, state)
   // Each group consumes the topic of the same name. Include it even without a committed offset.
-  const own = { topic: group.group, partition: 0 }
-  const partitions = await groupLag(client, [], await offsetsOf(client, group), [own])
+  const jobsPartition = { topic: group.group, partition: 0 }
+  const partitions = await groupLag(client, [], await offsetsOf(client, group), [jobsPartition])
   if (partitions.some(({ end }) => end === null)) {
     checkError(errorCodes.LEADER_NOT_AVAILABLE, `count the jobs of group '${group.group}'`)
   }
@@ -63,8 +63,8 @@ export async function backlogLag(
 }
 
 /**
- * Reads the group's offsets before the log ends, so that a job which is requeued meanwhile is still
- * inside the range.
+ * Returns the backlog of each partition. It reads the group's offsets first and the log end offsets
+ * second, so that a job which is requeued meanwhile is still inside the range.
  *
  * @param isExact also skips every finished job beyond the share group's start offset, if ACLs allow
  * reading them. That takes more requests.
@@ -78,18 +78,26 @@ export async function findBacklogs(
   const group = groupOf(layout, state)
   const { topicId } = await client.topic(group.group)
   const partitions = await partitionsOf(client, [group.group], null)
-  const earlier = state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
+  const earlierEnds =
+    state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
   const offsets = await offsetsOf(client, group)
   const ends = await logEnds(client, partitions, 'read_committed')
   const backlogs = partitions.map(async (partition) => {
     const name = partitionName(partition)
     const { start = 0, end = 0 } = ends.get(name) ?? {}
     const committed = offsets.find((it) => partitionName(it) === name)
-    const taken = committed === undefined ? start : takenEnd(committed, earlier?.get(name)?.end)
+    const acquiredEnd =
+      committed === undefined ? start : estimateAcquiredEnd(committed, earlierEnds?.get(name)?.end)
     const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
-    const isEstimate = committed !== undefined && taken > committed.offset
+    const isEstimate = committed !== undefined && acquiredEnd > committed.offset
     const finished = isExact && isEstimate ? await finishedEnd(client, group.group, partition) : 0
-    return { ...partition, start, from: Math.max(start, taken, finished), to: end, partitionLabel }
+    return {
+      ...partition,
+      start,
+      from: Math.max(start, acquiredEnd, finished),
+      to: end,
+      partitionLabel,
+    }
   })
   return Promise.all(backlogs)
 }
@@ -116,9 +124,9 @@ export async function* readJobs(
  * order. So if its lag shows that n records beyond its start offset are done, workers have acquired
  * at least those and the one at the start offset.
  *
- * @param end the log end from before the lag was read
+ * @param end the log end offset, read before the lag was
  */
-function takenEnd({ offset, lag }: Committed, end: number | undefined): number {
+function estimateAcquiredEnd({ offset, lag }: Committed, end: number | undefined): number {
   const doneCount = lag === undefined || end === undefined ? 0 : end - offset - lag
   return doneCount > 0 ? offset + doneCount + 1 : offset
 }
@@ -127,8 +135,9 @@ function groupOf({ name, delayed }: Layout, state: JobState): GroupRef {
   return state === 'waiting' ? { group: name, kind: 'share' } : { group: delayed, kind: 'consumer' }
 }
 
-/** A group exists only after the first worker has joined it. */
+/** The group's committed offsets. Empty if no worker has joined yet, so that it does not exist. */
 async function offsetsOf(client: ClusterClient, group: GroupRef): Promise<Committed[]> {
+  // On a cluster without any group, the coordinator lookup would create `__consumer_offsets`.
   if (await client.hasNeverHad('group')) return []
   try {
     return await groupOffsets(client, group)

@@ -19,9 +19,15 @@ export interface StoredDeadLetter extends Failure {
   readonly job: JobRecord
   readonly timestampMs: number
   readonly offset: number
-  /** The partition, offset and timestamp that it had before it was ever copied. */
+  /**
+   * The partition, offset and timestamp of the original record. It stays the same when
+   * {@link removeDeadLetters} copies the record to the end of the topic.
+   */
   readonly origin: string
-  /** A broker wrote it for another share group, whose members may not be authorized to add jobs. */
+  /**
+   * True if a broker wrote it for another share group. It is never retried, because that group's
+   * members may not be authorized to add jobs to this queue.
+   */
   readonly isForeign: boolean
 }
 
@@ -54,7 +60,10 @@ interface RemovalOptions {
   /** End offsets from {@link countDeadLetters}. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
   readonly onRemoved: (id: string) => void
-  /** The lock that excludes other callers. Null if ACLs deny access to the queue's shared state. */
+  /**
+   * The lock that excludes other callers. Null if ACLs deny access to the queue's replicated state
+   * machine, which stores the lock.
+   */
   readonly lock: { check(): Promise<void> } | null
 }
 
@@ -64,7 +73,7 @@ interface RemovalOptions {
  * in between duplicates them, and loses none. A retried job uses the dead letter's `origin` as its
  * deduplication key, so it runs once even if it is written twice.
  *
- * @param ids null: all
+ * @param ids the job ids of the dead letters to remove, or null for all
  */
 export async function removeDeadLetters(
   store: JobStore,
@@ -73,29 +82,29 @@ export async function removeDeadLetters(
   { ends, onRemoved, lock }: RemovalOptions,
 ): Promise<number> {
   const { client, layout } = store
-  const wanted = ids === null ? null : new Set(ids)
-  const isChosen = ({ job, isForeign }: StoredDeadLetter): boolean =>
-    (wanted?.has(job.id) ?? true) && !(isForeign && purpose === 'retry')
-  const move = async (letter: StoredDeadLetter): Promise<void> => {
+  const idsToRemove = ids === null ? null : new Set(ids)
+  const shouldRemove = ({ job, isForeign }: StoredDeadLetter): boolean =>
+    (idsToRemove?.has(job.id) ?? true) && !(isForeign && purpose === 'retry')
+  const retryOrKeep = async (letter: StoredDeadLetter): Promise<void> => {
     const { job, origin, timestampMs } = letter
-    if (!isChosen(letter)) return store.writeDeadLetter(job, letter, timestampMs)
+    if (!shouldRemove(letter)) return store.writeDeadLetter(job, letter, timestampMs)
     if (purpose === 'delete') return
     const claim =
       lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
     await store.requeue({ ...job, attempts: 0, interruptions: 0, claim })
   }
   let count = 0
-  for (const whole of await rangesOf(client, layout, ends)) {
-    const to = wanted === null ? whole.to : await endOfChosen(store, whole, isChosen)
-    if (to === whole.from) continue
-    // This deletes nothing, and only checks the DELETE permission. Without it, each call would
-    // requeue the jobs again.
-    await deleteBefore(client, whole, whole.from)
-    for await (const page of deadLettersIn(client, layout, { ...whole, to })) {
+  for (const range of await rangesOf(client, layout, ends)) {
+    const to = idsToRemove === null ? range.to : await findRemovalEnd(store, range, shouldRemove)
+    if (to === range.from) continue
+    // This deletes nothing, and only checks the DELETE permission. Without that permission, each
+    // call would requeue the jobs and then fail to remove their dead letters.
+    await deleteBefore(client, range, range.from)
+    for await (const page of deadLettersIn(client, layout, { ...range, to })) {
       await lock?.check()
-      await Promise.all(page.map(move))
-      await deleteBefore(client, whole, (page.at(-1)?.offset ?? -1) + 1)
-      const removed = page.filter(isChosen)
+      await Promise.all(page.map(retryOrKeep))
+      await deleteBefore(client, range, (page.at(-1)?.offset ?? -1) + 1)
+      const removed = page.filter(shouldRemove)
       count += removed.length
       for (const { job } of removed) onRemoved(job.id)
     }
@@ -103,14 +112,15 @@ export async function removeDeadLetters(
   return count
 }
 
-async function endOfChosen(
+/** Returns the offset after the last dead letter to remove, or `range.from` if there is none. */
+async function findRemovalEnd(
   { client, layout }: JobStore,
   range: Range,
-  isChosen: (letter: StoredDeadLetter) => boolean,
+  shouldRemove: (letter: StoredDeadLetter) => boolean,
 ): Promise<number> {
   let end = range.from
   for await (const page of deadLettersIn(client, layout, range)) {
-    const last = page.findLast(isChosen)
+    const last = page.findLast(shouldRemove)
     if (last !== undefined) end = last.offset + 1
   }
   return end
@@ -121,8 +131,8 @@ async function deleteBefore(
   { topic, partition }: TopicPartition,
   newStart: number,
 ): Promise<void> {
-  const [answer] = await deleteRecords(client, [{ topic, partition, newStart }])
-  checkError(answer?.errorCode ?? -1, `delete records of topic '${topic}'`)
+  const [result] = await deleteRecords(client, [{ topic, partition, newStart }])
+  checkError(result?.errorCode ?? -1, `delete records of topic '${topic}'`)
 }
 
 /** @param endsMax upper bounds for the end offsets, by partition */

@@ -16,8 +16,9 @@ function holdMs(level: number): number {
 }
 
 /**
- * The highest level whose hold time fits the remaining delay. It rounds up by the precision, so
- * that a job which is a few milliseconds short of a level does not pass through all lower ones.
+ * The highest level whose hold time does not exceed the remaining delay. It rounds up by the
+ * precision, so that a job which is a few milliseconds short of a level does not pass through all
+ * lower ones.
  */
 export function levelFor(remainingMs: number): number {
   const level = Math.floor(Math.log2((remainingMs + PRECISION_MS - 1) / PRECISION_MS))

@@ -13,13 +13,13 @@ export interface JobRecord {
   readonly value: Buffer | null
   /** The user's headers, without the `highwater.job.*` ones. */
   readonly headers: readonly RecordHeader[]
-  /** How often its handler has failed. */
+  /** How many times its handler has failed. */
   readonly attempts: number
-  /** How often it was delivered to a worker that never acknowledged it, as after a crash. */
+  /** How many times it was delivered to a worker that never acknowledged it, as after a crash. */
   readonly interruptions: number
   /** The wall time before which it must not run; 0 for none. */
   readonly dueMs: number
-  /** Null unless the job is deduplicated. */
+  /** The job's deduplication key and time window. Null unless the job is deduplicated. */
   readonly claim: DedupClaim | null
 }
 
@@ -32,7 +32,10 @@ export interface DedupClaim {
    * The job id that the caller chose, or the id of a scheduled run, or of a retried dead letter.
    */
   readonly key: string
-  /** Random. All copies of one job have the same token, and a duplicate has another. */
+  /**
+   * Random. All records of one job (its retries, for example) have the same token. A duplicate that
+   * was added separately has a different one.
+   */
   readonly token: number
   readonly fromMs: number
   readonly untilMs: number
@@ -78,9 +81,9 @@ export function newDedupClaim(
   entropy: Entropy,
   key: string,
   fromMs: number,
-  forMs = DAY_MS,
+  windowMs = DAY_MS,
 ): DedupClaim {
-  return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + forMs }
+  return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + windowMs }
 }
 
 export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
@@ -136,12 +139,13 @@ export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
  * `partitionLabel@offset`.
  */
 export function jobOf(record: ConsumedRecord, partitionLabel: string): JobRecord {
-  const count = (name: JobHeaderName): number => {
+  const readNumber = (name: JobHeaderName): number => {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0
   }
-  const named = headerText(record, `${PREFIX}id`)
-  const id = named && named.length <= ID_LENGTH_MAX ? named : `${partitionLabel}@${record.offset}`
+  const idHeader = headerText(record, `${PREFIX}id`)
+  const id =
+    idHeader && idHeader.length <= ID_LENGTH_MAX ? idHeader : `${partitionLabel}@${record.offset}`
   return {
     id,
     key: record.key,
@@ -149,9 +153,9 @@ export function jobOf(record: ConsumedRecord, partitionLabel: string): JobRecord
     headers: record.headers.filter(
       ({ key }) => !key.startsWith(PREFIX) && !key.startsWith(BROKER_PREFIX),
     ),
-    attempts: count('attempts'),
-    interruptions: count('interruptions'),
-    dueMs: count('due'),
+    attempts: readNumber('attempts'),
+    interruptions: readNumber('interruptions'),
+    dueMs: readNumber('due'),
     claim: parseClaim(headerText(record, `${PREFIX}claim`), id),
   }
 }
@@ -180,10 +184,10 @@ function formatClaim({ key, token, fromMs, untilMs }: DedupClaim, id: string): s
 }
 
 function parseClaim(text: string | null, id: string): DedupClaim | null {
-  const found =
+  const match =
     text === null ? null : /^(\d{1,15}) (\d{1,15}) (\d{1,15})(?: (.{1,500}))?$/s.exec(text)
-  if (found === null) return null
-  const [, token, fromMs, untilMs, key = id] = found
+  if (match === null) return null
+  const [, token, fromMs, untilMs, key = id] = match
   return { key, token: Number(token), fromMs: Number(fromMs), untilMs: Number(untilMs) }
 }
 

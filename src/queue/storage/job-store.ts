@@ -11,29 +11,29 @@ import type { Layout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
 import { TopicWriter } from './topic-writer.ts'
 
-/** Room for the headers that a job gains with its retries. */
-const GROWTH_BYTES = 256
+/** Bytes kept free for the headers that a job gains with its retries. */
+const RETRY_HEADROOM_BYTES = 256
 
 export class JobStore {
   readonly client: ClusterClient
   readonly layout: Layout
   readonly limits: QueueLimits
-  readonly #due: TopicWriter
-  readonly #delayed: TopicWriter
-  readonly #dead: TopicWriter
+  readonly #dueWriter: TopicWriter
+  readonly #delayedWriter: TopicWriter
+  readonly #deadLetterWriter: TopicWriter
 
   constructor(client: ClusterClient, layout: Layout, limits: QueueLimits) {
     this.client = client
     this.layout = layout
     this.limits = limits
-    this.#due = new TopicWriter(client, layout.name, limits.jobBytesMax)
-    this.#delayed = new TopicWriter(client, layout.delayed, limits.jobBytesMax)
-    this.#dead = new TopicWriter(client, layout.dead, limits.deadLetterBytesMax)
+    this.#dueWriter = new TopicWriter(client, layout.name, limits.jobBytesMax)
+    this.#delayedWriter = new TopicWriter(client, layout.delayed, limits.jobBytesMax)
+    this.#deadLetterWriter = new TopicWriter(client, layout.dead, limits.deadLetterBytesMax)
   }
 
   /** Rejects with TOO_LARGE, with the client's error, or with the reason of the signal. */
   add(job: JobRecord, signal?: AbortSignal): Promise<void> {
-    return this.#enqueue(job, GROWTH_BYTES, signal)
+    return this.#enqueue(job, RETRY_HEADROOM_BYTES, signal)
   }
 
   /**
@@ -47,8 +47,9 @@ export class JobStore {
   }
 
   /**
-   * Writes a new copy of a job that is already in the queue, and so must not be rejected. If it is
-   * too large for that, which happens only to jobs of other producers, it becomes a dead letter.
+   * Writes a new copy of a job that is already in the queue, and so must not be rejected. If the
+   * copy is too large for the topic, which happens only to jobs of other producers, it becomes a
+   * dead letter.
    */
   async requeue(job: JobRecord): Promise<void> {
     try {
@@ -59,33 +60,41 @@ export class JobStore {
     }
   }
 
-  /** @param timestampMs when the job was given up; default: now */
+  /** @param timestampMs when the job first became a dead letter; default: now */
   async writeDeadLetter(job: JobRecord, failure: Failure, timestampMs?: number): Promise<void> {
     const time = timestampMs === undefined ? {} : { timestampMs }
     try {
-      await this.#dead.write({ ...recordOf({ ...job, dueMs: 0 }, failure), ...time })
+      await this.#deadLetterWriter.write({ ...recordOf({ ...job, dueMs: 0 }, failure), ...time })
     } catch (error) {
       if (!isTooLarge(error)) throw error
       const withoutValue = {
         ...failure,
         error: `${failure.error}. Its value is left out: ${error.message}`,
       }
-      await this.#dead.write({ ...recordOf(newJob(job.id, null), withoutValue), ...time })
+      await this.#deadLetterWriter.write({
+        ...recordOf(newJob(job.id, null), withoutValue),
+        ...time,
+      })
     }
   }
 
   /** Resolves when all writes so far have succeeded or failed. */
   async settled(): Promise<void> {
-    await Promise.all([this.#due.settled(), this.#delayed.settled(), this.#dead.settled()])
+    await Promise.all([
+      this.#dueWriter.settled(),
+      this.#delayedWriter.settled(),
+      this.#deadLetterWriter.settled(),
+    ])
   }
 
-  #enqueue(job: JobRecord, spareBytes: number, signal?: AbortSignal): Promise<void> {
+  #enqueue(job: JobRecord, headroomBytes: number, signal?: AbortSignal): Promise<void> {
     const timestampMs = this.client.io.clock.wallMs()
     const remainingMs = job.dueMs - timestampMs
-    if (remainingMs <= 0) return this.#due.write(recordOf({ ...job, dueMs: 0 }), spareBytes, signal)
+    if (remainingMs <= 0)
+      return this.#dueWriter.write(recordOf({ ...job, dueMs: 0 }), headroomBytes, signal)
     const record = withWait(recordOf(job), remainingMs)
     const partition = levelFor(remainingMs)
-    return this.#delayed.write({ ...record, partition, timestampMs }, spareBytes, signal)
+    return this.#delayedWriter.write({ ...record, partition, timestampMs }, headroomBytes, signal)
   }
 }
 

@@ -20,7 +20,8 @@ const STATE_SUFFIX = '.queue-state'
 
 function isQueueName(name: string): boolean {
   const isLegal = typeof name === 'string' && /^[a-z\d][\w.-]{0,199}$/i.test(name)
-  // With the dot, because 'dlq.delayed' holds the dead letters of the queue 'delayed'.
+  // Appending the dot also rejects the name 'dlq'. Its delayed topic would be 'dlq.delayed', which
+  // is the dead-letter topic of a queue named 'delayed'.
   return isLegal && !`${name}.`.startsWith(DEAD_PREFIX) && !name.endsWith(DELAYED_SUFFIX)
 }
 
@@ -47,9 +48,9 @@ export function topicsOf({ name, delayed, dead, state }: Layout): string[] {
 
 /** The names of the queues whose topics are among these. */
 export function queuesAmong(topics: readonly string[]): string[] {
-  const known = new Set(topics)
+  const existing = new Set(topics)
   return topics.filter(
     (name) =>
-      known.has(name + DELAYED_SUFFIX) && known.has(DEAD_PREFIX + name) && isQueueName(name),
+      existing.has(name + DELAYED_SUFFIX) && existing.has(DEAD_PREFIX + name) && isQueueName(name),
   )
 }

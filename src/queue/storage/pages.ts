@@ -7,6 +7,7 @@ import type { Isolation } from '../../client/offsets/index.ts'
 
 export interface Range extends TopicPartition {
   readonly from: number
+  /** Exclusive. */
   readonly to: number
 }
 

@@ -35,8 +35,9 @@ import { LEVEL_COUNT } from './delay-levels.ts'
 import type { Layout } from './layout.ts'
 
 export interface SetupOptions {
-  /** Another topic that the share group reads. */
+  /** An existing external topic whose records the share group also runs as jobs. */
   readonly topic?: string | undefined
+  /** Accepts that `topic` has retention or compaction, which can delete unprocessed records. */
   readonly allowRetention?: boolean | undefined
   readonly partitions?: number | undefined
 }
@@ -45,7 +46,7 @@ export interface QueueLimits {
   /** The `max.message.bytes` of the topics. */
   readonly jobBytesMax: number
   readonly deadLetterBytesMax: number
-  /** A member that waits this long between heartbeats stays in its group. */
+  /** The longest heartbeat interval that safely keeps a member in its group. */
   readonly heartbeatMsMax?: number
 }
 
@@ -55,7 +56,7 @@ const MIB = 1024 * 1024
 /** Retention is off. Workers delete finished jobs with DeleteRecords (worker/trimmer.ts). */
 const NO_RETENTION = { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' }
 
-/** Delays are measured by the leaders' clocks (worker/leader-clocks.ts). */
+/** Job delays are measured by the partition leaders' clocks (worker/leader-clocks.ts). */
 const LOG_APPEND_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
 /** By default a broker refuses the records of a machine whose clock is an hour ahead. */
 const ALLOW_FUTURE_TIMESTAMPS = {
@@ -67,14 +68,14 @@ const GROUP_SETTINGS: Settings = {
   'share.isolation.level': 'read_committed',
   'share.renew.acknowledge.enable': 'true',
 }
-const DELIVERY_LIMIT = 'share.delivery.count.limit'
+const DELIVERY_LIMIT_KEY = 'share.delivery.count.limit'
 /**
- * Kafka's default. A job runs at its first delivery. Each redelivery is a chance to write a new
- * copy of it, which starts with a fresh delivery count.
+ * The lowest safe delivery limit, which is Kafka's default. A job runs only at its first delivery.
+ * On a redelivery the worker tries to rewrite it as a new record, with a fresh delivery count.
  */
-const DELIVERIES_MIN = 5
-/** The most that a broker with default settings allows. */
-const DELIVERIES_WANTED = 10
+const DELIVERY_LIMIT_MIN = 5
+/** The highest delivery limit that a broker with default settings allows. */
+const DELIVERY_LIMIT_PREFERRED = 10
 
 /**
  * The session timeouts, as the share group's configuration reports them. The first is used as an
@@ -105,13 +106,13 @@ export async function setUpQueue(
     for (;;) {
       try {
         const shareVersion = await checkVersions(client, layout)
-        const found = await findOwnTopics(client, layout, options)
+        const topics = await findQueueTopics(client, layout, options)
         await checkGroupKinds(client, layout)
         // Configure the group before creating topics. Otherwise a worker that is still running from
         // before the queue was deleted would start the group at the latest offset.
         const group = await setUpGroup(client, layout)
-        const limits = await setUpTopics(client, layout, options, found)
-        await unlessRefused(() => enableBrokerDeadLetters(client, layout, group, shareVersion))
+        const limits = await setUpTopics(client, layout, options, topics)
+        await tryOptional(() => enableBrokerDeadLetters(client, layout, group, shareVersion))
         const sessionMs = Math.min(
           ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(group, key))),
         )
@@ -129,14 +130,14 @@ export async function setUpQueue(
   }
 }
 
-function unsuitable({ name }: Layout, why: string): QueueError {
-  return new QueueError('UNSUITABLE', `Cannot open queue '${name}': ${why}`)
+function unsuitableError({ name }: Layout, reason: string): QueueError {
+  return new QueueError('UNSUITABLE', `Cannot open queue '${name}': ${reason}`)
 }
 
 /** Returns the level of the feature `share.version`. */
 async function checkVersions(client: ClusterClient, layout: Layout): Promise<number> {
   if (((await client.any()).versionOf(ShareFetchRequest) ?? 0) < 2) {
-    throw unsuitable(
+    throw unsuitableError(
       layout,
       'the broker cannot renew locks; needed is Highwater or Apache Kafka 4.4',
     )
@@ -144,7 +145,7 @@ async function checkVersions(client: ClusterClient, layout: Layout): Promise<num
   const levels = new Map((await listFeatures(client)).map(({ name, level }) => [name, level]))
   for (const feature of ['share.version', 'group.version']) {
     if (levels.get(feature)) continue
-    throw unsuitable(layout, `${feature} is 0; run 'highwater feature upgrade ${feature}=1'`)
+    throw unsuitableError(layout, `${feature} is 0; run 'highwater feature upgrade ${feature}=1'`)
   }
   return levels.get('share.version') ?? 0
 }
@@ -153,26 +154,26 @@ function topicNames({ name, delayed, dead }: Layout, { topic }: SetupOptions): s
   return [name, delayed, dead, ...(topic === undefined ? [] : [topic])]
 }
 
-/** Returns the queue's topics that exist. Throws if a topic of its name belongs to no queue. */
-async function findOwnTopics(
+/** Returns the queue's topics that exist. Throws if an unrelated topic has the queue's name. */
+async function findQueueTopics(
   client: ClusterClient,
   layout: Layout,
   options: SetupOptions,
 ): Promise<Map<string, TopicMetadata>> {
   const { name, delayed } = layout
-  const { topic: other } = options
-  const found = await findTopics(client, topicNames(layout, options))
-  if (other !== undefined && !found.has(other)) {
-    throw unsuitable(layout, `there is no topic '${other}'`)
+  const { topic: externalTopic } = options
+  const topics = await findTopics(client, topicNames(layout, options))
+  if (externalTopic !== undefined && !topics.has(externalTopic)) {
+    throw unsuitableError(layout, `there is no topic '${externalTopic}'`)
   }
   // Workers write to the queue's topic and delete from it, so never adopt an unrelated topic.
-  if (found.has(name) && !found.has(delayed)) {
-    throw unsuitable(
+  if (topics.has(name) && !topics.has(delayed)) {
+    throw unsuitableError(
       layout,
       `topic '${name}' exists and belongs to no queue. To run its records as jobs, give the queue another name and the option topic: '${name}'`,
     )
   }
-  return found
+  return topics
 }
 
 /**
@@ -186,10 +187,10 @@ async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<v
     [layout.delayed, ['consumer', 'classic']],
   ] as const
   for (const [name, kinds] of allowed) {
-    const kind = (await unlessRefused(() => findGroup(client, name)))?.kind
+    const kind = (await tryOptional(() => findGroup(client, name)))?.kind
     if (kind === undefined || kinds.some((it) => it === kind)) continue
-    const why = `group '${name}' exists as a ${kind} group, so no job would run. Give the queue another name, or run 'highwater group delete ${name}'`
-    throw unsuitable(layout, why)
+    const reason = `group '${name}' exists as a ${kind} group, so no job would run. Give the queue another name, or run 'highwater group delete ${name}'`
+    throw unsuitableError(layout, reason)
   }
 }
 
@@ -199,35 +200,36 @@ async function setUpTopics(
   options: SetupOptions,
   existing: ReadonlyMap<string, TopicMetadata>,
 ): Promise<QueueLimits> {
-  const { topic: other, allowRetention = false } = options
+  const { topic: externalTopic, allowRetention = false } = options
   const names = topicNames(layout, options)
-  let found = existing
-  if (found.size < names.length) {
-    for (const topic of topicsOf(layout, options)) {
-      if (!found.has(topic.name)) await createIfAbsent(client, topic)
+  let topics = existing
+  if (topics.size < names.length) {
+    for (const topic of topicsToCreate(layout, options)) {
+      if (!topics.has(topic.name)) await createIfAbsent(client, topic)
     }
     for (const topic of names) await waitForTopic(client, topic)
-    found = await findTopics(client, names)
+    topics = await findTopics(client, names)
   }
-  checkTopics(layout, found, other)
+  checkTopics(layout, topics, externalTopic)
 
   const configs = await describeTopicConfigs(client, names, null)
   const valueOf = (topic: string, key: string): string => settingOf(configs.get(topic), key) ?? ''
   for (const topic of names) {
-    if (topic === other && allowRetention) continue
-    for (const [key, wanted] of Object.entries(NO_RETENTION)) {
-      if (valueOf(topic, key) === wanted) continue
-      const otherwise = topic === other ? ', or accept that with the option allowRetention' : ''
-      throw unsuitable(
+    if (topic === externalTopic && allowRetention) continue
+    for (const [key, expected] of Object.entries(NO_RETENTION)) {
+      if (valueOf(topic, key) === expected) continue
+      const alternative =
+        topic === externalTopic ? ', or accept that with the option allowRetention' : ''
+      throw unsuitableError(
         layout,
-        `topic '${topic}' has ${key}=${valueOf(topic, key)}, which can delete jobs that wait. Set ${key}=${wanted}${otherwise}`,
+        `topic '${topic}' has ${key}=${valueOf(topic, key)}, which can delete jobs that wait. Set ${key}=${expected}${alternative}`,
       )
     }
   }
   if (valueOf(layout.delayed, LOG_APPEND_TIME.name) !== LOG_APPEND_TIME.value) {
     // An older version of this library created the queue.
     const topic = { kind: 'topic', name: layout.delayed } as const
-    await unlessRefused(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
+    await tryOptional(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
   }
   return sizeLimitsIn(configs, layout)
 }
@@ -238,10 +240,10 @@ async function setUpTopics(
  */
 export async function checkWritable(client: ClusterClient, layout: Layout): Promise<void> {
   const names = topicNames(layout, {})
-  const found = await findTopics(client, names)
+  const topics = await findTopics(client, names)
   for (const name of names) {
     const action = `write to topic '${name}'`
-    const topic = found.get(name)
+    const topic = topics.get(name)
     if (topic === undefined) throw new KafkaError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, action)
     if (!allows(topic, WRITE)) throw new KafkaError(errorCodes.TOPIC_AUTHORIZATION_FAILED, action)
     if (topic.partitions.some(({ leaderId }) => leaderId < 0)) {
@@ -265,7 +267,7 @@ function allows(topic: TopicMetadata | undefined, operation: number): boolean {
   return ((topic?.topicAuthorizedOperations ?? 0) & operation) !== 0
 }
 
-/** For a queue that is set up. Throws the client's errors. */
+/** Reads the size limits of a queue that is already set up. Throws the client's errors. */
 export async function readSizeLimits(client: ClusterClient, layout: Layout): Promise<QueueLimits> {
   const { name, delayed, dead } = layout
   return sizeLimitsIn(await describeTopicConfigs(client, [name, delayed, dead], null), layout)
@@ -284,7 +286,10 @@ function sizeLimitsIn(
 }
 
 /** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
-function topicsOf({ name, delayed, dead }: Layout, { partitions = 1 }: SetupOptions): NewTopic[] {
+function topicsToCreate(
+  { name, delayed, dead }: Layout,
+  { partitions = 1 }: SetupOptions,
+): NewTopic[] {
   // Small segments, because a broker frees disk space only by deleting whole segments.
   const configs = { ...NO_RETENTION, ...ALLOW_FUTURE_TIMESTAMPS, 'segment.bytes': String(16 * MIB) }
   return [
@@ -298,7 +303,7 @@ function topicsOf({ name, delayed, dead }: Layout, { partitions = 1 }: SetupOpti
   ]
 }
 
-/** Those of the topics that exist. */
+/** Returns the metadata of those topics that exist, by name. */
 async function findTopics(
   client: ClusterClient,
   names: readonly string[],
@@ -308,9 +313,9 @@ async function findTopics(
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,
   })
-  const known = topics.filter((it) => it.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
-  for (const { errorCode, name } of known) checkError(errorCode, `describe topic '${name}'`)
-  return new Map(known.map((topic) => [topic.name ?? '', topic]))
+  const existing = topics.filter((it) => it.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
+  for (const { errorCode, name } of existing) checkError(errorCode, `describe topic '${name}'`)
+  return new Map(existing.map((topic) => [topic.name ?? '', topic]))
 }
 
 /** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
@@ -332,21 +337,23 @@ async function waitForTopic(client: ClusterClient, topic: string): Promise<void>
 
 function checkTopics(
   layout: Layout,
-  found: ReadonlyMap<string, TopicMetadata>,
-  other: string | undefined,
+  topics: ReadonlyMap<string, TopicMetadata>,
+  externalTopic: string | undefined,
 ): void {
   const { name, delayed, dead } = layout
-  const levelCount = found.get(delayed)?.partitions.length ?? 0
+  const levelCount = topics.get(delayed)?.partitions.length ?? 0
   if (levelCount < LEVEL_COUNT) {
-    const why = `topic '${delayed}' has ${levelCount} partitions, needed are ${LEVEL_COUNT}`
-    throw unsuitable(layout, why)
+    const reason = `topic '${delayed}' has ${levelCount} partitions, needed are ${LEVEL_COUNT}`
+    throw unsuitableError(layout, reason)
   }
-  const may = (operation: number, topic: string): boolean => allows(found.get(topic), operation)
-  // A user who can consume jobs also needs WRITE. A worker that cannot requeue a job would use up
-  // its delivery limit.
-  if (!may(READ, name) && (other === undefined || !may(READ, other))) return
+  const isAllowed = (operation: number, topic: string): boolean =>
+    allows(topics.get(topic), operation)
+  // A user who can consume jobs also needs WRITE. If a worker could not requeue a job, the job
+  // would be redelivered until it reached the delivery limit.
+  if (!isAllowed(READ, name) && (externalTopic === undefined || !isAllowed(READ, externalTopic)))
+    return
   for (const topic of [name, delayed, dead]) {
-    if (may(WRITE, topic)) continue
+    if (isAllowed(WRITE, topic)) continue
     checkError(errorCodes.TOPIC_AUTHORIZATION_FAILED, `write to topic '${topic}'`)
   }
 }
@@ -358,10 +365,14 @@ function checkTopics(
 async function setUpGroup(client: ClusterClient, layout: Layout): Promise<ConfigValue[]> {
   const group = { kind: 'group', name: layout.name } as const
   const current = await describeConfigsAt(await client.any(), group)
-  const needed = defaultsToOverride(GROUP_SETTINGS, current)
-  if (needed.length > 0) await alterConfigs(client, group, needed, false)
-  const more = defaultsToOverride({ [DELIVERY_LIMIT]: String(DELIVERIES_WANTED) }, current)
-  if (more.length > 0) await unlessRefused(() => alterConfigs(client, group, more, false))
+  const requiredChanges = defaultsToOverride(GROUP_SETTINGS, current)
+  if (requiredChanges.length > 0) await alterConfigs(client, group, requiredChanges, false)
+  const optionalChanges = defaultsToOverride(
+    { [DELIVERY_LIMIT_KEY]: String(DELIVERY_LIMIT_PREFERRED) },
+    current,
+  )
+  if (optionalChanges.length > 0)
+    await tryOptional(() => alterConfigs(client, group, optionalChanges, false))
   await checkGroup(client, layout)
   return current
 }
@@ -379,18 +390,21 @@ async function enableBrokerDeadLetters(
   if (shareVersion < 2) {
     await updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
   }
-  const wanted = {
+  const settings = {
     'errors.deadletterqueue.topic.name': dead,
     'errors.deadletterqueue.copy.record.enable': 'true',
   }
-  const changes = defaultsToOverride(wanted, group)
+  const changes = defaultsToOverride(settings, group)
   if (changes.length === 0) return
   const enable = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
   await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
   await alterConfigs(client, { kind: 'group', name }, changes, false)
 }
 
-/** The wanted settings that differ from the group's value, where that value is only a default. */
+/**
+ * Returns those of `settings` that differ from the group's value, where that value is only a
+ * default.
+ */
 function defaultsToOverride(settings: Settings, current: readonly ConfigValue[]) {
   return Object.entries(settings)
     .filter(([name, value]) => settingOf(current, name) !== value)
@@ -401,7 +415,7 @@ function defaultsToOverride(settings: Settings, current: readonly ConfigValue[])
 /**
  * Runs an optional request. Returns null if it fails with a non-retriable error, as from an ACL.
  */
-async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
+async function tryOptional<T>(request: () => Promise<T>): Promise<T | null> {
   try {
     return await request()
   } catch (error) {
@@ -411,30 +425,35 @@ async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
 }
 
 /**
- * Verifies the group's configs on every broker. One that has not received them yet would start the
- * group at the latest offset.
+ * Verifies the group's configs on every broker. A broker that has not received them yet would start
+ * the group at the latest offset.
  */
 async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> {
   const { name } = layout
-  const wrong = (key: string, found: string | null, wanted: string | number): QueueError =>
-    unsuitable(
+  const unsafeConfigError = (
+    key: string,
+    actual: string | null,
+    expected: string | number,
+  ): QueueError =>
+    unsuitableError(
       layout,
-      `group '${name}' has ${key}=${found}, which can lose or repeat jobs. Run 'highwater config set group ${name} ${key}=${wanted}'`,
+      `group '${name}' has ${key}=${actual}, which can lose or repeat jobs. Run 'highwater config set group ${name} ${key}=${expected}'`,
     )
   const backoff = new Backoff(client, client.timeoutMs)
   for (const { nodeId } of (await client.metadata([])).brokers) {
     for (;;) {
       const values = await describeConfigsAt(await client.node(nodeId), { kind: 'group', name })
-      const limit = settingOf(values, DELIVERY_LIMIT)
-      const [key, wanted] =
+      const limit = settingOf(values, DELIVERY_LIMIT_KEY)
+      const [key, expected] =
         Object.entries(GROUP_SETTINGS).find(([it, value]) => settingOf(values, it) !== value) ?? []
-      if (key === undefined || wanted === undefined) {
-        if (Number(limit) < DELIVERIES_MIN) throw wrong(DELIVERY_LIMIT, limit, DELIVERIES_WANTED)
+      if (key === undefined || expected === undefined) {
+        if (Number(limit) < DELIVERY_LIMIT_MIN)
+          throw unsafeConfigError(DELIVERY_LIMIT_KEY, limit, DELIVERY_LIMIT_PREFERRED)
         break
       }
       const mayBePropagating = values.some((it) => it.name === key && it.source !== 'group')
       if (!mayBePropagating || !(await backoff.pause()))
-        throw wrong(key, settingOf(values, key), wanted)
+        throw unsafeConfigError(key, settingOf(values, key), expected)
     }
   }
 }

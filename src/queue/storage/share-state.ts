@@ -11,11 +11,12 @@ import {
   ReadShareGroupStateResponse,
 } from '../../protocol/index.ts'
 
-/** The delivery state of a record that waits for a member. */
+/** The delivery state Available (KIP-932): no member has acquired or finished the record. */
 const AVAILABLE = 0
 
 /**
- * Clients that were denied. They do not send the request again, because a broker logs each denial.
+ * Clients whose request failed authorization. They do not send the request again, because a broker
+ * logs each denial.
  */
 const deniedClients = new WeakSet<ClusterClient>()
 
@@ -55,8 +56,8 @@ async function readFinishedEnd(
     groupId,
     topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
   })
-  const state = results[0]?.partitions[0]
-  const { errorCode = -1, errorMessage, startOffset = 0, stateBatches = [] } = state ?? {}
+  const partitionState = results[0]?.partitions[0]
+  const { errorCode = -1, errorMessage, startOffset = 0, stateBatches = [] } = partitionState ?? {}
   checkError(errorCode, `read the state of share group '${groupId}'`, errorMessage)
   return stateBatches
     .filter(({ deliveryState }) => deliveryState !== AVAILABLE)

@@ -1,6 +1,6 @@
 /**
- * Writes records to one topic, with a promise for each. Records that are written in the same turn
- * of the event loop, or while an earlier write is in flight, are sent together and succeed or fail
+ * Writes records to one topic, with a promise for each. Records that are written in the same event
+ * loop iteration, or while an earlier write is in flight, are sent together and succeed or fail
  * together.
  */
 import { Backoff, KafkaError, isRetriable } from '../../client/index.ts'
@@ -26,6 +26,7 @@ const NEEDS_NEW_PRODUCER = new Set<number>([
   errorCodes.UNKNOWN_PRODUCER_ID,
 ])
 
+/** The records that are sent together, and the promise for their common result. */
 interface PendingWrite extends PromiseWithResolvers<void> {
   readonly records: Set<ProducedRecord>
   /**
@@ -35,6 +36,7 @@ interface PendingWrite extends PromiseWithResolvers<void> {
   readonly bySignal: Map<AbortSignal, AbortablePart>
 }
 
+/** The records of a pending write that share one abort signal. */
 interface AbortablePart {
   readonly records: ProducedRecord[]
   readonly promise: Promise<void>
@@ -48,10 +50,10 @@ export class TopicWriter {
   #producer: Producer | null = null
   #refreshedMs = 0
   #nextPartition: number
-  /** The write that has not been sent yet, and so can take more records. */
-  #open: PendingWrite | null = null
+  /** The write that has not been sent yet, and so can accept more records. */
+  #unsentWrite: PendingWrite | null = null
   /** Resolves when all writes so far have succeeded or failed. */
-  #written: Promise<void> = Promise.resolve()
+  #allSettled: Promise<void> = Promise.resolve()
 
   /** @param batchBytesMax the topic's `max.message.bytes` */
   constructor(client: ClusterClient, topic: string, batchBytesMax: number) {
@@ -65,23 +67,23 @@ export class TopicWriter {
    * Resolves when all in-sync replicas have the record. Records without a partition are spread
    * round-robin. Rejects with TOO_LARGE before sending anything, or with the client's error.
    *
-   * @param spareBytes how far the record must stay below the topic's limit
+   * @param headroomBytes how far the record must stay below the topic's limit
    * @param signal rejects the write with its reason. A record that was handed to the producer is
    * still sent.
    */
-  write(record: ProducedRecord, spareBytes = 0, signal?: AbortSignal): Promise<void> {
+  write(record: ProducedRecord, headroomBytes = 0, signal?: AbortSignal): Promise<void> {
     const sizeBytes = batchBytesOf(record)
-    const sizeBytesMax = this.#batchBytesMax - spareBytes
+    const sizeBytesMax = this.#batchBytesMax - headroomBytes
     // Check here, because the broker's error would fail all records that are sent with this one.
     if (sizeBytes > sizeBytesMax) {
       const message = `Cannot write a job of ${sizeBytes} bytes to topic '${this.#topic}': max.message.bytes allows ${sizeBytesMax}`
       return Promise.reject(new QueueError('TOO_LARGE', message))
     }
     if (signal?.aborted) return Promise.reject(signal.reason)
-    const pending = (this.#open ??= this.#startWrite())
+    const pending = (this.#unsentWrite ??= this.#startWrite())
     pending.records.add(record)
     if (signal === undefined) return pending.promise
-    const part = pending.bySignal.get(signal) ?? abortablePart(pending, signal)
+    const part = pending.bySignal.get(signal) ?? createAbortablePart(pending, signal)
     pending.bySignal.set(signal, part)
     part.records.push(record)
     return part.promise
@@ -89,7 +91,7 @@ export class TopicWriter {
 
   /** Resolves when all writes so far have succeeded or failed. */
   settled(): Promise<void> {
-    return this.#written
+    return this.#allSettled
   }
 
   #startWrite(): PendingWrite {
@@ -98,9 +100,9 @@ export class TopicWriter {
       records: new Set(),
       bySignal: new Map(),
     }
-    this.#written = this.#written.then(async () => {
+    this.#allSettled = this.#allSettled.then(async () => {
       await nextTurn(this.#client.io.clock)
-      this.#open = null
+      this.#unsentWrite = null
       await this.#sendWithRetries(pending.records).then(pending.resolve, pending.reject)
     })
     return pending
@@ -153,7 +155,7 @@ export class TopicWriter {
 /**
  * When the signal is aborted, removes its records from the pending write and rejects their promise.
  */
-function abortablePart(pending: PendingWrite, signal: AbortSignal): AbortablePart {
+function createAbortablePart(pending: PendingWrite, signal: AbortSignal): AbortablePart {
   const records: ProducedRecord[] = []
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const abort = (): void => {
