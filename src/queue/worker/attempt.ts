@@ -16,8 +16,9 @@ export interface AttemptOptions<T> {
 /**
  * How an attempt has ended.
  *
- * - `aborted`: the handler returned after its signal was aborted for a lost lock, so maybe early.
- * - `handed back`: `close` reached its deadline, and the job goes back into the queue.
+ * - `aborted`: the handler returned after the loss of the job's acquisition lock had aborted its
+ * signal, so its work may be incomplete.
+ * - `handed back`: the queue's `close` reached its deadline, so the job is requeued unchanged.
  */
 export type Outcome =
   | { readonly kind: 'done' | 'aborted' | 'handed back' }
@@ -25,8 +26,8 @@ export type Outcome =
 
 export class Attempt<T> {
   /**
-   * Resolves when the handler ends, or without waiting for it at the timeout or at {@link
-   * handBack}.
+   * Resolves when the handler ends, the time limit expires or {@link handBack} is called, whichever
+   * comes first. The handler may therefore still be running.
    */
   readonly outcome: Promise<Outcome>
   readonly #jobId: string
@@ -56,6 +57,7 @@ export class Attempt<T> {
       .then(resolve, (cause: unknown) => resolve({ kind: 'failed', cause }))
   }
 
+  /** Aborts the attempt because the queue is closing. The worker then requeues the job. */
   handBack(): void {
     this.#resolve({ kind: 'handed back' })
     this.#abort('CLOSED', 'The queue closes, and hands the job to another worker')
@@ -96,7 +98,7 @@ class RunningJob<T> implements Job<T> {
   readonly headers: Job['headers']
   /** Created lazily, because an AbortController costs more than the rest of a short job. */
   #controller: AbortController | null = null
-  #reason: QueueError | null = null
+  #abortReason: QueueError | null = null
 
   constructor({ id, attempts, key, headers }: JobRecord, value: T) {
     this.id = id
@@ -108,7 +110,7 @@ class RunningJob<T> implements Job<T> {
 
   get signal(): AbortSignal {
     this.#controller ??= new AbortController()
-    if (this.#reason !== null) this.#controller.abort(this.#reason)
+    if (this.#abortReason !== null) this.#controller.abort(this.#abortReason)
     return this.#controller.signal
   }
 
@@ -117,7 +119,7 @@ class RunningJob<T> implements Job<T> {
   }
 
   abort(reason: QueueError): void {
-    this.#reason ??= reason
+    this.#abortReason ??= reason
     this.#controller?.abort(reason)
   }
 }

@@ -1,12 +1,14 @@
 /**
- * Moves a delayed job when its hold time in a delay level is over (storage/delay-levels.ts): to a
- * lower level, or to the main topic if it is due. The workers share the levels as an ordinary
- * consumer group, because waiting in a share group would use up deliveries. A mover commits its
- * offset after it has written, so a crash in between duplicates jobs and loses none.
+ * Moves delayed jobs towards the queue's main topic. Each partition of `NAME.delayed` is a delay
+ * level, which holds its jobs for a fixed time (storage/delay-levels.ts). After that time a job
+ * moves to a lower level, or to the main topic if it is due. The workers share the levels as an
+ * ordinary consumer group, because in a share group a waiting job would be redelivered until it
+ * reached the delivery limit. A mover commits its offset after it has written the jobs, so a crash
+ * in between duplicates jobs and loses none.
  *
  * A new leader may have lost the end of a log, and reuses those offsets for new jobs. So a mover
- * ends at any leader change. The next one starts from the committed offsets, which the coordinator
- * has rewound.
+ * stops at any leader change. The next mover starts from the committed offsets, which the
+ * coordinator has rewound.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -33,23 +35,24 @@ import type { WorkerContext } from './retries.ts'
 import { Trimmer } from './trimmer.ts'
 
 /** The backoff after a failed fetch, and the polling interval of a clock from the option `now`. */
-const ROUND_MS = 2 * PRECISION_MS
+const POLL_INTERVAL_MS = 2 * PRECISION_MS
 /** How often to read the system clock, which jumps when the machine resumes from sleep. */
 const CLOCK_CHECK_MS = 5_000
-/** Highwater gives a member's levels to others this long after its connection has closed. */
+/** Highwater reassigns a member's partitions this long after its connection has closed. */
 const REBALANCE_MS = 2_000
 
 interface DelayedJob {
   readonly job: JobRecord
   readonly offset: number
   readonly leaderEpoch: number
+  /** When the job must be moved out of its level, on this worker's wall clock. */
   readonly leavingMs: number
 }
 
 interface DelayLevel extends TopicPartition {
   readonly leaderId: number
   readonly currentLeaderEpoch: number
-  /** The log's start when the mover began. */
+  /** The log start offset when the mover started. */
   readonly start: number
   /** The fetched jobs that are still in the level. Nothing more is fetched until all have left. */
   head: readonly DelayedJob[]
@@ -60,9 +63,13 @@ interface DelayLevel extends TopicPartition {
 /**
  * Runs until the queue closes, or throws.
  *
- * @param hasOwnClock the application has set the option `now`. Otherwise the leaders' clocks count.
+ * @param hasCustomClock true if the application supplies its own clock with the option `now`.
+ * Otherwise delays are measured by the partition leaders' clocks.
  */
-export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boolean): Promise<void> {
+export async function moveDelayedJobs(
+  context: WorkerContext,
+  hasCustomClock: boolean,
+): Promise<void> {
   const { store, stopping } = context
   const { client, layout, limits } = store
   const member = new Membership(client, 'consumer', {
@@ -78,14 +85,19 @@ export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boole
   try {
     while (!stopping.aborted) {
       try {
-        const clocks = hasOwnClock ? null : new LeaderClocks(store)
+        const clocks = hasCustomClock ? null : new LeaderClocks(store)
         await new DelayMover(context, member, clocks).run()
       } catch (error) {
-        // This throws if the membership has ended. Otherwise the next mover begins at the commits.
+        // This throws if the membership has ended. Otherwise the next mover starts from the
+        // committed offsets.
         member.acceptAssignment()
         // The log was truncated, or the topic recreated. The next mover resets its position.
-        const isLost = error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE'
-        await pause(client.io.clock, isLost ? ROUND_MS : retries.onFailure(error), stopping)
+        const isOutOfRange = error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE'
+        await pause(
+          client.io.clock,
+          isOutOfRange ? POLL_INTERVAL_MS : retries.onFailure(error),
+          stopping,
+        )
       }
     }
   } finally {
@@ -97,7 +109,7 @@ class DelayMover {
   readonly #context: WorkerContext
   readonly #member: Membership
   readonly #assignment: Assignment
-  /** Null if the application has set the option `now`. */
+  /** Null if the application supplies its own clock with the option `now`. */
   readonly #clocks: LeaderClocks | null
   readonly #wakeup: Wakeup
 
@@ -116,20 +128,20 @@ class DelayMover {
   async run(): Promise<void> {
     const { stopping } = this.#context
     const levels = await this.#findLevels()
-    // Only one worker needs to trim: the owner of partition 0.
-    const trims = levels.some(({ partition }) => partition === 0)
-    const trimmer = trims ? new Trimmer(this.#context) : null
+    // Only one worker needs to delete the queue's consumed records: the owner of partition 0.
+    const ownsFirstPartition = levels.some(({ partition }) => partition === 0)
+    const trimmer = ownsFirstPartition ? new Trimmer(this.#context) : null
     const signals = [stopping, this.#assignment.outdated]
     for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
     try {
       while (!this.#mustStop) {
         await this.#move(levels)
         const empty = levels.filter(({ head }) => head.length === 0)
-        const isFetched = await this.#fetch(empty)
-        if (!isFetched && !(await this.#hasSameLeaders(levels))) return
+        const fetchSucceeded = await this.#fetch(empty)
+        if (!fetchSucceeded && !(await this.#hasSameLeaders(levels))) return
         if (empty.some(({ head }) => head.length > 0)) continue
-        if (isFetched) await this.#waitForWork(levels, empty)
-        else await this.#wakeup.sleep(Math.min(this.#msUntilLeaving(levels), ROUND_MS))
+        if (fetchSucceeded) await this.#waitForWork(levels, empty)
+        else await this.#wakeup.sleep(Math.min(this.#msUntilNextMove(levels), POLL_INTERVAL_MS))
       }
     } finally {
       for (const signal of signals) signal.removeEventListener('abort', this.#wakeup.wake)
@@ -139,21 +151,25 @@ class DelayMover {
   }
 
   /**
-   * A jump of the system clock also ends it, because the times of the fetched jobs are then wrong.
+   * A jump of the system clock also stops the mover, because it invalidates the times that were
+   * computed for the fetched jobs.
    */
   get #mustStop(): boolean {
     const hasJumped = this.#clocks?.hasLocalClockJumped === true
     return hasJumped || this.#assignment.outdated.aborted || this.#context.stopping.aborted
   }
 
-  #msUntilLeaving(levels: readonly DelayLevel[]): number {
+  #msUntilNextMove(levels: readonly DelayLevel[]): number {
     const nextMs = Math.min(...levels.map(({ head }) => head[0]?.leavingMs ?? Infinity))
     return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
   }
 
-  /** Sends no request of its own until a job must leave, or an empty level has changed. */
+  /**
+   * Waits, without polling the brokers, until a job must be moved or an empty level may have new
+   * records.
+   */
   async #waitForWork(levels: readonly DelayLevel[], empty: readonly DelayLevel[]): Promise<void> {
-    if (this.#msUntilLeaving(levels) === 0) return
+    if (this.#msUntilNextMove(levels) === 0) return
     const waiting = new AbortController()
     let hasChanged = false
     void untilLogsChange(this.#context.store.client, empty, waiting.signal).then(() => {
@@ -162,10 +178,12 @@ class DelayMover {
     })
     try {
       for (;;) {
-        const leftMs = this.#msUntilLeaving(levels)
-        if (leftMs === 0 || hasChanged || this.#mustStop) return
-        const checkMs = this.#clocks === null ? ROUND_MS : CLOCK_CHECK_MS
-        await this.#wakeup.sleep(leftMs === Infinity ? leftMs : Math.min(leftMs, checkMs))
+        const remainingMs = this.#msUntilNextMove(levels)
+        if (remainingMs === 0 || hasChanged || this.#mustStop) return
+        const checkMs = this.#clocks === null ? POLL_INTERVAL_MS : CLOCK_CHECK_MS
+        await this.#wakeup.sleep(
+          remainingMs === Infinity ? remainingMs : Math.min(remainingMs, checkMs),
+        )
       }
     } finally {
       waiting.abort()
@@ -173,13 +191,13 @@ class DelayMover {
   }
 
   /**
-   * The offsets of a group without members expire after a week. A later worker would then move the
-   * jobs again that the trimmer has not yet deleted.
+   * Deletes the records of the moved jobs at shutdown. The committed offsets of an empty group
+   * expire after a week, and a later worker would then move any remaining records a second time.
    */
   async #deleteMoved(levels: readonly DelayLevel[]): Promise<void> {
     const deletions = levels
-      .filter((level) => firstUnmoved(level) > level.start)
-      .map((level) => ({ ...level, newStart: firstUnmoved(level) }))
+      .filter((level) => firstUnmovedOffset(level) > level.start)
+      .map((level) => ({ ...level, newStart: firstUnmovedOffset(level) }))
     if (deletions.length === 0 || !(await this.#hasSameLeaders(levels))) return
     await deleteRecords(this.#context.store.client, deletions)
   }
@@ -197,14 +215,14 @@ class DelayMover {
     return partitions.map(({ topic, partition }) => {
       const { start = 0, end = 0 } = ends.get(partitionName(topic, partition)) ?? {}
       const offset = commits.find((it) => it.partition === partition)?.offset ?? start
-      // A commit beyond the end is from before the log lost records.
+      // A committed offset beyond the log end means that the log has since lost records.
       const position = offset > end ? start : Math.max(offset, start)
       const { leaderId = -1, leaderEpoch: currentLeaderEpoch = -1 } = leaders.get(partition) ?? {}
       return { topic, partition, leaderId, currentLeaderEpoch, start, head: [], position }
     })
   }
 
-  /** By level. Throws if the topic is a new one of the same name. */
+  /** Returns each partition's leader. Throws if the topic was recreated since the assignment. */
   async #findLeaders(): Promise<Map<number, { leaderId: number; leaderEpoch: number }>> {
     const { client, layout } = this.#context.store
     const action = `use topic '${layout.delayed}'`
@@ -218,7 +236,10 @@ class DelayMover {
     return new Map(partitions.map((it) => [it.partitionIndex, it]))
   }
 
-  /** False once a level has had an election. Its position may then lie beyond new jobs. */
+  /**
+   * False once a level has had a leader election. Its log may then have been truncated, so that
+   * fetching from the old position would skip new jobs.
+   */
   async #hasSameLeaders(levels: readonly DelayLevel[]): Promise<boolean> {
     const leaders = await this.#findLeaders()
     return levels.every(({ partition, leaderId, currentLeaderEpoch }) => {
@@ -235,12 +256,12 @@ class DelayMover {
     if (moving.length === 0) return
     const commits: Commit[] = []
     const writes = moving.flatMap((level) => {
-      const staying = level.head.findIndex((it) => it.leavingMs > nowMs)
-      const count = staying < 0 ? level.head.length : staying
+      const firstStayingIndex = level.head.findIndex((it) => it.leavingMs > nowMs)
+      const count = firstStayingIndex < 0 ? level.head.length : firstStayingIndex
       const leaving = level.head.slice(0, count)
       level.head = level.head.slice(count)
       const leaderEpoch = leaving.at(-1)?.leaderEpoch ?? -1
-      commits.push({ ...level, offset: firstUnmoved(level), leaderEpoch })
+      commits.push({ ...level, offset: firstUnmovedOffset(level), leaderEpoch })
       return leaving.filter(({ job }) => !isClockProbe(job)).map(({ job }) => store.requeue(job))
     })
     await Promise.all(writes)
@@ -264,18 +285,22 @@ class DelayMover {
           0,
         )
         checkError(fetched.errorCode, `fetch from node ${leaderId}`)
-        for (const partition of fetched.partitions) await this.#fill(leaderLevels, partition)
+        for (const partition of fetched.partitions)
+          await this.#bufferFetchedJobs(leaderLevels, partition)
         return true
       } catch (error) {
         if (!isRetriable(error)) throw error
-        // The levels of the other leaders go on meanwhile.
+        // Do not throw, so that the levels of the other leaders keep moving.
         return false
       }
     })
     return (await Promise.all(fetches)).every(Boolean)
   }
 
-  async #fill(levels: readonly DelayLevel[], fetched: FetchedPartition): Promise<void> {
+  async #bufferFetchedJobs(
+    levels: readonly DelayLevel[],
+    fetched: FetchedPartition,
+  ): Promise<void> {
     const level = levels.find(({ partition }) => partition === fetched.partitionIndex)
     if (level === undefined) return
     checkError(fetched.errorCode, `fetch ${partitionName(level)}`)
@@ -294,7 +319,8 @@ class DelayMover {
 /**
  * Converts the times of a batch's jobs to this worker's clock.
  *
- * @param aheadMs how far the leader's clock is ahead of it; null to use the producer's times
+ * @param aheadMs how far the leader's clock is ahead of this worker's; null to use the producer's
+ * times
  */
 function delayedJobsOf(
   { records, source }: FetchedBatch,
@@ -302,7 +328,7 @@ function delayedJobsOf(
   aheadMs: number | null,
 ): DelayedJob[] {
   const { partition: level, leaderEpoch, timestampType } = source
-  const isByLeader = aheadMs !== null && timestampType === 'logappend'
+  const usesLeaderClock = aheadMs !== null && timestampType === 'logappend'
   return records.map((record) => {
     const { offset, timestampMs } = record
     const job = jobOf(record, partitionName(source))
@@ -311,8 +337,8 @@ function delayedJobsOf(
     const waitMs = waitMsOf(record)
     const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
     // Clamp a timestamp in the future, which would block the jobs behind this one.
-    const enteredMs = Math.min(isByLeader ? timestampMs - aheadMs : writtenMs, nowMs)
-    const dueMs = isByLeader && waitMs !== null ? enteredMs + waitMs : job.dueMs
+    const enteredMs = Math.min(usesLeaderClock ? timestampMs - aheadMs : writtenMs, nowMs)
+    const dueMs = usesLeaderClock && waitMs !== null ? enteredMs + waitMs : job.dueMs
     return {
       job: { ...job, dueMs },
       offset,
@@ -322,6 +348,6 @@ function delayedJobsOf(
   })
 }
 
-function firstUnmoved({ head, position }: DelayLevel): number {
+function firstUnmovedOffset({ head, position }: DelayLevel): number {
   return head[0]?.offset ?? position
 }

@@ -10,30 +10,30 @@ const TEXT_LENGTH_MAX = 2_000
 const STACK_LENGTH_MAX = 4_000
 const ERRORS_MAX = 20
 /** Properties of a thrown object whose values are redacted in a dead letter. */
-const SECRET = /pass|secret|token|key|auth|cookie|credential|session/i
-const UNREADABLE = 'An object was thrown'
+const SECRET_KEY_PATTERN = /pass|secret|token|key|auth|cookie|credential|session/i
+const FALLBACK_TEXT = 'An object was thrown'
 const DELAY_MS_MAX = 366 * 86_400_000
 
 /**
- * Names the error, its causes and the errors of an AggregateError, with their codes and stacks.
- * Other properties of an error stay out: they may be secret. Never throws.
+ * Describes the error, its causes and the errors of an AggregateError, with their codes and stacks.
+ * Other properties of an error are omitted, because they may contain secrets. Never throws.
  */
 export function describeFailure(thrown: unknown): Failure {
   const seen: unknown[] = []
   const describe = (error: unknown): string => {
     if (Object(error) === error && seen.includes(error)) return 'an error named before'
     seen.push(error)
-    const all = errorsOf(error)
+    const innerErrors = errorsOf(error)
     const parts: string[] = []
-    while (parts.length < all.length && seen.length < ERRORS_MAX) {
-      parts.push(describe(all[parts.length]))
+    while (parts.length < innerErrors.length && seen.length < ERRORS_MAX) {
+      parts.push(describe(innerErrors[parts.length]))
     }
-    if (parts.length < all.length) parts.push(`${all.length - parts.length} more`)
+    if (parts.length < innerErrors.length) parts.push(`${innerErrors.length - parts.length} more`)
     const text = textOf(error).slice(0, TEXT_LENGTH_MAX) || 'An empty text was thrown'
-    const whole = parts.length === 0 ? text : `${text} [${parts.join('; ')}]`
+    const description = parts.length === 0 ? text : `${text} [${parts.join('; ')}]`
     const cause = propertyOf(error, 'cause')
-    if (cause === undefined) return whole
-    return `${whole}, because of ${seen.length < ERRORS_MAX ? describe(cause) : 'more errors'}`
+    if (cause === undefined) return description
+    return `${description}, because of ${seen.length < ERRORS_MAX ? describe(cause) : 'more errors'}`
   }
   const error = describe(thrown)
   const stacks = seen
@@ -44,8 +44,8 @@ export function describeFailure(thrown: unknown): Failure {
 }
 
 /**
- * Checks the name instead of `instanceof`: an application may load both the ESM and the CommonJS
- * build.
+ * True for a FinalError, which must not be retried. Checks the name instead of `instanceof`: an
+ * application may load both the ESM and the CommonJS build.
  */
 export function isFinal(thrown: unknown): boolean {
   return propertyOf(thrown, 'name') === 'FinalError'
@@ -65,23 +65,23 @@ function textOf(thrown: unknown): string {
   if (Object(thrown) !== thrown) return String(thrown)
   const [name, message, code] = ['name', 'message', 'code'].map((key) => propertyOf(thrown, key))
   const isError = typeof propertyOf(thrown, 'stack') === 'string' && typeof message === 'string'
-  if (!isError) return jsonOf(thrown) ?? (typeof message === 'string' ? message : UNREADABLE)
+  if (!isError) return jsonOf(thrown) ?? (typeof message === 'string' ? message : FALLBACK_TEXT)
   const text = [name, message].filter((it) => typeof it === 'string' && it !== '').join(': ')
   const hasCode = typeof code === 'string' || typeof code === 'number'
   return hasCode && !text.includes(String(code)) ? `${text} (${code})` : text
 }
 
-/** Null if JSON cannot show the object, or shows nothing of it. */
+/** Null if the object cannot be serialized as JSON, or serializes to `{}`. */
 function jsonOf(thrown: unknown): string | null {
   try {
     const json = JSON.stringify(thrown, (key, value: unknown) => {
-      if (SECRET.test(key)) return '(hidden)'
+      if (SECRET_KEY_PATTERN.test(key)) return '(hidden)'
       if (value instanceof Error) return `${value.name}: ${value.message}`
       return typeof value === 'bigint' ? String(value) : value
     }) as string | undefined
     return json === undefined || json === '{}' ? null : json
   } catch {
-    // It refers to itself, or a getter throws.
+    // The object has a circular reference, or a getter throws.
     return null
   }
 }

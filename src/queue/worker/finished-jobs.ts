@@ -8,17 +8,24 @@ import type { Clock } from '../../io/index.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import type { Delivery } from './leader-session.ts'
 
-/** How long to remember a job. Another worker may get it first, and block for just as long. */
+/**
+ * How long to remember a job. This is long, because the redelivery may first go to another worker,
+ * whose handler then blocks as long as this worker's did.
+ */
 const RETENTION_MS = 15 * 60_000
 
+/** One delivery of a job to this worker. */
 export interface Task {
   readonly job: JobRecord
   readonly delivery: Delivery
 }
 
-interface Entry {
+interface FinishedAttempt {
   readonly task: Task
-  /** False if the attempt failed, and the job was requeued for a retry or made a dead letter. */
+  /**
+   * True if the handler succeeded. False if the attempt failed, and the job was requeued for a
+   * retry or made a dead letter.
+   */
   readonly isDone: boolean
   readonly finishedMs: number
 }
@@ -26,29 +33,30 @@ interface Entry {
 export class FinishedJobs {
   readonly #clock: Clock
   /** By the job's id, oldest first. */
-  readonly #entries = new Map<string, Entry>()
+  readonly #attempts = new Map<string, FinishedAttempt>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
   add(task: Task, isDone: boolean): void {
-    this.#entries.delete(task.job.id)
-    this.#entries.set(task.job.id, { task, isDone, finishedMs: this.#clock.monotonicMs() })
+    this.#attempts.delete(task.job.id)
+    this.#attempts.set(task.job.id, { task, isDone, finishedMs: this.#clock.monotonicMs() })
   }
 
-  /** Call it when the leader has confirmed the ACCEPT of this delivery. */
+  /** Forgets the job. Call it when the leader has confirmed the ACCEPT of this delivery. */
   confirm(task: Task): void {
-    const entry = this.#entries.get(task.job.id)
-    if (entry?.task === task || this.has(task)) this.#entries.delete(task.job.id)
+    const finished = this.#attempts.get(task.job.id)
+    if (finished?.task === task || this.has(task)) this.#attempts.delete(task.job.id)
   }
 
   /**
-   * True if the handler has succeeded for this delivery, and not just for another of the same job.
+   * True if the handler has succeeded for this delivery, and not just for another delivery of the
+   * same job.
    */
   isDone(task: Task): boolean {
-    const entry = this.#entries.get(task.job.id)
-    return entry?.task === task && entry.isDone
+    const finished = this.#attempts.get(task.job.id)
+    return finished?.task === task && finished.isDone
   }
 
   /**
@@ -56,19 +64,21 @@ export class FinishedJobs {
    */
   has({ job, delivery }: Task): boolean {
     this.#dropExpired()
-    const entry = this.#entries.get(job.id)
-    if (entry === undefined || !isSameAttempt(entry.task.job, job)) return false
+    const finished = this.#attempts.get(job.id)
+    if (finished === undefined || !isSameAttempt(finished.task.job, job)) return false
     const isRedelivered = delivery.deliveryCount > 1
     // For a failed job require the same record: a retried dead letter has the same id, value and
     // attempt count, and must run.
-    if (!entry.isDone) return isRedelivered && isSameRecord(entry.task.delivery, delivery)
-    return isRedelivered || job.interruptions > entry.task.job.interruptions
+    if (!finished.isDone) return isRedelivered && isSameRecord(finished.task.delivery, delivery)
+    // A higher `interruptions` means that another worker got the redelivery, and requeued the job
+    // as a new record.
+    return isRedelivered || job.interruptions > finished.task.job.interruptions
   }
 
   #dropExpired(): void {
-    for (const [id, { finishedMs }] of this.#entries) {
+    for (const [id, { finishedMs }] of this.#attempts) {
       if (this.#clock.monotonicMs() - finishedMs < RETENTION_MS) return
-      this.#entries.delete(id)
+      this.#attempts.delete(id)
     }
   }
 }

@@ -9,11 +9,11 @@ import { QueueError } from '../errors.ts'
 import type { Task } from './finished-jobs.ts'
 import type { WorkerContext } from './retries.ts'
 
-const WINDOW = 'share.partition.max.record.locks'
+const RECORD_LOCKS_MAX_KEY = 'share.partition.max.record.locks'
 
 /**
- * Call it when a fetch returns nothing while a long job runs. Resolves with true if it has reported
- * HELD_UP. Throws the client's errors.
+ * Call it when a fetch returns nothing while a long job runs. Resolves with true if that job blocks
+ * later jobs, which it reports as a HELD_UP error. Throws the client's errors.
  */
 export async function reportIfHeldUp(
   { store: { client, layout }, report }: WorkerContext,
@@ -21,9 +21,11 @@ export async function reportIfHeldUp(
 ): Promise<boolean> {
   const { end = 0 } = (await logEnds(client, [partition])).get(partitionName(partition)) ?? {}
   const settings = await describeConfigsAt(await client.any(), { kind: 'group', name: layout.name })
-  const window = Number(settings.find(({ name }) => name === WINDOW)?.value ?? Infinity)
-  if (end <= record.offset + window) return false
-  const message = `Job ${job.id} of queue '${layout.name}' holds up other jobs while it runs: the broker delivers only ${window} records from the oldest unfinished one (${WINDOW}). Give long jobs a queue of their own, or a shorter timeoutMs`
+  const recordLocksMax = Number(
+    settings.find(({ name }) => name === RECORD_LOCKS_MAX_KEY)?.value ?? Infinity,
+  )
+  if (end <= record.offset + recordLocksMax) return false
+  const message = `Job ${job.id} of queue '${layout.name}' holds up other jobs while it runs: the broker delivers only ${recordLocksMax} records from the oldest unfinished one (${RECORD_LOCKS_MAX_KEY}). Give long jobs a queue of their own, or a shorter timeoutMs`
   report(new QueueError('HELD_UP', message, { jobId: job.id }))
   return true
 }

@@ -1,10 +1,11 @@
 /**
  * Measures the skew between a worker's clock and those of the partition leaders, which stamp each
- * delayed job with LogAppendTime. So a delay is measured on one clock, whatever the producer's and
- * the worker's show.
+ * delayed job with LogAppendTime. So a delay is measured on one clock, even if the producer's or
+ * the worker's clock is wrong.
  *
  * Kafka's protocol reveals a broker's time only in a Produce response. So this writes a probe
- * record to the lowest delay level that the broker leads, from which the delay mover drops it.
+ * record to the lowest partition of `NAME.delayed` that the broker leads. The consumer of that
+ * topic (delay-mover.ts) discards the probe.
  */
 import { checkError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
@@ -17,35 +18,40 @@ import type { JobStore } from '../storage/job-store.ts'
 const READING_TTL_MS = 10_000
 /** A slower response makes the reading too imprecise, so the probe is repeated once. */
 const SLOW_RESPONSE_MS = 250
+/** A larger shift of the wall clock against the monotonic clock counts as a clock jump. */
 const JUMP_MS = 100
 
 export class LeaderClocks {
   readonly #store: JobStore
-  readonly #ownOriginMs: number
+  readonly #initialOriginMs: number
   /** By the id of the leader. */
   readonly #readings = new Map<number, { aheadMs: number | null; readMs: number }>()
 
   constructor(store: JobStore) {
     this.#store = store
-    this.#ownOriginMs = this.#originMs()
-  }
-
-  /** This machine's clock was set, or the machine has slept. All readings so far are then wrong. */
-  get hasLocalClockJumped(): boolean {
-    return Math.abs(this.#originMs() - this.#ownOriginMs) > JUMP_MS
+    this.#initialOriginMs = this.#originMs()
   }
 
   /**
-   * How far the leader's clock is ahead of this machine's, at least. So an error makes jobs late, and
-   * never early. Null if the topic does not take the leader's time. Throws the client's errors.
+   * True if this machine's clock was set, or the machine was suspended. All readings so far are
+   * then wrong.
+   */
+  get hasLocalClockJumped(): boolean {
+    return Math.abs(this.#originMs() - this.#initialOriginMs) > JUMP_MS
+  }
+
+  /**
+   * A lower bound for how far the leader's clock is ahead of this machine's, so that a measurement
+   * error makes jobs late and never early. Null if the topic does not use LogAppendTime. Throws the
+   * client's errors.
    */
   async aheadMs(leaderId: number): Promise<number | null> {
     const { client } = this.#store
-    const askedMs = client.nowMs()
-    const known = this.#readings.get(leaderId)
-    if (known !== undefined && askedMs - known.readMs < READING_TTL_MS) return known.aheadMs
+    const startMs = client.nowMs()
+    const cached = this.#readings.get(leaderId)
+    if (cached !== undefined && startMs - cached.readMs < READING_TTL_MS) return cached.aheadMs
     let aheadMs = await this.#probe(leaderId)
-    if (client.nowMs() - askedMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
+    if (client.nowMs() - startMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
     this.#readings.set(leaderId, { aheadMs, readMs: client.nowMs() })
     return aheadMs
   }
@@ -54,9 +60,9 @@ export class LeaderClocks {
     const { client, layout } = this.#store
     const action = `read the clock of node ${leaderId} with a write to '${layout.delayed}'`
     const topic = await client.topic(layout.delayed)
-    const levels = topic.partitions.filter((it) => it.leaderId === leaderId)
-    if (levels.length === 0) checkError(errorCodes.NOT_LEADER_OR_FOLLOWER, action)
-    const partition = Math.min(...levels.map(({ partitionIndex }) => partitionIndex))
+    const ledPartitions = topic.partitions.filter((it) => it.leaderId === leaderId)
+    if (ledPartitions.length === 0) checkError(errorCodes.NOT_LEADER_OR_FOLLOWER, action)
+    const partition = Math.min(...ledPartitions.map(({ partitionIndex }) => partitionIndex))
     const batch = buildBatch([recordOf(CLOCK_PROBE)], { timestampMs: client.io.clock.wallMs() })
     const node = await client.node(leaderId)
     const [result] = await sendBatches(node, topic, [{ partition, batch }], 1, client.timeoutMs)
@@ -66,6 +72,7 @@ export class LeaderClocks {
     return logAppendTimeMs < 0 ? null : logAppendTimeMs - client.io.clock.wallMs() - 1
   }
 
+  /** The wall time at which the monotonic clock was 0. It changes when the wall clock jumps. */
   #originMs(): number {
     const { clock } = this.#store.client.io
     return clock.wallMs() - clock.monotonicMs()

@@ -1,7 +1,7 @@
 /**
- * A worker's share session (KIP-932) with one broker. It acquires jobs for free slots, renews their
- * acquisition locks, and acknowledges those that are done. The protocol allows one request at a
- * time in a session, so one loop does all three.
+ * A worker's share session (KIP-932) with one broker. It acquires one job for each free slot (a
+ * unit of the worker's concurrency), renews their acquisition locks, and acknowledges those that
+ * are done. The protocol allows one request at a time in a session, so one loop does all three.
  *
  * It never sends RELEASE or REJECT. A release would redeliver the job without a backoff, and a
  * reject would lose it on a broker that writes no dead letters.
@@ -31,14 +31,14 @@ const LONG_WAIT_MS = 500
 /** The max wait while jobs run, because their acknowledgements queue behind the fetch. */
 const SHORT_WAIT_MS = 100
 /**
- * The delay after an empty fetch with a max wait of 0, and before repeating an interrupt that
- * reached the broker before the fetch did.
+ * The backoff after an empty fetch with a max wait of 0. Also the delay before retrying the
+ * interrupt of a long poll, if the interrupt reached the broker before the fetch did.
  */
 const IDLE_MS = 50
 /**
  * Locks are renewed after this fraction of their duration, which leaves room for a slow response.
  */
-const RENEWAL_SHARE = 1 / 3
+const RENEWAL_FRACTION = 1 / 3
 /**
  * The grace period for a renewal, after a handler has blocked the event loop past the locks'
  * expiry.
@@ -46,7 +46,7 @@ const RENEWAL_SHARE = 1 / 3
 const LATE_RENEWAL_MS = 2_000
 
 /** These errors mean that the leader has dropped all locks of the partition. */
-const ENDS_LOCKS = new Set<number>([
+const LOCKS_LOST_ERRORS = new Set<number>([
   errorCodes.NOT_LEADER_OR_FOLLOWER,
   errorCodes.FENCED_LEADER_EPOCH,
   errorCodes.FENCED_STATE_EPOCH,
@@ -57,10 +57,14 @@ export interface Delivery {
   readonly partition: AssignedPartition
   /** Has no key, value or headers if `unreadable` is set. */
   readonly record: ConsumedRecord
+  /** Why the record could not be decoded; null if it could. */
   readonly unreadable: Error | null
   /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
   readonly deliveryCount: number
-  /** The lock has expired, or may have. The broker will then redeliver the record. */
+  /**
+   * True if the acquisition lock has expired, or may have. The broker will then redeliver the
+   * record.
+   */
   isLost: boolean
   onLost: (() => void) | null
   /**
@@ -78,18 +82,21 @@ export interface SessionOptions {
   readonly slots: Slots
   readonly receive: (deliveries: readonly Delivery[]) => void
   /**
-   * Called on Apache Kafka if fetches return nothing while this job, a partition's oldest, runs
-   * long.
+   * Called with a partition's oldest running job if fetches return nothing while it runs for long,
+   * because it may be blocking later records. Called only if the broker is Apache Kafka.
    */
   readonly onBlockedByLongJob: (delivery: Delivery) => void
-  /** The session has stopped fetching a partition, whose leader may have changed. */
+  /**
+   * Called when an error has made the session stop fetching a partition, whose leader may have
+   * changed.
+   */
   readonly onPartitionFailed: (error: Error) => void
 }
 
-/** What the session holds of one partition. */
-interface Locks {
+/** The records of one partition that this session has acquired. */
+interface PartitionLocks {
   readonly partition: AssignedPartition
-  /** By offset. */
+  /** The deliveries that are still being processed, by offset. */
   readonly running: Map<number, Delivery>
   /** The offsets that the next request acknowledges. */
   readonly done: Map<number, AcknowledgeType>
@@ -98,21 +105,21 @@ interface Locks {
 export class LeaderSession implements Fetcher {
   readonly #options: SessionOptions
   readonly #wakeup: Wakeup
-  /** By {@link keyOf}. Only partitions with something running or done are here. */
-  readonly #locks = new Map<string, Locks>()
+  /** By {@link keyOf}. Contains only partitions with running jobs or unsent acknowledgements. */
+  readonly #locks = new Map<string, PartitionLocks>()
   #node: NodeConnection | null = null
   #assigned: readonly AssignedPartition[] = []
-  #hasFoundJobs = false
+  #lastFetchHadJobs = false
   /** Resolves with whether the request that carries the entries of `done` has succeeded. */
-  #acknowledged = Promise.withResolvers<boolean>()
+  #nextAckResult = Promise.withResolvers<boolean>()
   /** A lower bound for when the locks of the running jobs were acquired or last renewed. */
   #lockedMs = 0
   #lockTimer: Timer | null = null
   #idleUntilMs = 0
-  #emptyFetchMs = -Infinity
+  #lastEmptyFetchMs = -Infinity
   /** The session while it has a long poll in flight, otherwise null. */
   #longPolling: ShareSession | null = null
-  #interruption: Promise<void> | null = null
+  #pendingInterrupt: Promise<void> | null = null
 
   constructor(options: SessionOptions) {
     this.#options = options
@@ -120,7 +127,7 @@ export class LeaderSession implements Fetcher {
   }
 
   get isBusy(): boolean {
-    return this.#hasFoundJobs && this.#assigned.length > 0
+    return this.#lastFetchHadJobs && this.#assigned.length > 0
   }
 
   get isLongPolling(): boolean {
@@ -129,21 +136,27 @@ export class LeaderSession implements Fetcher {
 
   interrupt(): void {
     if (this.#longPolling !== null)
-      this.#interruption ??= this.#interruptLongPoll(this.#longPolling)
+      this.#pendingInterrupt ??= this.#interruptLongPoll(this.#longPolling)
   }
 
   wake(): void {
     this.#wakeup.wake()
   }
 
-  /** Sets what it fetches. The jobs of other partitions keep their locks until they are done. */
+  /**
+   * Sets the partitions to fetch. The jobs of other partitions keep their locks until they are
+   * done.
+   */
   assign(partitions: readonly AssignedPartition[]): void {
     if (partitions.map(keyOf).join() !== this.#assigned.map(keyOf).join()) this.interrupt()
     this.#assigned = partitions
     this.wake()
   }
 
-  /** Resolves when it has no partitions and no locks. When it rejects, all its locks are lost. */
+  /**
+   * Resolves when the session has no partitions and no locks left. If it rejects, all locks are
+   * lost.
+   */
   async run(): Promise<void> {
     const { client, groupId, memberId, leaderId, slots } = this.#options
     const node = await client.node(leaderId, `share ${memberId}`)
@@ -154,43 +167,48 @@ export class LeaderSession implements Fetcher {
     try {
       while (this.#assigned.length > 0 || this.#locks.size > 0) {
         node.checkOpen()
-        await this.#step(session)
-        await this.#interruption
-        this.#interruption = null
-        // Yield, so that jobs which end in this turn of the event loop share the next request.
+        await this.#sendNextRequest(session)
+        await this.#pendingInterrupt
+        this.#pendingInterrupt = null
+        // Yield, so that jobs which finish in this event loop iteration share the next request.
         await nextTurn(client.io.clock)
       }
     } finally {
       slots.leave(this)
       this.#lockTimer?.cancel()
-      for (const { partition } of this.#locks.values()) this.#lose(partition)
-      this.#acknowledged.resolve(false)
+      for (const { partition } of this.#locks.values()) this.#markPartitionLost(partition)
+      this.#nextAckResult.resolve(false)
       await session.close()
     }
   }
 
-  async #step(session: ShareSession): Promise<void> {
+  /** Sends a fetch, an acknowledgement or a renewal, or sleeps until one is needed. */
+  async #sendNextRequest(session: ShareSession): Promise<void> {
     const { client, slots } = this.#options
     const nowMs = client.nowMs()
-    const renewalMs = this.#isRunning ? this.#lockedMs + session.lockMs * RENEWAL_SHARE : Infinity
+    const renewalMs = this.#hasRunningJobs
+      ? this.#lockedMs + session.lockMs * RENEWAL_FRACTION
+      : Infinity
     const isRenewing = nowMs >= renewalMs
     const isIdle = nowMs < this.#idleUntilMs
-    const done = [...this.#locks.values()].filter((locks) => locks.done.size > 0)
+    const locksToAck = [...this.#locks.values()].filter((locks) => locks.done.size > 0)
     // Acknowledge revoked partitions separately: a ShareFetch would add them to the session again.
     const mayFetch =
       !isRenewing &&
       !isIdle &&
       this.#assigned.length > 0 &&
-      done.every(({ partition }) => this.#assigned.some((it) => keyOf(it) === keyOf(partition)))
+      locksToAck.every(({ partition }) =>
+        this.#assigned.some((it) => keyOf(it) === keyOf(partition)),
+      )
     const reservation = mayFetch ? slots.reserve(this) : null
     if (reservation !== null) return this.#fetch(session, reservation)
-    const isAcknowledging = isRenewing || done.length > 0
+    const isAcknowledging = isRenewing || locksToAck.length > 0
     if (isAcknowledging || !mayFetch) slots.withdraw(this)
     if (isAcknowledging) return this.#acknowledge(session, isRenewing)
     await this.#wakeup.sleep(Math.min(renewalMs, isIdle ? this.#idleUntilMs : Infinity) - nowMs)
   }
 
-  get #isRunning(): boolean {
+  get #hasRunningJobs(): boolean {
     return [...this.#locks.values()].some(({ running }) => running.size > 0)
   }
 
@@ -198,37 +216,37 @@ export class LeaderSession implements Fetcher {
     const { client, slots, receive } = this.#options
     const { count, mayWait } = reservation
     const sentMs = client.nowMs()
-    const { acknowledgements, answered } = this.#takeAcknowledgements(false)
+    const { acknowledgements, resolveAcks } = this.#takeAcknowledgements(false)
     const waitMs = this.#waitMsFor(reservation, acknowledgements.length > 0)
     if (waitMs > LONG_WAIT_MS) this.#longPolling = session
     let deliveries: readonly Delivery[] = []
     try {
       const fetched = await session.fetch(this.#assigned, count, waitMs, acknowledgements)
       this.#longPolling = null
-      answered(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
+      resolveAcks(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
-      const wasRunning = this.#isRunning
+      const hadRunningJobs = this.#hasRunningJobs
       deliveries = fetched.flatMap((partition) => this.#addDeliveries(session, partition))
-      this.#hasFoundJobs = deliveries.length > 0
-      if (!this.#hasFoundJobs) {
-        this.#emptyFetchMs = client.nowMs()
-        if (!mayWait) this.#idleUntilMs = this.#emptyFetchMs + IDLE_MS
+      this.#lastFetchHadJobs = deliveries.length > 0
+      if (!this.#lastFetchHadJobs) {
+        this.#lastEmptyFetchMs = client.nowMs()
+        if (!mayWait) this.#idleUntilMs = this.#lastEmptyFetchMs + IDLE_MS
         return
       }
       // A long poll acquires its locks just before it returns, not when it is sent.
       const lockedMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
-      if (!wasRunning) this.#watchLocks(session, Math.max(sentMs, lockedMs))
+      if (!hadRunningJobs) this.#resetLockTimer(session, Math.max(sentMs, lockedMs))
       receive(deliveries)
     } finally {
       this.#longPolling = null
       slots.release(count - deliveries.length)
-      answered(false)
+      resolveAcks(false)
     }
   }
 
   #waitMsFor({ mayWait, mayLongPoll }: SlotReservation, isAcknowledging: boolean): number {
     if (!mayWait) return 0
-    if (!mayLongPoll || this.#isRunning) return SHORT_WAIT_MS
+    if (!mayLongPoll || this.#hasRunningJobs) return SHORT_WAIT_MS
     if (this.#node?.isHighwater !== true) return LONG_WAIT_MS
     return isAcknowledging ? SHORT_WAIT_MS : this.#options.client.timeoutMs / 2
   }
@@ -236,31 +254,31 @@ export class LeaderSession implements Fetcher {
   async #interruptLongPoll(session: ShareSession): Promise<void> {
     const { client, leaderId } = this.#options
     try {
-      const other = await client.node(leaderId, 'interrupt')
-      while (this.isLongPolling && !(await session.interrupt(other))) {
+      const interruptConnection = await client.node(leaderId, 'interrupt')
+      while (this.isLongPolling && !(await session.interrupt(interruptConnection))) {
         await sleep(client.io.clock, IDLE_MS)
       }
     } catch {
-      // The session's next epoch is unknown now. Its loop reports the closed connection.
+      // The session's next epoch is unknown now, so close its connection. `run` then rejects.
       this.#node?.close()
     }
   }
 
   async #acknowledge(session: ShareSession, isRenewing: boolean): Promise<void> {
     const sentMs = this.#options.client.nowMs()
-    const { acknowledgements, answered } = this.#takeAcknowledgements(isRenewing)
+    const { acknowledgements, resolveAcks } = this.#takeAcknowledgements(isRenewing)
     try {
       const errors = await session.acknowledge(acknowledgements)
-      answered(errors.every((error) => error === null))
+      resolveAcks(errors.every((error) => error === null))
       for (const [index, partition] of acknowledgements.entries()) {
         const error = errors[index] ?? null
-        if (error !== null) this.#fail(partition, error, true)
+        if (error !== null) this.#failPartition(partition, error, true)
       }
       if (!isRenewing) return
-      if (this.#emptyFetchMs > this.#lockedMs) this.#reportBlockingJobs()
-      this.#watchLocks(session, sentMs)
+      if (this.#lastEmptyFetchMs > this.#lockedMs) this.#reportBlockingJobs()
+      this.#resetLockTimer(session, sentMs)
     } finally {
-      answered(false)
+      resolveAcks(false)
     }
   }
 
@@ -283,18 +301,18 @@ export class LeaderSession implements Fetcher {
       const batches = acknowledgementBatches(types.sort(([one], [other]) => one - other))
       acknowledgements.push({ ...partition, batches })
     }
-    const { resolve: answered } = this.#acknowledged
-    this.#acknowledged = Promise.withResolvers()
-    return { acknowledgements, answered }
+    const { resolve: resolveAcks } = this.#nextAckResult
+    this.#nextAckResult = Promise.withResolvers()
+    return { acknowledgements, resolveAcks }
   }
 
-  /** Ends the session if the locks run out before the leader has confirmed their renewal. */
-  #watchLocks(session: ShareSession, lockedMs: number): void {
+  /** Ends the session if the locks expire before the leader has confirmed their renewal. */
+  #resetLockTimer(session: ShareSession, lockedMs: number): void {
     const { client } = this.#options
     const { clock } = client.io
     const endMs = lockedMs + session.lockMs
-    const giveUp = (): void => {
-      if (this.#isRunning) this.#node?.close()
+    const closeIfJobsRunning = (): void => {
+      if (this.#hasRunningJobs) this.#node?.close()
     }
     this.#lockedMs = lockedMs
     this.#lockTimer?.cancel()
@@ -302,8 +320,8 @@ export class LeaderSession implements Fetcher {
       // Highwater accepts a late renewal, unless another member has acquired the record since.
       const wasBlocked = client.nowMs() - endMs > SHORT_WAIT_MS
       if (wasBlocked && this.#node?.isHighwater)
-        this.#lockTimer = clock.after(LATE_RENEWAL_MS, giveUp)
-      else giveUp()
+        this.#lockTimer = clock.after(LATE_RENEWAL_MS, closeIfJobsRunning)
+      else closeIfJobsRunning()
     })
   }
 
@@ -313,32 +331,32 @@ export class LeaderSession implements Fetcher {
     if (acknowledgeErrorCode !== 0) {
       const action = `acknowledge records of ${name}`
       const error = new KafkaError(acknowledgeErrorCode, action, acknowledgeErrorMessage)
-      this.#fail(fetched, error, true)
+      this.#failPartition(fetched, error, true)
     } else if (errorCode !== 0) {
       const error = new KafkaError(errorCode, `fetch ${name}`, errorMessage)
-      this.#fail(fetched, error, ENDS_LOCKS.has(errorCode))
+      this.#failPartition(fetched, error, LOCKS_LOST_ERRORS.has(errorCode))
     }
   }
 
-  #fail(partition: AssignedPartition, error: Error, endsLocks: boolean): void {
-    if (endsLocks) this.#lose(partition)
+  #failPartition(partition: AssignedPartition, error: Error, areLocksLost: boolean): void {
+    if (areLocksLost) this.#markPartitionLost(partition)
     this.#assigned = this.#assigned.filter((it) => keyOf(it) !== keyOf(partition))
     this.#options.onPartitionFailed(error)
   }
 
   /**
-   * Marks all locks of a partition as lost. A leader applies a partition's acknowledgements all or
-   * none, so one expired lock would fail the others too.
+   * Marks all locks of a partition as lost. A leader applies a partition's acknowledgements
+   * atomically, so one expired lock would fail the others too.
    */
-  #lose(partition: AssignedPartition): void {
+  #markPartitionLost(partition: AssignedPartition): void {
     const locks = this.#locks.get(keyOf(partition))
     if (locks === undefined) return
     this.#locks.delete(keyOf(partition))
-    for (const delivery of locks.running.values()) lose(delivery)
+    for (const delivery of locks.running.values()) markLost(delivery)
     // No acknowledgement is left to send, so fail the callers of `accept` now, or they could hang.
     if (locks.done.size > 0 && ![...this.#locks.values()].some(({ done }) => done.size > 0)) {
-      this.#acknowledged.resolve(false)
-      this.#acknowledged = Promise.withResolvers()
+      this.#nextAckResult.resolve(false)
+      this.#nextAckResult = Promise.withResolvers()
     }
   }
 
@@ -357,7 +375,7 @@ export class LeaderSession implements Fetcher {
       const { offset, deliveryCount, unreadable } = acquired
       // If the offset is still running here, its earlier lock has expired unnoticed.
       const earlier = locks.running.get(offset)
-      if (earlier !== undefined) lose(earlier)
+      if (earlier !== undefined) markLost(earlier)
       locks.running.delete(offset)
       locks.done.delete(offset)
       if (acquired.record === null && unreadable === null) {
@@ -374,7 +392,9 @@ export class LeaderSession implements Fetcher {
         // meanwhile requeued the job.
         const { client } = this.#options
         const endMs = this.#lockedMs + session.lockMs
-        return this.#acknowledged.promise.then((isStored) => isStored && client.nowMs() < endMs)
+        return this.#nextAckResult.promise.then(
+          (isAccepted) => isAccepted && client.nowMs() < endMs,
+        )
       }
       const delivery: Delivery = {
         partition,
@@ -394,7 +414,7 @@ export class LeaderSession implements Fetcher {
 
 const NO_RECORD = { timestampMs: -1, key: null, value: null, headers: [] } as const
 
-function lose(delivery: Delivery): void {
+function markLost(delivery: Delivery): void {
   delivery.isLost = true
   delivery.onLost?.()
 }

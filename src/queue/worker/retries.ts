@@ -16,17 +16,17 @@ export interface WorkerContext {
   readonly report: (error: QueueError) => void
 }
 
-const FIRST_PAUSE_MS = 50
-const LONGEST_PAUSE_MS = 1_000
+const INITIAL_BACKOFF_MS = 50
+const BACKOFF_MS_MAX = 1_000
 /** The delay after a non-retriable error, such as a missing ACL. */
-const NON_RETRIABLE_PAUSE_MS = 5_000
+const NON_RETRIABLE_BACKOFF_MS = 5_000
 /** Outages shorter than this, such as an election or a restart, are not reported. */
-const QUIET_MS = 5_000
+const SHORT_OUTAGE_MS = 5_000
 /**
  * Attempts that each fail by a long timeout look like separate short outages. So more than this
  * many outages in a row are reported too.
  */
-const QUIET_OUTAGES = 5
+const UNREPORTED_OUTAGES_MAX = 5
 /** The outage count restarts after this long without a failure. No single attempt takes as long. */
 const OUTAGE_RESET_MS = 180_000
 
@@ -43,11 +43,14 @@ const LOCK_EXPIRED_ERRORS = new Set<number>([
 export class RetryTracker {
   readonly #context: WorkerContext
   readonly #action: string
-  /** The failures of the present outage, which ends after {@link QUIET_MS} without one. */
-  #count = 0
+  /**
+   * The number of failures in the current outage, which ends after {@link SHORT_OUTAGE_MS} without
+   * one.
+   */
+  #failureCount = 0
   #outageCount = 0
   #outageStartMs = 0
-  #failedMs = -Infinity
+  #lastFailureMs = -Infinity
 
   /** @param action what is retried; reported errors begin with "Cannot <action>" */
   constructor(context: WorkerContext, action: string) {
@@ -58,23 +61,24 @@ export class RetryTracker {
   /** Records a failure, and returns how long to back off before the next attempt. */
   onFailure(error: unknown): number {
     if (error instanceof KafkaError && LOCK_EXPIRED_ERRORS.has(error.errorCode))
-      return FIRST_PAUSE_MS
+      return INITIAL_BACKOFF_MS
     const { store, report } = this.#context
     const nowMs = store.client.nowMs()
-    if (nowMs - this.#failedMs > QUIET_MS) {
-      this.#outageCount = nowMs - this.#failedMs > OUTAGE_RESET_MS ? 1 : this.#outageCount + 1
+    if (nowMs - this.#lastFailureMs > SHORT_OUTAGE_MS) {
+      this.#outageCount = nowMs - this.#lastFailureMs > OUTAGE_RESET_MS ? 1 : this.#outageCount + 1
       this.#outageStartMs = nowMs
-      this.#count = 0
+      this.#failureCount = 0
     }
-    this.#count += 1
-    this.#failedMs = nowMs
+    this.#failureCount += 1
+    this.#lastFailureMs = nowMs
     const isTransient = isRetriable(error)
-    const persists = nowMs - this.#outageStartMs >= QUIET_MS || this.#outageCount > QUIET_OUTAGES
-    if (!isTransient || persists) {
+    const isPersistent =
+      nowMs - this.#outageStartMs >= SHORT_OUTAGE_MS || this.#outageCount > UNREPORTED_OUTAGES_MAX
+    if (!isTransient || isPersistent) {
       report(asQueueError(error, this.#action, store.layout))
     }
-    if (!isTransient) return NON_RETRIABLE_PAUSE_MS
-    return retryDelayMs(this.#count - 1, LONGEST_PAUSE_MS, FIRST_PAUSE_MS)
+    if (!isTransient) return NON_RETRIABLE_BACKOFF_MS
+    return retryDelayMs(this.#failureCount - 1, BACKOFF_MS_MAX, INITIAL_BACKOFF_MS)
   }
 }
 

@@ -4,27 +4,30 @@
  * only as many jobs as can start at once.
  */
 
+/** A share session that competes for slots. */
 export interface Fetcher {
-  /** Its last fetch returned jobs. */
+  /** True if its last fetch returned jobs. */
   readonly isBusy: boolean
-  /** It has a long poll in flight. */
+  /** True while it has a long poll in flight. */
   readonly isLongPolling: boolean
   /** Makes its long poll return early, which releases the slots that it has reserved. */
   interrupt(): void
-  /** Asks it to call {@link Slots.reserve} again. */
+  /** Prompts the fetcher to call {@link Slots.reserve} again. */
   wake(): void
 }
 
 export interface SlotReservation {
   readonly count: number
-  /** False if another session could use the slots, so that the fetch must not wait for jobs. */
+  /**
+   * Whether the fetch may wait for jobs. False if another session could use the slots meanwhile.
+   */
   readonly mayWait: boolean
-  /** Every other session has slots or can get some, so a long poll starves none of them. */
+  /** True if every other session has slots or can get some, so a long poll starves none of them. */
   readonly mayLongPoll: boolean
 }
 
 export class Slots {
-  /** Neither reserved nor taken by a job. */
+  /** The number of slots that are neither reserved by a fetch nor used by a job. */
   #free: number
   /** How many more jobs the rate limit lets start. */
   #permits: number
@@ -38,7 +41,7 @@ export class Slots {
     this.#permits = permits
   }
 
-  /** While it is closed, nobody gets a slot. */
+  /** Resumes (true) or pauses (false) fetching. While paused, no fetcher gets a slot. */
   setOpen(isOpen: boolean): void {
     if (isOpen === this.#isOpen) return
     this.#isOpen = isOpen
@@ -56,8 +59,8 @@ export class Slots {
   }
 
   /**
-   * Null if the fetcher must wait. It is woken when it is first in line, and must then call
-   * `reserve` or `withdraw`.
+   * Reserves slots for one fetch. Returns null if the fetcher must wait. The fetcher is woken when
+   * it is first in line, and must then call `reserve` or `withdraw`.
    */
   reserve(fetcher: Fetcher): SlotReservation | null {
     const [first] = this.#waiting.add(fetcher)
@@ -69,23 +72,23 @@ export class Slots {
     this.#free -= count
     this.#permits -= count
     this.#wakeNext()
-    const others = [...this.#fetchers].filter((it) => it !== fetcher)
-    const mayWait = this.#waiting.size === 0 && !others.some(({ isBusy }) => isBusy)
+    const otherFetchers = [...this.#fetchers].filter((it) => it !== fetcher)
+    const mayWait = this.#waiting.size === 0 && !otherFetchers.some(({ isBusy }) => isBusy)
     const mayLongPoll =
-      mayWait && this.#available >= others.filter((it) => !it.isLongPolling).length
+      mayWait && this.#available >= otherFetchers.filter((it) => !it.isLongPolling).length
     return { count, mayWait, mayLongPoll }
   }
 
-  /** Removes a fetcher that has other work from the line of waiters. */
+  /** Removes a fetcher from the wait queue, because it will not fetch now. */
   withdraw(fetcher: Fetcher): void {
     if (this.#waiting.delete(fetcher)) this.#wakeNext()
   }
 
   /**
-   * Returns reserved slots that got no job, or the slot of a job that has ended.
+   * Releases reserved slots for which the fetch returned no job, or the slot of a finished job.
    *
-   * @param permitCount how many rate-limit permits to return. That of a job which has started is
-   * returned separately, after the limit's period.
+   * @param permitCount how many rate-limit permits to release. The permit of a job that has started
+   * is released separately, after the limit's period.
    */
   release(count: number, permitCount = count): void {
     this.#free += count

@@ -1,6 +1,7 @@
 /**
  * A worker's membership in the share group for one topic, and its sessions with the leaders of the
- * assigned partitions. Each topic has its own member, so that every worker gets a share of each.
+ * assigned partitions. Each topic has its own member, so that every worker is assigned partitions
+ * of every topic.
  */
 import { partitionName } from '../../base/index.ts'
 import { Membership } from '../../client/consumer/index.ts'
@@ -22,7 +23,8 @@ interface SubscriptionCallbacks extends Pick<
   'slots' | 'receive' | 'onBlockedByLongJob'
 > {
   /**
-   * The member has no partitions, or a session has failed. The queue's topics may be unwritable.
+   * Called when the member has no partitions or a session has failed. Either may mean that the
+   * queue's topics are not writable.
    */
   readonly onFailure: () => void
   readonly onJoining: (topic: string, member: Membership) => void
@@ -35,14 +37,14 @@ export class Subscription {
   readonly #member: Membership
   readonly #wakeup: Wakeup
   readonly #retries: RetryTracker
-  /** By the id of the leader. A session stays until it has closed its connection. */
+  /** By leader id. A session stays in the map until it has closed its connection. */
   readonly #sessions = new Map<number, { session: LeaderSession; ended: Promise<void> }>()
   /** The latest failure since the leaders were looked up. */
   #failure: unknown = null
   /** The topic's partition count at the last metadata lookup. */
   #partitionCount = Infinity
 
-  /** Begins to join. The caller must call {@link run}. */
+  /** Starts joining the group. The caller must call {@link run}. */
   constructor(context: WorkerContext, topic: string, callbacks: SubscriptionCallbacks) {
     const { client, layout, limits } = context.store
     this.#context = context
@@ -50,7 +52,8 @@ export class Subscription {
     this.#callbacks = callbacks
     this.#wakeup = new Wakeup(client.io.clock)
     this.#retries = new RetryTracker(context, `take jobs from topic '${topic}'`)
-    // A member that has all partitions can heartbeat rarely: a late reassignment costs it no job.
+    // A member that has all partitions can heartbeat rarely: learning of a reassignment late cannot
+    // make it miss any jobs.
     const intervalMsMin = (count: number): number =>
       count >= this.#partitionCount ? (limits.heartbeatMsMax ?? 0) : 0
     // A fenced share group member rejoins and keeps its locks, so that needs no warning.
@@ -59,7 +62,9 @@ export class Subscription {
     callbacks.onJoining(topic, this.#member)
   }
 
-  /** Ends when the queue closes or the membership fails, after the acquired jobs have finished. */
+  /**
+   * Settles when the queue closes or the membership fails, after the acquired jobs have finished.
+   */
   async run(): Promise<void> {
     const { stopping } = this.#context
     const stop = (): void => {
@@ -68,7 +73,7 @@ export class Subscription {
     }
     stopping.addEventListener('abort', stop)
     try {
-      while (!stopping.aborted) await this.#follow(this.#member.acceptAssignment())
+      while (!stopping.aborted) await this.#serveAssignment(this.#member.acceptAssignment())
     } finally {
       stopping.removeEventListener('abort', stop)
       stop()
@@ -78,7 +83,7 @@ export class Subscription {
   }
 
   /** Routes each partition to the session with its current leader, until the assignment changes. */
-  async #follow({ partitions, outdated }: Assignment): Promise<void> {
+  async #serveAssignment({ partitions, outdated }: Assignment): Promise<void> {
     const { store, stopping, report } = this.#context
     const { clock } = store.client.io
     outdated.addEventListener('abort', this.#wakeup.wake)
@@ -89,7 +94,7 @@ export class Subscription {
       report(new QueueError('UNAVAILABLE', message))
     })
     while (!outdated.aborted && !stopping.aborted) {
-      await this.#route(partitions).catch(this.#fail)
+      await this.#routeToLeaders(partitions).catch(this.#recordFailure)
       await this.#wakeup.sleep()
       if (this.#failure === null || stopping.aborted) continue
       await pause(clock, this.#retries.onFailure(this.#failure), stopping)
@@ -98,7 +103,7 @@ export class Subscription {
     timer.cancel()
   }
 
-  async #route(partitions: readonly AssignedPartition[]): Promise<void> {
+  async #routeToLeaders(partitions: readonly AssignedPartition[]): Promise<void> {
     const { store, stopping } = this.#context
     const leaders = partitions.length > 0 ? await findLeaders(store.client, [this.#topic]) : null
     if (stopping.aborted) return
@@ -111,14 +116,14 @@ export class Subscription {
 
   #assign(byLeader: ReadonlyMap<number, readonly AssignedPartition[]>): void {
     for (const leaderId of byLeader.keys()) {
-      if (!this.#sessions.has(leaderId)) this.#open(leaderId)
+      if (!this.#sessions.has(leaderId)) this.#openSession(leaderId)
     }
     for (const [leaderId, { session }] of this.#sessions) {
       session.assign(byLeader.get(leaderId) ?? [])
     }
   }
 
-  #open(leaderId: number): void {
+  #openSession(leaderId: number): void {
     const { client, layout } = this.#context.store
     const session = new LeaderSession({
       ...this.#callbacks,
@@ -126,20 +131,20 @@ export class Subscription {
       groupId: layout.name,
       memberId: this.#member.memberId,
       leaderId,
-      onPartitionFailed: this.#fail,
+      onPartitionFailed: this.#recordFailure,
     })
     const ended = session
       .run()
-      .catch(this.#fail)
+      .catch(this.#recordFailure)
       .finally(() => {
         this.#sessions.delete(leaderId)
-        // It may have been given partitions while it was closing.
+        // Route again, because the session may have been assigned partitions while it was closing.
         this.#wakeup.wake()
       })
     this.#sessions.set(leaderId, { session, ended })
   }
 
-  readonly #fail = (error: unknown): void => {
+  readonly #recordFailure = (error: unknown): void => {
     this.#failure = error
     this.#callbacks.onFailure()
     this.#wakeup.wake()

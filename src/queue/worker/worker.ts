@@ -38,41 +38,54 @@ import { WriteCheck } from './write-check.ts'
 export interface WorkerOptions<T> {
   readonly handler: Handler<T>
   readonly codec: Codec<T>
-  /** What the queue was opened with. With `now`, delays end by the client's clock. */
+  /**
+   * The options that the queue was opened with. If `now` is set, delays are measured by the
+   * client's clock instead of the brokers'.
+   */
   readonly queue: SetupOptions & { readonly now?: unknown }
   readonly concurrency: number
+  /** The maximum number of attempts for a job. */
   readonly attempts: number
+  /** The backoff before a job's first retry. It grows with each further failure. */
   readonly pauseMs: number
   readonly timeoutMs: number
   readonly rateLimit: RateLimit | undefined
 }
 
-const PAUSE_MS_MAX = 3_600_000
-/** A job with this many interruptions is suspected of crashing the process, so it runs alone. */
-const SUSPECT_INTERRUPTIONS = 2
+const RETRY_BACKOFF_MS_MAX = 3_600_000
+/**
+ * A job with this many interruptions may be a poison job that crashes the process, so it runs
+ * alone.
+ */
+const POISON_SUSPECT_INTERRUPTIONS = 2
 /** With this many interruptions a job becomes a dead letter. */
 const INTERRUPTIONS_MAX = 5
 
 export class Worker<T> {
   /** Resolves after {@link stop}, when the worker has left its groups. */
-  readonly #left: Promise<unknown>
+  readonly #loopsStopped: Promise<unknown>
   readonly #stop = new AbortController()
   readonly #context: WorkerContext
   readonly #options: WorkerOptions<T> & AttemptOptions<T>
+  /** The worker's concurrency: one slot for each job that may be acquired. */
   readonly #slots: Slots
   readonly #writeCheck: WriteCheck
   readonly #finished: FinishedJobs
+  /** Decides whether a job may start, given cancellations, duplicates and a paused queue. */
   readonly #gate: AdmissionGate
-  /** Delivered and not started, fewest interruptions first. While there are any, nothing is fetched. */
+  /**
+   * Tasks that were delivered but have not started, fewest interruptions first. While there are
+   * any, nothing is fetched.
+   */
   readonly #waiting: Task[] = []
   readonly #attempts = new Set<Attempt<T>>()
   /** Each returns one permit of the rate limit when it fires. */
   readonly #rateTimers = new Set<Timer>()
-  /** The deliveries whose handler has begun, and so has used a permit. */
-  readonly #begun = new WeakSet<Delivery>()
-  /** The long jobs that were already reported as HELD_UP. */
+  /** The deliveries whose handler has started, and so has used a rate-limit permit. */
+  readonly #startedDeliveries = new WeakSet<Delivery>()
+  /** The long jobs that were already reported for head-of-line blocking (HELD_UP). */
   readonly #reportedAsBlocking = new WeakSet<Delivery>()
-  #reportedDone: Promise<void> = Promise.resolve()
+  #pendingDoneReports: Promise<void> = Promise.resolve()
   /** Tasks that wait for {@link AdmissionGate.admit}. */
   #admittingCount = 0
   /** Tasks that have started, and whose ACCEPT the leader has not confirmed yet. */
@@ -103,9 +116,9 @@ export class Worker<T> {
       onFailure: this.#writeCheck.recheck,
       onJoining: this.#gate.addMember,
     }
-    const { topic: other, now } = options.queue
-    const topics = other === undefined ? [layout.name] : [layout.name, other]
-    this.#left = Promise.all([
+    const { topic: externalTopic, now } = options.queue
+    const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
+    this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
         keepRunning(context, `take jobs from topic '${topic}'`, () =>
           new Subscription(context, topic, callbacks).run(),
@@ -121,9 +134,11 @@ export class Worker<T> {
     ])
   }
 
-  /** Read it after {@link stop} has resolved. It resolves when the worker needs the cluster no more. */
+  /**
+   * Resolves when the worker no longer needs the cluster. Read it after {@link stop} has resolved.
+   */
   get stopped(): Promise<unknown> {
-    return this.#left.then(() => this.#reportedDone)
+    return this.#loopsStopped.then(() => this.#pendingDoneReports)
   }
 
   /** Starts no more handlers. Resolves when the running ones have ended, or have timed out. */
@@ -143,16 +158,17 @@ export class Worker<T> {
     const tasks: Task[] = []
     for (const delivery of deliveries) {
       const task = { delivery, job: this.#jobOf(delivery) }
-      if (this.#finished.has(task)) this.#start(task, false, () => Promise.resolve())
+      if (this.#finished.has(task)) this.#startTask(task, false, () => Promise.resolve())
       else tasks.push(task)
     }
     const interrupted = tasks.filter(({ delivery }) => delivery.deliveryCount > 1)
     for (const [index, task] of interrupted.sort(byInterruptions).entries()) {
       // Suspected poison jobs run one at a time in this order, so only the first can have started.
-      const isCounted = index === 0 || !isPoisonSuspect(task)
-      // Exclusive: if a handler crashed the process before this ACCEPT, it would cost another
-      // delivery.
-      this.#start(task, true, () => this.#recover(task, isCounted))
+      // The others are not charged with an interruption.
+      const countsAsInterruption = index === 0 || !isPoisonSuspect(task)
+      // Start no handler meanwhile (exclusive). If one crashed the process before this ACCEPT, the
+      // record would move one delivery closer to its limit.
+      this.#startTask(task, true, () => this.#handleRedelivery(task, countsAsInterruption))
     }
     this.#waiting.push(...tasks.filter(({ delivery }) => delivery.deliveryCount <= 1))
     this.#waiting.sort(byInterruptions)
@@ -168,10 +184,11 @@ export class Worker<T> {
   }
 
   #jobOf({ record, partition: { topic, topicId, partition } }: Delivery): JobRecord {
-    // By the topic's id, because a new topic of the same name has the same offsets.
+    // A default job id contains the topic id, not the name, because a recreated topic reuses
+    // offsets.
     const job = jobOf(record, partitionName(topicId, partition))
-    const isOwn = topic === this.#context.store.layout.name
-    return isOwn ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
+    const isQueueTopic = topic === this.#context.store.layout.name
+    return isQueueTopic ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
   }
 
   #dispatch(): void {
@@ -181,11 +198,12 @@ export class Worker<T> {
       const next = task
       this.#waiting.shift()
       // When stopping, requeue a copy: after a RELEASE the next worker would count an interruption.
-      if (stopping.aborted) this.#start(next, false, () => this.#requeue(next, next.job))
-      else this.#start(next, isPoisonSuspect(next), () => this.#run(next))
+      if (stopping.aborted) this.#startTask(next, false, () => this.#requeue(next, next.job))
+      else this.#startTask(next, isPoisonSuspect(next), () => this.#runJob(next))
     }
-    const isHeldUp = this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
-    this.#slots.setOpen(!stopping.aborted && !isHeldUp && this.#writeCheck.isWritable)
+    const mustPauseFetching =
+      this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
+    this.#slots.setOpen(!stopping.aborted && !mustPauseFetching && this.#writeCheck.isWritable)
   }
 
   #mayRun(task: Task): boolean {
@@ -194,15 +212,18 @@ export class Worker<T> {
     return this.#exclusiveCount === 0 && runningCount < this.#options.concurrency
   }
 
-  /** @param work resolves when the job is done or copied, or its lock is lost; never rejects */
-  #start(task: Task, isExclusive: boolean, work: () => Promise<unknown>): void {
+  /**
+   * Runs `work`, and then acknowledges the delivery. `work` must resolve when the job is done, a
+   * new copy is stored, or the lock is lost. It must never reject.
+   */
+  #startTask(task: Task, isExclusive: boolean, work: () => Promise<unknown>): void {
     const { delivery } = task
     this.#activeCount += 1
     if (isExclusive) this.#exclusiveCount += 1
     void work().then(async () => {
       const accepted = delivery.accept()
       // Free the slot now, so that the next fetch can carry the ACCEPT.
-      this.#slots.release(1, this.#begun.has(delivery) ? 0 : 1)
+      this.#slots.release(1, this.#startedDeliveries.has(delivery) ? 0 : 1)
       if (await accepted) this.#finished.confirm(task)
       else if (isPoisonSuspect(task) && this.#finished.isDone(task)) this.#reportDone(task)
       this.#activeCount -= 1
@@ -217,10 +238,10 @@ export class Worker<T> {
    * letter.
    */
   #reportDone({ job }: Task): void {
-    this.#reportedDone = this.#reportedDone.then(() => this.#gate.reportDone(job))
+    this.#pendingDoneReports = this.#pendingDoneReports.then(() => this.#gate.reportDone(job))
   }
 
-  async #run(task: Task): Promise<void> {
+  async #runJob(task: Task): Promise<void> {
     const { job, delivery } = task
     let verdict = this.#gate.admit(job, delivery)
     if (typeof verdict !== 'string') {
@@ -247,7 +268,7 @@ export class Worker<T> {
   #usePermit(delivery: Delivery): void {
     const { rateLimit, clock } = this.#options
     if (rateLimit === undefined) return
-    this.#begun.add(delivery)
+    this.#startedDeliveries.add(delivery)
     const timer = clock.after(rateLimit.perMs, () => {
       this.#rateTimers.delete(timer)
       this.#slots.release(0, 1)
@@ -255,21 +276,29 @@ export class Worker<T> {
     this.#rateTimers.add(timer)
   }
 
-  /** Like the other writes below, it resolves with false if the lock was lost before the copy. */
+  /**
+   * Requeues a failed job with a backoff, or makes it a dead letter. Like the methods below, it
+   * resolves with false if the lock was lost before the new copy was stored.
+   */
   async #retry(task: Task, cause: unknown): Promise<boolean> {
     const { store, report } = this.#context
-    const { attempts: attemptsMax, pauseMs: firstMs, clock } = this.#options
+    const { attempts: attemptsMax, pauseMs: initialBackoffMs, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
     const failure = describeFailure(cause)
     if (isFinal(cause) || job.attempts >= attemptsMax) {
-      return this.#giveUp({ ...task, job }, failure, cause)
+      return this.#moveToDeadLetters({ ...task, job }, failure, cause)
     }
     if (!store.fits(job)) {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
-      return this.#giveUp({ ...task, job }, { ...failure, error }, cause)
+      return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause)
     }
     const pauseMs =
-      delayMsOf(cause) ?? retryDelayMs(job.attempts - 1, Math.max(PAUSE_MS_MAX, firstMs), firstMs)
+      delayMsOf(cause) ??
+      retryDelayMs(
+        job.attempts - 1,
+        Math.max(RETRY_BACKOFF_MS_MAX, initialBackoffMs),
+        initialBackoffMs,
+      )
     const isStored = await this.#writeCheck.write(task.delivery, () =>
       store.requeue({ ...job, dueMs: clock.wallMs() + pauseMs }),
     )
@@ -278,15 +307,22 @@ export class Worker<T> {
     return isStored
   }
 
-  async #recover(task: Task, isCounted: boolean): Promise<boolean> {
+  async #handleRedelivery(task: Task, countsAsInterruption: boolean): Promise<boolean> {
     if (isPoisonSuspect(task) && (await this.#gate.isReportedDone(task.job))) return true
-    const job = { ...task.job, interruptions: task.job.interruptions + (isCounted ? 1 : 0) }
+    const job = {
+      ...task.job,
+      interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
+    }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
     const error = `The job was interrupted ${job.interruptions} times, at last while it ran alone. It may crash or block its process`
-    return this.#giveUp({ ...task, job }, { error, stack: null })
+    return this.#moveToDeadLetters({ ...task, job }, { error, stack: null })
   }
 
-  async #giveUp({ job, delivery }: Task, failure: Failure, cause?: unknown): Promise<boolean> {
+  async #moveToDeadLetters(
+    { job, delivery }: Task,
+    failure: Failure,
+    cause?: unknown,
+  ): Promise<boolean> {
     const { store, report } = this.#context
     const isStored = await this.#writeCheck.write(delivery, () =>
       store.writeDeadLetter(job, failure),
@@ -303,7 +339,7 @@ export class Worker<T> {
 }
 
 function isPoisonSuspect({ job }: Task): boolean {
-  return job.interruptions >= SUSPECT_INTERRUPTIONS
+  return job.interruptions >= POISON_SUSPECT_INTERRUPTIONS
 }
 
 function byInterruptions(one: Task, other: Task): number {

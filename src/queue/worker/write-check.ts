@@ -21,8 +21,8 @@ export class WriteCheck {
   readonly #checkRetries: RetryTracker
   readonly #writeRetries: RetryTracker
   #isChecking = false
-  /** Something has failed since the present check began. */
-  #isOutdated = false
+  /** True if something has failed since the current check began, so that it must be repeated. */
+  #needsRecheck = false
   #missingSinceMs: number | null = null
   #slowWriteCount = 0
 
@@ -42,20 +42,20 @@ export class WriteCheck {
 
   /** Polls the metadata until the topics are writable. Recreates topics that were deleted. */
   readonly recheck = (): void => {
-    this.#isOutdated = true
+    this.#needsRecheck = true
     if (!this.#isChecking) void this.#check()
   }
 
   /**
-   * Retries `write` until it succeeds (true) or the job's lock is lost (false). Giving up earlier
-   * could lose the job.
+   * Retries `write` until it succeeds (true) or the job's acquisition lock is lost (false). Giving
+   * up earlier could lose the job.
    */
   async write(lock: { readonly isLost: boolean }, write: () => Promise<void>): Promise<boolean> {
     const { clock } = this.#context.store.client.io
     let isSlow = false
     const timer = clock.after(SLOW_WRITE_MS, () => {
       isSlow = true
-      this.#countSlowWrites(1)
+      this.#adjustSlowWriteCount(1)
     })
     try {
       while (!lock.isLost) {
@@ -69,11 +69,11 @@ export class WriteCheck {
       return false
     } finally {
       timer.cancel()
-      if (isSlow) this.#countSlowWrites(-1)
+      if (isSlow) this.#adjustSlowWriteCount(-1)
     }
   }
 
-  #countSlowWrites(change: number): void {
+  #adjustSlowWriteCount(change: number): void {
     this.#slowWriteCount += change
     this.#onChange()
   }
@@ -82,12 +82,12 @@ export class WriteCheck {
     const { store, stopping } = this.#context
     this.#isChecking = true
     this.#onChange()
-    while (this.#isOutdated && !stopping.aborted) {
-      this.#isOutdated = false
+    while (this.#needsRecheck && !stopping.aborted) {
+      this.#needsRecheck = false
       try {
         await this.#checkOnce()
       } catch (error) {
-        this.#isOutdated = true
+        this.#needsRecheck = true
         if (stopping.aborted) break
         await pause(store.client.io.clock, this.#checkRetries.onFailure(error), stopping)
       }
