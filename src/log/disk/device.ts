@@ -13,12 +13,16 @@
 import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
 
-/** An in-place fsync makes the device busy only after it has run this long. */
+/** An `inPlace` fsync ({@link SyncKind}) marks the device busy only after running this long. */
 const IN_PLACE_SYNC_GRACE_MS = 8
 /** An fsync that runs this long means that the device has stalled. */
 const STALLED_MS = 500
-/** A page cache write that takes this much longer than its copying was throttled by the kernel. */
+/**
+ * If a write to the page cache takes this much longer than copying its bytes should, we assume that
+ * the kernel has throttled it.
+ */
 const THROTTLED_WRITE_MS = 30
+/** The assumed speed of copying into the page cache. */
 const COPIED_BYTES_PER_MS = 100_000
 /** After a throttled write, the event loop does not write for this long. */
 const THROTTLED_FOR_MS = 1000
@@ -31,6 +35,7 @@ type SyncKind = 'full' | 'inPlace'
 
 interface RunningSync {
   readonly startedMs: number
+  /** The monotonic time from which this fsync blocks writes on the event loop. */
   readonly busyFromMs: number
 }
 
@@ -48,7 +53,7 @@ export class Device {
   readonly #syncPermits = new Semaphore(4)
   readonly #clock: Clock
   /** Oldest first. */
-  readonly #running: RunningSync[] = []
+  readonly #runningSyncs: RunningSync[] = []
   #throttledUntilMs = -Infinity
 
   constructor(clock: Clock) {
@@ -57,13 +62,15 @@ export class Device {
 
   /** True when a write on the event loop might block. `nowMs` is monotonic. */
   isBusy(nowMs: number): boolean {
-    for (const { busyFromMs } of this.#running) if (busyFromMs <= nowMs) return true
+    for (const { busyFromMs } of this.#runningSyncs) if (busyFromMs <= nowMs) return true
     return nowMs < this.#throttledUntilMs
   }
 
-  /** True when the device has stopped answering. `nowMs` is monotonic. */
+  /**
+   * True when an fsync has been running for longer than {@link STALLED_MS}. `nowMs` is monotonic.
+   */
   isStalled(nowMs: number): boolean {
-    return nowMs - (this.#running[0]?.startedMs ?? nowMs) > STALLED_MS
+    return nowMs - (this.#runningSyncs[0]?.startedMs ?? nowMs) > STALLED_MS
   }
 
   /** Records that a write on the event loop, begun at `startedMs`, has just returned. */
@@ -98,8 +105,8 @@ export class Device {
       startedMs,
       busyFromMs: kind === 'full' ? startedMs : startedMs + IN_PLACE_SYNC_GRACE_MS,
     }
-    this.#running.push(sync)
-    return () => void this.#running.splice(this.#running.indexOf(sync), 1)
+    this.#runningSyncs.push(sync)
+    return () => void this.#runningSyncs.splice(this.#runningSyncs.indexOf(sync), 1)
   }
 }
 

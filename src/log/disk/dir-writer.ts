@@ -67,6 +67,7 @@ export interface FileChange {
 export class DirWriter {
   readonly device: Device
   readonly queue: WriteQueue
+  /** Admission control: rejects a write if there is no memory or disk space for it. */
   readonly budget: WriteBudget
   readonly files: FileCache
   readonly buffers: BufferPool
@@ -76,9 +77,16 @@ export class DirWriter {
   /** How many of the queued changes are coalesced appends. */
   #coalescedCount = 0
   #coalescedWrite: Promise<void> | null = null
-  #turn = 0
+  #turnId = 0
+  /**
+   * `open`: no macrotask is scheduled to detect the end of the current turn. `ending`: one is
+   * scheduled. `over`: it has run, so the next {@link currentTurn} returns a new id.
+   */
   #turnState: 'open' | 'ending' | 'over' = 'over'
-  #idleMs = 0
+  /**
+   * The event loop's total idle time at its last reading. An increase means that the loop was idle.
+   */
+  #lastIdleMs = 0
 
   constructor(options: DirWriterOptions) {
     const { disk, clock } = options
@@ -97,7 +105,10 @@ export class DirWriter {
     return !this.#synchronousWrites && (!this.queue.isEmpty || this.device.isBusy(nowMs))
   }
 
-  /** Like {@link mustQueue}, for the batches of a segment that has no queued change. */
+  /**
+   * Like {@link mustQueue}, for appending record batches to a segment that has no queued change.
+   * Ignores other segments' coalesced appends, which such an append may overtake.
+   */
   mustQueueBatches(nowMs: number): boolean {
     const { addedCount, doneCount } = this.queue
     return (
@@ -107,8 +118,8 @@ export class DirWriter {
   }
 
   /**
-   * True if an append of this size may be deferred to the end of the turn, because it cannot fail
-   * with ENOSPC then.
+   * True if an append of this size may be deferred to the end of the turn, because the reserved
+   * disk space covers it, so that it cannot fail with ENOSPC.
    */
   mayCoalesce(sizeBytes: number): boolean {
     return !this.#synchronousWrites && this.budget.fitsInReserve(sizeBytes)
@@ -120,14 +131,14 @@ export class DirWriter {
    * until the event loop is idle again, or until the end of the iteration of the next call.
    */
   currentTurn(): number {
-    if (this.#turnState === 'ending') return this.#turn
+    if (this.#turnState === 'ending') return this.#turnId
     const idleMs = this.clock.idleMs?.() ?? 0
-    const wasIdle = idleMs !== this.#idleMs
-    this.#idleMs = idleMs
-    if (wasIdle || this.#turnState === 'over') this.#turn += 1
+    const wasIdle = idleMs !== this.#lastIdleMs
+    this.#lastIdleMs = idleMs
+    if (wasIdle || this.#turnState === 'over') this.#turnId += 1
     this.#turnState = wasIdle ? 'open' : 'ending'
     if (!wasIdle) this.clock.soon(() => (this.#turnState = 'over'))
-    return this.#turn
+    return this.#turnId
   }
 
   /**
@@ -224,7 +235,8 @@ export class DirWriter {
   }
 
   /**
-   * Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError.
+   * Makes an earlier {@link writeFile} durable, unless the file no longer exists. Rejects with
+   * DiskError.
    */
   async syncFile(path: string): Promise<void> {
     await this.whenWritten()

@@ -21,24 +21,24 @@ export interface CachedFile {
 
 export class FileCache {
   readonly disk: Disk
-  readonly #openMax: number
+  readonly #openFilesMax: number
   /** The next candidate for eviction comes first. */
-  readonly #open = new Set<CachedFile>()
+  readonly #openFiles = new Set<CachedFile>()
 
-  constructor(disk: Disk, openMax: number) {
+  constructor(disk: Disk, openFilesMax: number) {
     this.disk = disk
-    this.#openMax = openMax
+    this.#openFilesMax = openFilesMax
   }
 
   get openCount(): number {
-    return this.#open.size
+    return this.#openFiles.size
   }
 
   /** Returns the open file. It may be closed again by the next call, unless it is pinned. */
   getOrOpen(cached: CachedFile, mode: 'write' | 'create' = 'write'): DiskFile {
     cached.wasRecentlyUsed = true
     if (cached.handle !== null) return cached.handle
-    while (this.#open.size >= this.#openMax && this.#evictOne());
+    while (this.#openFiles.size >= this.#openFilesMax && this.#evictOne());
     try {
       cached.handle = this.disk.open(cached.path, mode)
     } catch (error) {
@@ -47,28 +47,28 @@ export class FileCache {
       for (let i = 0; i < EMERGENCY_EVICTIONS && this.#evictOne(); i++);
       cached.handle = this.disk.open(cached.path, mode)
     }
-    this.#open.add(cached)
+    this.#openFiles.add(cached)
     return cached.handle
   }
 
   close(cached: CachedFile): void {
     cached.handle?.close()
     cached.handle = null
-    this.#open.delete(cached)
+    this.#openFiles.delete(cached)
   }
 
   /** Second-chance eviction: a recently used file moves to the back once. */
   #evictOne(): boolean {
-    for (let passes = this.#open.size * 2; passes > 0; passes--) {
-      const oldest = this.#open.values().next().value
+    for (let attemptsLeft = this.#openFiles.size * 2; attemptsLeft > 0; attemptsLeft--) {
+      const oldest = this.#openFiles.values().next().value
       if (oldest === undefined) return false
       if (oldest.pins === 0 && !oldest.wasRecentlyUsed) {
         this.close(oldest)
         return true
       }
       oldest.wasRecentlyUsed = false
-      this.#open.delete(oldest)
-      this.#open.add(oldest)
+      this.#openFiles.delete(oldest)
+      this.#openFiles.add(oldest)
     }
     return false
   }

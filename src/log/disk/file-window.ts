@@ -21,18 +21,19 @@ export class FileWindow {
     this.#buffer = Buffer.allocUnsafe(chunkBytes)
   }
 
+  /** True if the window holds this range, or as much of it as lies before `end`. */
   has(position: number, sizeBytes: number): boolean {
     const end = Math.min(position + sizeBytes, this.#end)
     return position >= this.start && end <= this.start + this.bytes.length
   }
 
   /**
-   * Moves the window to `position`. It then holds at least `wantedBytes`, unless the file ends
-   * first.
+   * Moves the window to `position`. It then holds at least `minBytes`, unless the file ends first.
+   * A generator that yields the read request for its caller to perform (see steps.ts).
    */
-  *load(position: number, wantedBytes: number): ReadSteps<void> {
+  *load(position: number, minBytes: number): ReadSteps<void> {
     const buffer = this.#buffer
-    const sizeBytes = Math.min(Math.max(buffer.length, wantedBytes), this.#end - position)
+    const sizeBytes = Math.min(Math.max(buffer.length, minBytes), this.#end - position)
     const into = sizeBytes <= buffer.length ? buffer : Buffer.allocUnsafe(sizeBytes)
     this.bytes = yield {
       file: this.#file,
@@ -61,9 +62,9 @@ export class RewritingWindow extends FileWindow {
     this.#file = file
   }
 
-  override load(position: number, wantedBytes: number): ReadSteps<void> {
+  override load(position: number, minBytes: number): ReadSteps<void> {
     this.rewriteUpTo(position)
-    return super.load(position, wantedBytes)
+    return super.load(position, minBytes)
   }
 
   /** Writes the window's bytes before `position`. Call it with the position where the scan ended. */

@@ -29,14 +29,18 @@ type WriteKind = 'normal' | 'rewrite' | 'coalesced'
 export class LogFile {
   readonly path: string
   /**
-   * A move between log dirs has copied the file up to this position. The move raises it, and every
-   * change lowers it to the position of that change.
+   * During a move between log dirs, the copy of this file is valid only below this position. The
+   * move sets it to Infinity when it begins a copy pass, and every change lowers it to the position
+   * of that change.
    */
   bytesCopiedByMove = 0
   readonly #writer: DirWriter
   readonly #cached: CachedFile
   #queuedChanges = 0
-  /** Null while the page cache has the whole file. */
+  /**
+   * The end of the file that is still in the write queue; null if the page cache has the whole
+   * file.
+   */
   #tail: QueuedTail | null = null
   /**
    * The newest queued change, if it is a write that has not begun. An adjacent write is merged into
@@ -76,12 +80,12 @@ export class LogFile {
   }
 
   truncate(sizeBytes: number): void {
-    this.#resize(sizeBytes, this.#truncation(sizeBytes))
+    this.#resize(sizeBytes, this.#truncationChange(sizeBytes))
   }
 
   /** Extends an empty file with zeros, which appends then replace. */
   preallocate(sizeBytes: number): void {
-    this.#resize(0, this.#truncation(sizeBytes))
+    this.#resize(0, this.#truncationChange(sizeBytes))
   }
 
   /** Writes at `position`, where the content ends. The caller may reuse `bytes` afterwards. */
@@ -93,7 +97,7 @@ export class LogFile {
    * Like {@link append}, for a segment's batches. Appends to different segments are independent, so
    * they need not queue behind other segments' coalesced writes.
    *
-   * @param nowMs the monotonic time, just read
+   * @param nowMs the current monotonic time
    * @param expectsMore more appends are likely in this event loop iteration, and may share the
    *   write
    */
@@ -135,7 +139,7 @@ export class LogFile {
     return count < filePart.length ? count : sizeBytes
   }
 
-  /** Like {@link read}, off the event loop. Throws at once if the file cannot be opened. */
+  /** Like {@link read}, off the event loop. Throws synchronously if the file cannot be opened. */
   readAsync(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen()
     const { filePart = target, sizeBytes = target.length } =
@@ -179,7 +183,7 @@ export class LogFile {
    */
   close(): void {
     this.#isClosed = true
-    this.#releaseIfClosed()
+    this.#releaseHandleIfClosed()
   }
 
   get #file(): DiskFile {
@@ -220,10 +224,11 @@ export class LogFile {
   #enqueueWrite(bytes: Buffer, position: number, kind: WriteKind): Buffer | null {
     const { budget, buffers } = this.#writer
     const needsSpace = kind !== 'rewrite'
+    // Count the bytes against the log dir's limits on queued memory and disk space.
     if (kind === 'coalesced') budget.admitUnchecked(bytes.length)
     else budget.admit(bytes.length, this.path, needsSpace)
     if (this.#mergeableWrite?.end !== position || this.#mergeableWrite.needsSpace !== needsSpace) {
-      this.#mergeableWrite = this.#newWrite(position, kind)
+      this.#mergeableWrite = this.#enqueueNewWrite(position, kind)
     }
     return this.#mergeableWrite.add(
       bytes,
@@ -232,7 +237,7 @@ export class LogFile {
     )
   }
 
-  #newWrite(position: number, kind: WriteKind): QueuedWrite {
+  #enqueueNewWrite(position: number, kind: WriteKind): QueuedWrite {
     const write = new QueuedWrite(position, kind !== 'rewrite')
     const begin = (): Buffer[] => {
       if (this.#mergeableWrite === write) this.#mergeableWrite = null
@@ -247,7 +252,7 @@ export class LogFile {
     return write
   }
 
-  #truncation(sizeBytes: number): FileChange {
+  #truncationChange(sizeBytes: number): FileChange {
     return {
       runSync: () => this.#file.truncate(sizeBytes),
       runAsync: () => this.#withPinnedFile((file) => file.truncateAsync(sizeBytes)),
@@ -279,7 +284,7 @@ export class LogFile {
         writer.budget.release(write.end - write.position, write.needsSpace)
         for (const block of write.blocks) writer.buffers.give(block)
       }
-      this.#releaseIfClosed()
+      this.#releaseHandleIfClosed()
     })
     this.#queuedChanges += 1
     this.#mergeableWrite = null
@@ -297,10 +302,10 @@ export class LogFile {
 
   #unpin(): void {
     this.#cached.pins -= 1
-    this.#releaseIfClosed()
+    this.#releaseHandleIfClosed()
   }
 
-  #releaseIfClosed(): void {
+  #releaseHandleIfClosed(): void {
     if (this.#isClosed && this.#cached.pins === 0) this.#writer.files.close(this.#cached)
   }
 
@@ -320,8 +325,8 @@ class QueuedWrite {
   /** A block may be longer than its content. */
   readonly blocks: Buffer[] = []
   /** The content of all blocks but the last. */
-  readonly #filled: Buffer[] = []
-  #lastBytes = 0
+  readonly #earlierBlockContents: Buffer[] = []
+  #lastBlockUsedBytes = 0
 
   constructor(position: number, needsSpace: boolean) {
     this.position = this.end = position
@@ -335,26 +340,28 @@ class QueuedWrite {
   add(bytes: Buffer, pool: BufferPool, blockBytesMin: number): Buffer | null {
     this.end += bytes.length
     const last = this.blocks.at(-1)
-    if (last !== undefined && this.#lastBytes + bytes.length <= last.length) {
-      last.set(bytes, this.#lastBytes)
-      this.#lastBytes += bytes.length
+    if (last !== undefined && this.#lastBlockUsedBytes + bytes.length <= last.length) {
+      last.set(bytes, this.#lastBlockUsedBytes)
+      this.#lastBlockUsedBytes += bytes.length
       return null
     }
-    if (last !== undefined) this.#filled.push(this.#contentOf(last))
+    if (last !== undefined) this.#earlierBlockContents.push(this.#contentOf(last))
     const block = pool.take(Math.max(bytes.length, blockBytesMin))
     block.set(bytes)
     this.blocks.push(block)
-    this.#lastBytes = bytes.length
+    this.#lastBlockUsedBytes = bytes.length
     return block
   }
 
   /** All bytes, in order. */
   content(): Buffer[] {
     const last = this.blocks.at(-1)
-    return last === undefined ? [] : [...this.#filled, this.#contentOf(last)]
+    return last === undefined ? [] : [...this.#earlierBlockContents, this.#contentOf(last)]
   }
 
   #contentOf(last: Buffer): Buffer {
-    return last.length === this.#lastBytes ? last : last.subarray(0, this.#lastBytes)
+    return last.length === this.#lastBlockUsedBytes
+      ? last
+      : last.subarray(0, this.#lastBlockUsedBytes)
   }
 }

@@ -18,8 +18,8 @@ import { DiskError, sleep } from '../../io/index.ts'
 import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
 import { RESERVE_FILE } from '../names.ts'
 
-/** The reserve takes at most this share of its file system. */
-const SHARE_MAX = 1 / 16
+/** The reserve takes at most this fraction of its file system. */
+const DISK_FRACTION_MAX = 1 / 16
 /**
  * Appends must leave this much free, so that routine writes such as checkpoints do not need the
  * reserve.
@@ -28,8 +28,8 @@ const SPARE_BYTES = 128 * 1024
 /** With less free space than this, the next large fetch response of a follower may not fit. */
 const NEARLY_FULL_BYTES = 16 * 1024 * 1024
 /** A new reserve grows by one step per interval, so that a startup does not pay for all of it. */
-const STEP_BYTES = 1024 * 1024
-const INTERVAL_MS = 1000
+const RESIZE_STEP_BYTES = 1024 * 1024
+const RESIZE_INTERVAL_MS = 1000
 const INODE_WAIT_MS = 50
 const INODE_WAITS_MAX = 200
 
@@ -82,7 +82,10 @@ export class DiskReserve {
     const { disk, path, sizeBytesMax } = this.#options
     this.reservedBytes = this.#fileBytes()
     if (sizeBytesMax === 0) return
-    this.#targetBytes = Math.min(sizeBytesMax, Math.floor(disk.space(path).totalBytes * SHARE_MAX))
+    this.#targetBytes = Math.min(
+      sizeBytesMax,
+      Math.floor(disk.space(path).totalBytes * DISK_FRACTION_MAX),
+    )
   }
 
   /** Starts resizing the file to its target size in the background. */
@@ -98,7 +101,10 @@ export class DiskReserve {
     await this.#lastChange
   }
 
-  /** Throws DiskError NO_SPACE unless `sizeBytes` fit on the disk beside the whole reserve. */
+  /**
+   * Throws DiskError NO_SPACE unless the disk has space for `sizeBytes` in addition to the reserve
+   * at its target size.
+   */
   checkFreeSpace(sizeBytes: number, path: string): void {
     if (this.#hasFreeSpace(sizeBytes)) return
     const reason = `the disk is full, except for the reserve for deleting data. Delete or trim a topic, lower its retention, or add space`
@@ -111,12 +117,12 @@ export class DiskReserve {
   }
 
   /**
-   * Shrinks the file by `sizeBytes`, or to 0. Returns false if releasing space cannot help the
-   * failed write. Throws DiskError.
+   * Shrinks the file by `sizeBytes`, or to 0 if it is smaller than that. Returns false if releasing
+   * space cannot help the failed write. Throws DiskError.
    */
   releaseSpace(sizeBytes: number): boolean {
     if (!this.#canReleaseSpace()) return false
-    this.#markUsed()
+    this.#markNeedsRefill()
     this.reservedBytes = Math.max(0, this.reservedBytes - sizeBytes)
     const file = this.#options.disk.open(this.#path, 'write')
     try {
@@ -131,7 +137,7 @@ export class DiskReserve {
   releaseSpaceAsync(sizeBytes: number): Promise<boolean> {
     return this.#serialize(async () => {
       if (!this.#canReleaseSpace()) return this.#waitForInode()
-      this.#markUsed()
+      this.#markNeedsRefill()
       await this.#shrinkTo(Math.max(0, this.reservedBytes - sizeBytes))
       return true
     })
@@ -150,10 +156,10 @@ export class DiskReserve {
     return this.#options.disk.stat(this.#path)?.sizeBytes ?? 0
   }
 
-  /** An operator who needs space may have removed the file. */
+  /** Reads the file's size again, because an operator who needs space may have removed the file. */
   #refreshReservedBytes(): void {
     this.reservedBytes = Math.min(this.reservedBytes, this.#fileBytes())
-    this.#scheduleResize(INTERVAL_MS)
+    this.#scheduleResize(RESIZE_INTERVAL_MS)
   }
 
   #canReleaseSpace(): boolean {
@@ -162,7 +168,8 @@ export class DiskReserve {
     if (this.reservedBytes === 0) return false
     const { freeFiles, freeBytes } = disk.space(path)
     const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
-    // Removing the file frees only one inode. Keep that for startup, which must replace files.
+    // Removing the file frees only one inode. Save that inode for startup, which must replace
+    // files.
     return !lacksOnlyInodes || !this.#isStarted
   }
 
@@ -179,13 +186,13 @@ export class DiskReserve {
     return true
   }
 
-  #markUsed(): void {
+  #markNeedsRefill(): void {
     if (this.#needsRefill) return
     this.#needsRefill = true
     const { path, telemetry } = this.#options
     const message = `The disk of ${path} is full. The node refuses records, and uses its reserve so that you can delete or trim a topic, or lower its retention`
     telemetry.log('warn', 'log.reserve.drawn', message, { dir: path })
-    this.#scheduleResize(INTERVAL_MS)
+    this.#scheduleResize(RESIZE_INTERVAL_MS)
   }
 
   #scheduleResize(delayMs: number): void {
@@ -211,7 +218,7 @@ export class DiskReserve {
     if (this.reservedBytes === this.#targetBytes) this.#filler = null
     this.#timer = null
     // Appends are refused until a used reserve has grown back, so it grows without a pause.
-    this.#scheduleResize(this.#needsRefill && hasChanged ? 0 : INTERVAL_MS)
+    this.#scheduleResize(this.#needsRefill && hasChanged ? 0 : RESIZE_INTERVAL_MS)
   }
 
   /** Returns false if the disk has no room for the step. */
@@ -223,7 +230,7 @@ export class DiskReserve {
       await this.#shrinkTo(this.#targetBytes)
       return true
     }
-    const sizeBytes = Math.min(STEP_BYTES, this.#targetBytes - position)
+    const sizeBytes = Math.min(RESIZE_STEP_BYTES, this.#targetBytes - position)
     const { freeBytes, freeFiles = Infinity } = disk.space(path)
     if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
     try {
@@ -243,8 +250,8 @@ export class DiskReserve {
   }
 
   /**
-   * The content is random, and shifted for each step, because a file system may compress or
-   * deduplicate blocks.
+   * Returns the bytes for the next write. They are random, and shifted by one byte for each write,
+   * so that the file system cannot compress or deduplicate the blocks.
    */
   #nextFiller(sizeBytes: number): Buffer {
     if (this.#filler?.length === sizeBytes) return this.#filler.copyWithin(0, 1)
@@ -271,7 +278,7 @@ export class DiskReserve {
   }
 }
 
-/** With this much free space, one measurement stays valid for a while. */
+/** With this much free space, the result of statfs is cached for {@link FREE_SPACE_CACHE_MS}. */
 const AMPLE_FREE_BYTES = 1024 * 1024 * 1024
 const FREE_SPACE_CACHE_MS = 100
 

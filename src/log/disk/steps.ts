@@ -32,8 +32,8 @@ export interface ReadStep {
  * A generator that yields read requests and receives their bytes. A read is short only at the end
  * of the file.
  *
- * Many such generators take a flag that they pass on as {@link ReadStep.inPageCache}. If it is
- * true, the reads may be done on the event loop. False sends them to the thread pool.
+ * Many such generators take a boolean parameter that they pass on as {@link ReadStep.inPageCache}.
+ * If it is true, the reads may be done on the event loop. False sends them to the thread pool.
  */
 export type ReadSteps<T> = Generator<ReadStep, T, Buffer>
 
@@ -81,9 +81,9 @@ function continueAsync<T>(
       current.done === true ? resolve(current.value) : readAsync(current.value, onRead)
     const onRead = (outcome: ReadOutcome): void => {
       try {
-        const restarted = restart?.() ?? null
-        if (restarted === null) advance(resume(steps, outcome))
-        else resolve(restarted)
+        const restartResult = restart?.() ?? null
+        if (restartResult === null) advance(resume(steps, outcome))
+        else resolve(restartResult)
       } catch (error) {
         reject(error)
       }
@@ -139,7 +139,7 @@ export function* restartOnTruncation<T>(
 type StepResult<T> = IteratorResult<ReadStep, T>
 
 function readSync<T>(steps: ReadSteps<T>, step: ReadStep): StepResult<T> {
-  const target = targetOf(step)
+  const target = targetBufferOf(step)
   let count: number
   try {
     count = step.file.read(target, step.position)
@@ -149,7 +149,7 @@ function readSync<T>(steps: ReadSteps<T>, step: ReadStep): StepResult<T> {
   return steps.next(count === target.length ? target : target.subarray(0, count))
 }
 
-function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
+function targetBufferOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
   return into?.subarray(0, sizeBytes) ?? buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
 }
 
@@ -163,7 +163,7 @@ function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): vo
   const fail = (error: unknown): void => finish({ error: readError(error) })
   const read = (): void => {
     try {
-      const target = targetOf(step)
+      const target = targetBufferOf(step)
       step.file.readAsync(target, step.position).then((count) => {
         finish({ bytes: count === target.length ? target : target.subarray(0, count) })
       }, fail)
@@ -171,9 +171,9 @@ function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): vo
       fail(error)
     }
   }
-  const waiting = step.permits?.acquire() ?? null
-  if (waiting === null) read()
-  else void waiting.then(read)
+  const permitAcquired = step.permits?.acquire() ?? null
+  if (permitAcquired === null) read()
+  else void permitAcquired.then(read)
 }
 
 /**

@@ -11,7 +11,10 @@ interface QueuedBlock {
 export class QueuedTail {
   /** The logical size of the file. */
   end: number
-  /** Ascending. A block is valid up to the next one's position, the last one up to {@link end}. */
+  /**
+   * In ascending order of position. A block is valid up to the next one's position, the last one up
+   * to {@link end}.
+   */
   readonly #blocks: QueuedBlock[] = []
 
   constructor(end: number) {

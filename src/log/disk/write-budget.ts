@@ -5,7 +5,7 @@ import { SlowDeviceError } from '../errors.ts'
 import { FreeSpace, noSpaceError } from './reserve.ts'
 import type { DiskReserve } from './reserve.ts'
 
-/** At most this many bytes wait in memory for one log dir. */
+/** The most bytes that one log dir's write queue may hold in memory. */
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024
 /** Bytes and inodes left free for the file system's own needs. */
 const SPARE_BYTES = 64 * 1024
@@ -77,12 +77,16 @@ export class WriteBudget {
     this.#queuedBytes += sizeBytes
   }
 
+  /** Undoes {@link admit} once the write has completed. */
   release(sizeBytes: number, needsSpace = true): void {
     this.#queuedBytes -= sizeBytes
     if (needsSpace) this.#pendingDiskBytes -= sizeBytes
   }
 
-  /** Throws DiskError NO_SPACE unless a new file fits, even if each queued job creates one too. */
+  /**
+   * Throws DiskError NO_SPACE unless there is disk space and an inode for a new file, even if each
+   * queued job creates one too.
+   */
   checkNewFile(path: string, queuedJobs: number): void {
     this.admit(0, path)
     const { freeFiles = Infinity } = this.#disk.space(this.#dirPath)

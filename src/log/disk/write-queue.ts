@@ -4,7 +4,7 @@ import type { Clock } from '../../io/index.ts'
 
 /** A job that fails with ENOSPC or EMFILE is retried for this long. */
 const RETRY_TIMEOUT_MS = 30_000
-const RETRY_MS = 50
+const RETRY_BACKOFF_MS = 50
 
 interface Job {
   readonly run: () => unknown
@@ -57,10 +57,11 @@ export class WriteQueue {
   }
 
   async #drain(): Promise<void> {
-    const budget = new Budget(this.#clock, 'urgent')
+    // Limits how long the jobs run before the loop yields to the event loop.
+    const timeSlice = new Budget(this.#clock, 'urgent')
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
-        if (budget.isSpent()) await budget.yield()
+        if (timeSlice.isSpent()) await timeSlice.yield()
         const running = this.#runWithRetries(job, this.#clock.monotonicMs() + RETRY_TIMEOUT_MS)
         if (running !== null) await running
         job.onDone?.()
@@ -96,7 +97,7 @@ export class WriteQueue {
     const code = error instanceof DiskError ? error.code : null
     const isRetriable = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
     if (!isRetriable || this.#clock.monotonicMs() > deadlineMs) throw error
-    await sleep(this.#clock, RETRY_MS)
+    await sleep(this.#clock, RETRY_BACKOFF_MS)
     await this.#runWithRetries(job, deadlineMs)
   }
 }
