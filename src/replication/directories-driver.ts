@@ -32,7 +32,7 @@ interface Assignment {
 const PARTITIONS_PER_REQUEST_MAX = 2_250
 const BACKOFF_MS_MAX = 10_000
 /** These errors mean that the replica no longer exists, so there is nothing to retry. */
-const REPLICA_GONE_ERRORS: ReadonlySet<number> = new Set([
+const REPLICA_REMOVED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.UNKNOWN_TOPIC_ID,
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   errorCodes.NOT_LEADER_OR_FOLLOWER,
@@ -96,7 +96,7 @@ export class DirectoryAssignments {
         for (const { topicId, partitions } of topics) {
           for (const { partitionIndex, errorCode } of partitions) {
             const key = partitionKey(topicId, partitionIndex)
-            const isConfirmed = errorCode === 0 || REPLICA_GONE_ERRORS.has(errorCode)
+            const isConfirmed = errorCode === 0 || REPLICA_REMOVED_ERRORS.has(errorCode)
             if (isConfirmed) this.#confirm(key, sent.get(key))
             isAllConfirmed &&= isConfirmed
           }

@@ -20,8 +20,8 @@ import type { TopicPolicy } from './policy.ts'
 
 /**
  * The controller does not check `min.insync.replicas` when a log dir is reported offline. So the
- * members of an ISR leave at this interval, the leader first, and each sees in the metadata whether
- * an earlier member has already left.
+ * members of an ISR leave one after another, this far apart and the leader first, and each sees in
+ * the metadata whether an earlier member has already left.
  */
 const STAGGER_MS = 150
 
@@ -105,9 +105,10 @@ export class FullDiskHandler {
    */
   #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
-    // Without `watchesFollowers`, a leader has no probation (a delay before a removed follower may
-    // rejoin), so its high watermark would keep waiting for the replica that has left. Without a
-    // reachable controller, the report would take effect later, when the ISR may have changed.
+    // Without `watchesFollowers` (fast failure detection of followers), a leader lets a removed
+    // follower rejoin the ISR without any delay, so its high watermark would keep waiting for the
+    // replica that has left. Without a reachable controller, the report would take effect later,
+    // when the ISR may have changed.
     if (!env.detector.timing.watchesFollowers || !this.#owner.hasControllerLease()) return null
     const topic = env.image().topics.byId(topicId)
     const image = topic?.partitions[index]

@@ -37,10 +37,10 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')
     const isMemberWithoutFetch = ackedEnd < 0 && isr.committed.includes(nodeId)
-    const hasCommitted = replica.highWatermark > initialHighWatermark
+    const hasAdvancedHighWatermark = replica.highWatermark > initialHighWatermark
     check(
       partition,
-      !(isMemberWithoutFetch && hasCommitted),
+      !(isMemberWithoutFetch && hasAdvancedHighWatermark),
       'it has committed without a member of the ISR',
     )
     // An idle follower (one whose fetch session skips this partition) counts as caught up with

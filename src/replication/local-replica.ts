@@ -44,8 +44,9 @@ export class LocalReplica {
   /** Requests that wait for the high watermark (acks=all). */
   readonly commitWaiters = new CommitWaiters()
   /**
-   * Requests with acks=1 that wait for the leader's local write (the log's ackable offset): for an
-   * fsync if the configuration requires one, or for a queued write to reach the page cache.
+   * Requests with acks=1 that wait for the leader's local write to complete: for an fsync if the
+   * configuration requires one, and otherwise for the page cache. The log's ackable offset is the
+   * end of the completed writes.
    */
   readonly ackableOffsetWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
@@ -69,7 +70,10 @@ export class LocalReplica {
    * fetched no such batches since startup.
    */
   highWatermarkAtCompactedCopy = 0
-  /** Uncommitted acks=all appends whose requests no longer wait. Allocated on first use. */
+  /**
+   * Uncommitted acks=all appends whose Produce requests have stopped waiting for the commit.
+   * Allocated on first use.
+   */
   abandonedAppends: AbandonedAppends | null = null
   #highWatermark: number
 

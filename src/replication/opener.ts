@@ -178,8 +178,9 @@ function replicaRemovedError({ name }: TopicImage, { index }: PartitionImage): L
 
 /**
  * Swallows a LogError and rethrows any other error. Use it where the failure is recovered from
- * later: a periodic check retries a failed open or role change, and a directory that could not be
- * renamed as a stray is renamed when the next partition of the same name is created.
+ * later: a periodic check retries a failed open or role change, and a stray directory (one that
+ * belongs to no assigned replica) whose rename failed is renamed when the next partition of the
+ * same name is created.
  */
 export function ignoreLogError(error: unknown): void {
   if (!(error instanceof LogError)) throw error

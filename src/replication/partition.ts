@@ -48,9 +48,9 @@ const NOT_LEADER: AppendOutcome = {
 export class Partition {
   readonly replica: LocalReplica
   /**
-   * The log end offset when the partition was opened. A single replica is opened lazily, so this
-   * was also its log end at any time since startup. Null once the partition has had other replicas,
-   * because it may then have grown on another broker.
+   * The log end offset when the partition was opened. A partition with a single replica is opened
+   * lazily and cannot grow before that, so this was its log end from startup until the open. Null
+   * once the partition has had other replicas, because it may then have grown on another broker.
    */
   logEndAtOpen: number | null
   /**
@@ -69,6 +69,7 @@ export class Partition {
   #startNextRole: (() => void) | null = null
   /** Resolves when the truncation has finished and the next role has started. */
   #truncation: Promise<void> | null = null
+  /** Set while this node is elected but must verify its log first: see {@link awaitVetting}. */
   #vetting: PromiseWithResolvers<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
@@ -293,23 +294,26 @@ export class Partition {
    */
   close(): Promise<void> | null {
     this.#isClosed = true
-    const pendingWork = this.#startNextRole === null ? this.#stopRole(false) : this.#truncation
+    const followerWork = this.#startNextRole === null ? this.#stopRole(false) : this.#truncation
     this.#startNextRole = null
     this.replica.failWaiters('leadershipLost')
-    return pendingWork
+    return followerWork
   }
 
-  /** Ends the current role, and starts the next one once any truncation has finished. */
+  /**
+   * Ends the current role, and starts the next one once any truncation has finished.
+   * `leadsNextEpoch` is true if the next role is leader.
+   */
   #changeRole(leaderEpoch: number, startRole: () => void, leadsNextEpoch = false): void {
     assert(leaderEpoch >= this.#leaderEpoch, 'Cannot go back to an older leader epoch')
     this.#leaderEpoch = leaderEpoch
-    const pendingWork = this.#stopRole(leadsNextEpoch)
+    const followerWork = this.#stopRole(leadsNextEpoch)
     if (this.#startNextRole !== null) {
       this.#startNextRole = startRole
       return
     }
     const truncation =
-      pendingWork?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
+      followerWork?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
     if (truncation === null) return startRole()
     this.#startNextRole = startRole
     this.#truncation = truncation.then(() => {

@@ -57,8 +57,9 @@ import { answerProbe } from './vetting/probes.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
 
 /**
- * A metadata change is applied to this many partitions synchronously, and to the rest through a
- * queue. So a small change, such as a failover, never waits behind a large one.
+ * A refresh applies the latest metadata to one partition. A metadata change is applied to this many
+ * partitions synchronously, and to the rest through a queue. So a small change, such as a failover,
+ * never waits behind a large one.
  */
 const SYNC_REFRESHES_MAX = 200
 
@@ -104,12 +105,15 @@ export class Partitions {
   readonly #repairScheduler: RepairScheduler
   readonly #refusedTopics: RefusedTopics
   /**
-   * Keeps an elected replica that may have lost records from leading until it has compared its log
-   * with those of the other replicas.
+   * Prevents an elected replica that may have lost records (a suspect) from leading until it has
+   * compared its log with those of the other replicas. That comparison is called vetting.
    */
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
-  /** Keeps a broker that was removed from an ISR out until it has fetched steadily for a while. */
+  /**
+   * Prevents a broker that was removed from an ISR from rejoining until it has fetched steadily for
+   * a while (its probation).
+   */
   readonly #probation = new Probation()
   /** The time of each broker's last replica fetch, for any partition. */
   readonly #lastFetchMsByBroker = new Map<number, number>()
@@ -256,7 +260,7 @@ export class Partitions {
     return this.#alterPartitionManager.counts
   }
 
-  /** Counts of the repairs of damaged logs. */
+  /** Counts of the repairs that replace corrupt parts of a log with another replica's data. */
   get repairCounts(): Readonly<RepairCounts> {
     return this.#repairScheduler.counts
   }
@@ -422,10 +426,10 @@ export class Partitions {
 
   async #checkAll(): Promise<void> {
     this.#opener.startAllIfStalled()
-    const budget = new Budget(this.#options.clock, 'background')
+    const timeSlice = new Budget(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
       for (const { index } of partitions) {
-        if (budget.isSpent()) await budget.yield()
+        if (timeSlice.isSpent()) await timeSlice.yield()
         if (this.#isClosed) return
         this.#checkReplica(id, index)
       }
@@ -586,6 +590,7 @@ export class Partitions {
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
     this.#fullDiskHandler.onDiskFull(topicId, index)
 
+  /** Clears the marker which records that the replica's log has lost records from its end. */
   #clearLossMarker({ topic, index }: LocalReplica): void {
     const storedLog = this.#options.logs.get(topic, index)
     if (storedLog !== null && storedLog.endBeforeLoss > 0) storedLog.clearLoss()

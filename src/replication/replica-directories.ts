@@ -9,19 +9,19 @@ import { ignoreLogError } from './opener.ts'
 import type { Partition } from './partition.ts'
 import type { RefusedTopics } from './refused-topics.ts'
 
-interface Env extends DirectoriesEnv {
+interface ReplicaDirectoriesEnv extends DirectoriesEnv {
   readonly logs: LogManager
   image(): MetadataImage
 }
 
 export class ReplicaDirectories {
-  readonly #env: Env
+  readonly #env: ReplicaDirectoriesEnv
   readonly #refusedTopics: RefusedTopics
   readonly #onDirFailure: () => void
   readonly #assignments: DirectoryAssignments
 
   /** @param onDirFailure called when a log was moved into a log dir that has since failed */
-  constructor(env: Env, refusedTopics: RefusedTopics, onDirFailure: () => void) {
+  constructor(env: ReplicaDirectoriesEnv, refusedTopics: RefusedTopics, onDirFailure: () => void) {
     this.#env = env
     this.#refusedTopics = refusedTopics
     this.#onDirFailure = onDirFailure
@@ -89,8 +89,8 @@ export class ReplicaDirectories {
     logs.moves.onMoved = (log) => this.#onLogMoved(log)
     for (const log of logs.moves.unconfirmed()) this.#onLogMoved(log)
     if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    // The target log dir of an unreported move may have failed since startup checked for lost
-    // replicas.
+    // The target log dir of an unreported move may have failed since startup checked for replicas
+    // whose logs are missing.
     for (const { topicId, partition } of logs.missing()) {
       const image = topicId ? topics.partition(topicId, partition) : undefined
       const directory = image?.directories[image.replicas.indexOf(nodeId)]

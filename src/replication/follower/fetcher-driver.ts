@@ -2,11 +2,12 @@
  * Fetches the partitions that this node follows from one leader (ReplicaFetcherThread in Apache
  * Kafka). On the leader, `Partition.fetchForFollower` serves the request. Uses one connection, one
  * request at a time, and an incremental fetch session. Each request considers only the dirty
- * partitions: for all others, the leader's session already has the current fetch position.
+ * partitions, whose fetch state may have changed. For all others, the leader's session already has
+ * the current fetch position.
  *
- * Partitions with `flush.before.ack` have a separate fetcher. It fsyncs before it fetches again,
- * because the next fetch tells the leader that the records are on disk. The other partitions do not
- * wait for that fsync.
+ * Partitions with `flush.before.ack` (fsync before acknowledging) have a separate fetcher. It
+ * fsyncs before it fetches again, because the next fetch tells the leader that the records are on
+ * disk. The other partitions do not wait for that fsync.
  */
 import { partitionKey, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -62,9 +63,10 @@ interface PartitionFetchState {
 /** When another partition becomes ready, the fetch in flight is cancelled after this delay. */
 const CANCEL_DELAY_MS = 10
 /**
- * Added to the delay for each partition. A cancellation ends the fetch session, so the next request
- * is a full fetch that lists all partitions. The delay must be several times the cost of that
- * request, or a node that opens thousands of logs would spend its time on full fetches.
+ * Added to {@link CANCEL_DELAY_MS} for each partition of the fetcher. A cancellation ends the fetch
+ * session, so the next request is a full fetch that lists all partitions. The delay must be several
+ * times the cost of that request, or a node that opens thousands of logs would spend its time on
+ * full fetches.
  */
 const CANCEL_DELAY_MS_PER_PARTITION = 0.25
 /** Delay before the fetcher checks a throttled partition again. */
@@ -161,7 +163,7 @@ export class Fetcher implements FollowerListener {
       }
       // Do not await between here and the send. A partition that became ready in between would
       // neither be in the request nor cancel it.
-      const changes = this.#takeChanges()
+      const changes = this.#drainDirtyPartitions()
       if (changes === null) return 0
       await this.#sendFetch(connection, this.#session.buildRequest(changes))
       this.#retryCount = 0
@@ -180,20 +182,21 @@ export class Fetcher implements FollowerListener {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const isQuotaExceeded = this.#env.throttle.isExceeded(nowMs)
-    let dueMs = Infinity
+    let earliestFetchMs = Infinity
     const dirty = this.#dirtyStates()
+    // A partition that is not dirty is in the session, and can be fetched now.
     if (dirty.length < this.#partitionStates.size) return 0
     for (const { follower, notBeforeMs } of dirty) {
       if (follower.isFailed) this.remove(follower)
       else if (follower.isReady) {
         const isThrottled = isQuotaExceeded && follower.isThrottled
-        dueMs = Math.min(
-          dueMs,
+        earliestFetchMs = Math.min(
+          earliestFetchMs,
           isThrottled ? Math.max(notBeforeMs, nowMs + THROTTLE_RECHECK_MS) : notBeforeMs,
         )
       }
     }
-    return Math.max(0, dueMs - nowMs)
+    return Math.max(0, earliestFetchMs - nowMs)
   }
 
   #dirtyStates(): PartitionFetchState[] {
@@ -215,7 +218,7 @@ export class Fetcher implements FollowerListener {
    * Returns the fetch parameters (the target) of each dirty partition, or null for a partition that
    * must leave the session. Returns null instead of a map if no partition can be fetched now.
    */
-  #takeChanges(): Map<string, FetchTarget | null> | null {
+  #drainDirtyPartitions(): Map<string, FetchTarget | null> | null {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const { partitionBytesMax } = this.#env.settings()
