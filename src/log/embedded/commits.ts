@@ -9,22 +9,28 @@ import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
 import type { Truncations } from './truncations.ts'
 
-/** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
+/**
+ * Limit for one combined write. Combining copies the batches, which is worthwhile only for small
+ * ones.
+ */
 const COMBINED_WRITE_BYTES_MAX = 256 * 1024
 const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
 interface CommitTarget {
-  /** Writes as many batches as fit one write (at least one), and returns their count. */
+  /** Writes as many batches as fit into one write (at least one), and returns their count. */
   append(batches: readonly Buffer[]): number
   /** Fails the log permanently, and returns the error for its callers. */
   failLog(cause: LogError): LogError
 }
 
-/** One call of `commit`. Once its batch is written, it waits in the log dir's commit queue. */
+/**
+ * One call of `commit`. Once its batch is written, it waits for the fsync in the log dir's commit
+ * queue.
+ */
 class PendingCommit implements DurabilityWaiter {
   readonly batch: Buffer
   readonly recordCount: number
-  /** -1 until the batch is written. */
+  /** The offset after the last record; -1 until the batch is written. */
   offsetEnd = -1
   readonly #target: CommitTarget
   readonly #resolve: (offset: number) => void
@@ -57,8 +63,9 @@ class PendingCommit implements DurabilityWaiter {
 
 /**
  * Buffers the batches of `commit` until just before the log dir's next flush, so that they share
- * one write as well as one fsync. The delay is safe because a commit promises nothing until it
- * resolves. For a small record, a write system call of its own would cost more than all other work.
+ * one write as well as one fsync. The delay is safe because a commit guarantees nothing until it
+ * resolves. For a small record, a separate write system call would cost more than the rest of the
+ * commit.
  */
 export class UnwrittenCommits {
   readonly #partition: PartitionLog
@@ -88,23 +95,23 @@ export class UnwrittenCommits {
     if (commits.length === 0) return
     this.#commits = []
     const log = this.#partition.state
-    let next = 0
+    let nextIndex = 0
     try {
-      while (next < commits.length) {
+      while (nextIndex < commits.length) {
         let offsetEnd = log.ends.logEnd
         for (
-          let count = this.#target.append(takeBatchesForOneWrite(commits, next));
+          let count = this.#target.append(takeBatchesForOneWrite(commits, nextIndex));
           count > 0;
           count--
         ) {
-          const commit = commits[next++] as PendingCommit
+          const commit = commits[nextIndex++] as PendingCommit
           commit.offsetEnd = offsetEnd += commit.recordCount
           log.env.commitQueue.add(log, commit)
         }
       }
     } catch (error) {
       // Reject all later commits too, or they would overtake the one that has failed.
-      for (const commit of commits.slice(next)) commit.reject(error)
+      for (const commit of commits.slice(nextIndex)) commit.reject(error)
     }
   }
 }
@@ -134,7 +141,7 @@ export class AppendedRecords implements Appended {
   readonly offsetEnd: number
   readonly #partition: PartitionLog
   readonly #truncations: Truncations
-  readonly #truncationsBefore: number
+  readonly #truncationCountAtAppend: number
 
   constructor(
     partition: PartitionLog,
@@ -144,13 +151,14 @@ export class AppendedRecords implements Appended {
   ) {
     this.#partition = partition
     this.#truncations = truncations
-    this.#truncationsBefore = truncations.count
+    this.#truncationCountAtAppend = truncations.count
     this.offset = offset
     this.offsetEnd = offsetEnd
   }
 
   get durable(): Promise<void> {
-    if (this.#truncations.tookBelow(this.offsetEnd, this.#truncationsBefore)) {
+    // Reject if a truncation since the append has removed any of these records.
+    if (this.#truncations.tookBelow(this.offsetEnd, this.#truncationCountAtAppend)) {
       const message = `Cannot wait for offset ${this.offset}: it was truncated`
       return Promise.reject(new LogError('TRUNCATED', message))
     }

@@ -8,8 +8,8 @@ import type { DamagedRange, LogRecord } from './reading.ts'
 /**
  * An append-only sequence of records with offsets 0, 1, 2 ... Made by `openLog`.
  *
- * An append goes to the page cache and survives a crash of the process (`kill -9` too) when the
- * call returns, and a power cut when its `durable` has resolved. After a failed write or flush the
+ * An append goes to the page cache. It survives a crash of the process (`kill -9` too) once the
+ * call returns, and a power cut once its `durable` has resolved. After a failed write or flush the
  * log is failed permanently (FAILED): close it, and open it again to see what is left.
  *
  * Every error is a LogError with a stable `code`. BUSY means that {@link Log.truncateFrom} is
@@ -23,7 +23,7 @@ export interface Log extends AsyncDisposable {
   readonly start: number
   /** The offset that the next record gets. */
   readonly end: number
-  /** All records below survive a power cut. */
+  /** All records below this offset are flushed, so they survive a power cut. */
   readonly durableEnd: number
   /**
    * The first failure of a write or flush, after which nothing can be written; null while the log
@@ -36,22 +36,22 @@ export interface Log extends AsyncDisposable {
    */
   append(record: RecordInput): Appended
   /**
-   * Appends records that belong together: after a crash all of them are there or none. At least
-   * one. Throws as {@link append}.
+   * Appends records atomically: after a crash all of them are there or none. Needs at least one
+   * record. Throws as {@link append}.
    */
   appendAll(records: readonly RecordInput[]): Appended
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
-   * promised before that. Many concurrent commits are faster than {@link append}, because those of
-   * one event loop iteration share a write. Offsets follow the order of the calls, including calls
-   * of {@link append}, and commits resolve in offset order. Rejects with the errors of
+   * guaranteed before that. Many concurrent commits are faster than {@link append}, because those
+   * of one event loop iteration share a write. Offsets follow the order of the calls, including
+   * calls of {@link append}, and commits resolve in offset order. Rejects with the errors of
    * {@link append}, and TRUNCATED. Only after FAILED or CLOSED may the record be in the log
    * nevertheless.
    */
   commit(record: RecordInput): Promise<number>
   /**
-   * Like {@link commit}, for records that belong together. Resolves with the offset of the first;
-   * the others follow without gaps.
+   * Like {@link commit}, for several records that are appended atomically. Resolves with the offset
+   * of the first; the others follow without gaps.
    */
   commitAll(records: readonly RecordInput[]): Promise<number>
   /**
@@ -60,13 +60,14 @@ export interface Log extends AsyncDisposable {
    */
   flush(): Promise<void>
   /**
-   * Records from `offset` on, a chunk of about `maxBytes`; none at the end of the log. Rejects with
-   * LogError OUT_OF_RANGE (truncated away, or beyond the end), CORRUPT, FAILED, CLOSED.
+   * Reads about `maxBytes` of records from `offset` on; an empty array at the end of the log.
+   * Rejects with LogError OUT_OF_RANGE (truncated away, or beyond the end), CORRUPT, FAILED,
+   * CLOSED.
    */
   read(offset: number, options?: ReadOptions): Promise<LogRecord[]>
   /**
    * The records from `offset` (default: the start) to the end as it is now. Reads on demand. Throws
-   * as {@link read}, and OUT_OF_RANGE as {@link tail}.
+   * like {@link read}, and like {@link tail} after a truncation.
    */
   iterate(offset?: number, options?: IterateOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
@@ -89,8 +90,8 @@ export interface Log extends AsyncDisposable {
    *
    * First waits for a snapshot in progress, and rejects with LogError OUT_OF_RANGE if that moves
    * the start past `offset`. Rejects with INSIDE_BATCH if `offset` would split records that were
-   * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED. After these,
-   * the snapshots beyond `offset` may be gone while the records are not.
+   * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED. After these
+   * errors, the snapshots beyond `offset` may have been deleted although the records remain.
    */
   truncateFrom(offset: number): Promise<void>
   /**
@@ -104,10 +105,10 @@ export interface Log extends AsyncDisposable {
    */
   retain(): Promise<number>
   /**
-   * Stores the program's state, so that the next start replays only later records. Flushes the log
-   * up to there first: a snapshot is never ahead of its log. The data is copied at once. The log
-   * keeps the two snapshots with the highest offsets, and the oldest one that covers its removed
-   * records.
+   * Stores the program's state, so that the next start replays only later records. First flushes
+   * the log up to the snapshot's offset, so that a snapshot is never ahead of its log. The data is
+   * copied synchronously. The log keeps the two snapshots with the highest offsets, and the oldest
+   * one that covers its removed records.
    *
    * The offset is the one after the last record that the state includes. That is not {@link end}
    * while commits are in flight. `openStateMachine` keeps track of it for you.
@@ -123,9 +124,9 @@ export interface Log extends AsyncDisposable {
    */
   saveSnapshot(state: StateAt, options?: SaveSnapshotOptions): Promise<void>
   /**
-   * The newest undamaged snapshot from which the log continues. Null if there is none: replay the
-   * whole log. Throws LogError CORRUPT if records were truncated and no undamaged snapshot covers
-   * them.
+   * The newest uncorrupted snapshot whose offset lies between the start and the end of the log.
+   * Null if there is none: replay the whole log. Throws LogError CORRUPT if records were truncated
+   * and no such snapshot covers them.
    */
   loadSnapshot(): StateAt | null
   /** Statistics for monitoring. Throws LogError CLOSED. */
@@ -147,12 +148,12 @@ export interface Recovery {
   /** Bytes whose checksums were verified: those after the last flush that was recorded on disk. */
   readonly verifiedBytes: number
   /**
-   * What recovery truncated at the end of the log, with the reason; null if nothing. It lay above
-   * the checkpointed recovery point. It includes records that were reported durable only if their
-   * bytes were damaged afterwards.
+   * What recovery truncated at the end of the log, with the reason; null if nothing. The truncated
+   * part lay above the checkpointed recovery point. It includes records that were reported durable
+   * only if their bytes were corrupted afterwards.
    */
   readonly cut: CutTail | null
-  /** Messages about rebuilt indexes, damage, and work that a crash had interrupted. */
+  /** Messages about rebuilt indexes, corruption, and work that a crash had interrupted. */
   readonly notes: readonly string[]
 }
 
@@ -174,10 +175,10 @@ export interface Appended {
 
 export interface SaveSnapshotOptions {
   /**
-   * Which records to remove once the snapshot is safe. Default: none.
+   * Which records to remove once the snapshot is durable. Default: none.
    *
-   * - `'toPrevious'`: those that the previous undamaged snapshot covers. If the new one is ever
-   *   damaged, the previous snapshot and the remaining records give the same state.
+   * - `'toPrevious'`: those that the previous uncorrupted snapshot covers. If the new one is ever
+   *   corrupted, the previous snapshot and the remaining records give the same state.
    * - `true`: all that the new one covers. It is then the only copy of the state.
    */
   readonly truncate?: boolean | 'toPrevious'
@@ -211,6 +212,7 @@ export interface TailOptions extends ReadOptions {
 export interface LogStats {
   readonly start: number
   readonly end: number
+  /** All records below this offset are flushed. */
   readonly durableEnd: number
   readonly sizeBytes: number
   /** Appended, and covered by no flush yet: a power cut now could lose these bytes. */

@@ -54,14 +54,14 @@ function buildBatchOrThrow(
 
 function toRecordDraft(record: RecordInput): RecordDraft {
   if (typeof record === 'string' || record instanceof Uint8Array) {
-    return { key: null, value: bufferOf(record, 'a record') }
+    return { key: null, value: toBuffer(record, 'a record') }
   }
   if (typeof record !== 'object' || record === null) throw notBytesError(record, 'a record')
   const { key = null, value, headers, timestampMs } = record
   if (headers !== undefined) checkArray(headers, 'the headers')
   return {
-    key: key === null ? null : bufferOf(key, 'a key'),
-    value: value === null ? null : bufferOf(value, 'a value'),
+    key: key === null ? null : toBuffer(key, 'a key'),
+    value: value === null ? null : toBuffer(value, 'a value'),
     ...(headers === undefined ? {} : { headers: headers.map(toRecordHeader) }),
     ...(timestampMs === undefined ? {} : { timestampMs: validateTimestamp(timestampMs) }),
   }
@@ -75,10 +75,10 @@ function toRecordHeader(header: NonNullable<RecordParts['headers']>[number]): {
     throw new LogError('INVALID', 'Cannot append: a header needs a key that is a string')
   }
   const { key, value } = header
-  return { key, value: value === null ? null : bufferOf(value, 'a header') }
+  return { key, value: value === null ? null : toBuffer(value, 'a header') }
 }
 
-function bufferOf(bytes: Bytes, description: string): Buffer {
+function toBuffer(bytes: Bytes, description: string): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes)
   if (Buffer.isBuffer(bytes)) return bytes
   if (bytes instanceof Uint8Array) {
@@ -87,9 +87,9 @@ function bufferOf(bytes: Bytes, description: string): Buffer {
   throw notBytesError(bytes, description)
 }
 
-function checkArray(found: unknown, description: string): void {
-  if (Array.isArray(found)) return
-  throw new LogError('INVALID', `Cannot append: ${description} are ${typeof found}, need an array`)
+function checkArray(actual: unknown, description: string): void {
+  if (Array.isArray(actual)) return
+  throw new LogError('INVALID', `Cannot append: ${description} are ${typeof actual}, need an array`)
 }
 
 function validateTimestamp(timestampMs: number): number {
@@ -98,7 +98,7 @@ function validateTimestamp(timestampMs: number): number {
   throw new LogError('INVALID', message)
 }
 
-function notBytesError(found: unknown, description: string): LogError {
-  const message = `Cannot append: ${description} is ${typeof found}, need a string or a Uint8Array`
+function notBytesError(actual: unknown, description: string): LogError {
+  const message = `Cannot append: ${description} is ${typeof actual}, need a string or a Uint8Array`
   return new LogError('INVALID', message)
 }

@@ -17,12 +17,15 @@ export function hasLog(disk: Disk, path: string): boolean {
 }
 
 /**
- * An embedded log belongs to no cluster. These fixed ids in its `meta.properties` keep it from
- * opening a broker's log dir, and a broker from opening its directory.
+ * An embedded log belongs to no cluster. These fixed ids in its `meta.properties` keep the library
+ * from opening a broker's log dir, and a broker from opening an embedded log.
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
-/** This file exists in the directory of a log that has, or has had, a backup. */
+/**
+ * The backup library's state file. It exists in the directory of a log that has, or has had, a
+ * backup.
+ */
 export const LINEAGE_FILE = 'backup.json'
 /**
  * A log that has a backup writes this empty file before it truncates its end, and the backup

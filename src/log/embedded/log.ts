@@ -45,7 +45,7 @@ export interface LogParts {
   readonly watchers: ChangeWaiters
 }
 
-const READ_BYTES = 1024 * 1024
+const DEFAULT_READ_BYTES = 1024 * 1024
 
 export class OpenedLog implements Log {
   readonly path: string
@@ -57,14 +57,14 @@ export class OpenedLog implements Log {
   readonly #disk: Disk
   readonly #options: OpenLogOptions
   readonly #batchBytesMax: number
-  readonly #watchers: ChangeWaiters
+  readonly #changeWaiters: ChangeWaiters
   readonly #truncations = new Truncations()
   readonly #commits: UnwrittenCommits
   #isTruncating = false
   #closing: Promise<void> | null = null
   #appendedRecords = 0
   #appendedBytes = 0
-  #unsnapshottedBytes = 0
+  #bytesSinceSnapshot = 0
   #runningSnapshot: Promise<void> | null = null
 
   constructor(parts: LogParts) {
@@ -76,13 +76,13 @@ export class OpenedLog implements Log {
     this.#clock = parts.io.clock
     this.#disk = parts.io.disk
     this.#options = parts.options
-    this.#watchers = parts.watchers
+    this.#changeWaiters = parts.watchers
     this.#commits = new UnwrittenCommits(parts.partition, {
       append: (batches) => this.#appendTogether(batches),
       failLog: (cause) => this.#failLog(cause),
     })
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
-    this.#unsnapshottedBytes = parts.partition.sizeBytes
+    this.#bytesSinceSnapshot = parts.partition.sizeBytes
     // Retention and `truncateBefore` stop at the high watermark. Without replicas, that is the log
     // end.
     this.#partition.highWatermark = this.#partition.logEnd
@@ -96,7 +96,7 @@ export class OpenedLog implements Log {
   }
 
   /** Writes the buffered commits to the partition, and returns the partition. */
-  get #partitionAfterCommits(): PartitionLog {
+  get #partitionWithCommitsWritten(): PartitionLog {
     this.#commits.write()
     return this.#partition
   }
@@ -106,7 +106,7 @@ export class OpenedLog implements Log {
   }
 
   get end(): number {
-    return this.#partitionAfterCommits.logEnd
+    return this.#partitionWithCommitsWritten.logEnd
   }
 
   get durableEnd(): number {
@@ -119,7 +119,7 @@ export class OpenedLog implements Log {
 
   appendAll(records: readonly RecordInput[]): Appended {
     const buffer = this.#encode(records)
-    const partition = this.#partitionAfterCommits
+    const partition = this.#partitionWithCommitsWritten
     const { logEnd: offset } = partition
     partition.append({ buffer, header: readBatchHeader(buffer, 0) }, APPEND_OPTIONS)
     this.#onAppended(offset, buffer.length)
@@ -138,7 +138,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  /** Encodes the records as one batch. Throws if the log takes no appends now. */
+  /** Encodes the records as one batch. Throws if appends are currently refused. */
   #encode(records: readonly RecordInput[]): Buffer {
     this.#throwIfTruncating('append to')
     return encodeRecords(records, {
@@ -163,17 +163,17 @@ export class OpenedLog implements Log {
     this.#partition.highWatermark = logEnd
     this.#appendedRecords += logEnd - offset
     this.#appendedBytes += sizeBytes
-    this.#scheduleSnapshotIfDue(sizeBytes)
-    this.#watchers.wake()
+    this.#maybeScheduleSnapshot(sizeBytes)
+    this.#changeWaiters.wake()
   }
 
   async flush(): Promise<void> {
-    await this.#partitionAfterCommits.flush()
+    await this.#partitionWithCommitsWritten.flush()
   }
 
   async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
-    const { maxBytes = READ_BYTES } = options
-    const chunk = await readChunk(this.#partitionAfterCommits, offset, Infinity, maxBytes)
+    const { maxBytes = DEFAULT_READ_BYTES } = options
+    const chunk = await readChunk(this.#partitionWithCommitsWritten, offset, Infinity, maxBytes)
     if (chunk.kind === 'damaged') throw corruptError(this.path, chunk.range)
     return chunk.records
   }
@@ -191,7 +191,7 @@ export class OpenedLog implements Log {
       reader.throwIfTruncated()
       if (reader.nextOffset === this.end) return
       if (this.#isTruncating) {
-        await this.#watchers.wait(undefined)
+        await this.#changeWaiters.wait(undefined)
         continue
       }
       for (const record of await reader.read(offsetEnd)) {
@@ -216,11 +216,11 @@ export class OpenedLog implements Log {
       reader.throwIfTruncated()
       const { end } = this
       if (reader.nextOffset === end || this.#isTruncating) {
-        await this.#watchers.wait(signal)
+        await this.#changeWaiters.wait(signal)
         continue
       }
       if (durable && !(await this.#awaitDurable(end))) continue
-      for (const record of await this.#readOrClosed(reader, end)) {
+      for (const record of await this.#readUnlessClosed(reader, end)) {
         if (isAborted(signal)) return
         if (!reader.validateOrRewind(record)) break
         yield record
@@ -243,8 +243,8 @@ export class OpenedLog implements Log {
       await this.#runningSnapshot
       this.#checkOffset(offset, this.start)
       await this.#checkBatchBoundary(offset)
-      // Remove the snapshots first, so that no failure or crash leaves a snapshot that would hide
-      // new records.
+      // Remove the snapshots first, so that no failure or crash leaves a snapshot beyond the end: a
+      // replay from it would skip the new records that reuse those offsets.
       await this.#snapshots.dropAbove(offset)
       await this.#writeTruncationMarker()
       const undo = this.#truncations.add(offset)
@@ -261,17 +261,17 @@ export class OpenedLog implements Log {
     } finally {
       this.#truncations.completedCount = this.#truncations.count
       this.#isTruncating = false
-      this.#watchers.wake()
+      this.#changeWaiters.wake()
     }
   }
 
   roll(): void {
     this.#throwIfTruncating('roll')
-    this.#partitionAfterCommits.roll()
+    this.#partitionWithCommitsWritten.roll()
   }
 
   async retain(): Promise<number> {
-    return applyRetention(this.#partitionAfterCommits, this.#clock.wallMs())
+    return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
@@ -299,7 +299,7 @@ export class OpenedLog implements Log {
   }
 
   stats(): LogStats {
-    const partition = this.#partitionAfterCommits
+    const partition = this.#partitionWithCommitsWritten
     const { failure } = this
     const valueOrUnknown = (getValue: () => number): number => (failure === null ? getValue() : -1)
     return {
@@ -320,7 +320,7 @@ export class OpenedLog implements Log {
     return this.#manager.dirs[0]?.failure ?? null
   }
 
-  /** For the simulator; no part of {@link Log}. */
+  /** For the simulation tests; not part of {@link Log}. */
   checkInvariants(): void {
     this.#manager.checkInvariants()
   }
@@ -334,11 +334,11 @@ export class OpenedLog implements Log {
   }
 
   async #close(): Promise<void> {
-    this.#watchers.wake()
+    this.#changeWaiters.wake()
     // Wait for queued snapshots too: after the close, another process may own the directory.
     while (this.#runningSnapshot !== null) await this.#runningSnapshot
     try {
-      await this.#partitionAfterCommits.flush()
+      await this.#partitionWithCommitsWritten.flush()
     } catch (error) {
       // A running truncation may reject the flush. The remaining records are flushed below.
       if (!(error instanceof LogError && error.code === 'TRUNCATED')) throw error
@@ -379,8 +379,8 @@ export class OpenedLog implements Log {
   }
 
   /**
-   * Waits for the flush. Returns false if the log was truncated or closed during the wait, so that
-   * the caller must read the log end again.
+   * Waits until the records below `end` are flushed. Returns false if the log was truncated or
+   * closed during the wait, so that the caller must read the log end again.
    */
   async #awaitDurable(end: number): Promise<boolean> {
     try {
@@ -395,7 +395,7 @@ export class OpenedLog implements Log {
   }
 
   /** Reads the next records. If the log closes in the meantime, the tail ends without an error. */
-  async #readOrClosed(reader: Reader, end: number): Promise<readonly LogRecord[]> {
+  async #readUnlessClosed(reader: Reader, end: number): Promise<readonly LogRecord[]> {
     try {
       return await reader.read(end)
     } catch (error) {
@@ -404,7 +404,10 @@ export class OpenedLog implements Log {
     }
   }
 
-  #createReader(offset: number, { maxBytes = READ_BYTES, onDamage }: IterateOptions): Reader {
+  #createReader(
+    offset: number,
+    { maxBytes = DEFAULT_READ_BYTES, onDamage }: IterateOptions,
+  ): Reader {
     const { path } = this
     return new Reader(offset, {
       path,
@@ -418,13 +421,15 @@ export class OpenedLog implements Log {
   /** Throws INSIDE_BATCH when the records before and at `offset` were appended together. */
   async #checkBatchBoundary(offset: number): Promise<void> {
     if (offset === this.start || offset === this.end) return
-    const found = await baseOffsetOfValidBatch(this.#partition, offset)
-    if (found === offset) return
-    const reason = found === null ? 'the record is damaged' : 'it was appended with the ones before'
+    const baseOffset = await baseOffsetOfValidBatch(this.#partition, offset)
+    if (baseOffset === offset) return
+    const reason =
+      baseOffset === null ? 'the record is damaged' : 'it was appended with the ones before'
     const message = `Cannot truncate ${this.path} from ${offset}: ${reason}`
     throw new LogError('INSIDE_BATCH', message)
   }
 
+  /** Registers `work` as the running snapshot until it settles, and returns it. */
   #trackSnapshot(work: Promise<void>): Promise<void> {
     const done = (): void => {
       this.#runningSnapshot = null
@@ -443,7 +448,7 @@ export class OpenedLog implements Log {
     // recovery truncate the log there and drop the snapshot.
     await checkpointRecoveryPoint(this.#partition, offset)
     await this.#snapshots.write(offset, bytes)
-    this.#unsnapshottedBytes = 0
+    this.#bytesSinceSnapshot = 0
     if (truncate === true) await this.#partition.deleteRecordsBefore(offset)
     if (truncate === 'toPrevious') {
       const previous = this.#snapshots.read(this.start, offset - 1)?.offset
@@ -462,16 +467,16 @@ export class OpenedLog implements Log {
     const { end } = this
     try {
       while (this.#runningSnapshot !== null) await this.#runningSnapshot
-      await this.#trackSnapshot(this.#replaceBySnapshot(offset, bytes))
+      await this.#trackSnapshot(this.#installSnapshot(offset, bytes))
     } finally {
       this.#isTruncating = false
-      this.#watchers.wake()
+      this.#changeWaiters.wake()
     }
     const message = `${this.path} ended at offset ${end}, and begins anew with a snapshot at ${offset}`
     this.#options.onEvent?.({ level: 'info', event: 'log.restarted', message })
   }
 
-  async #replaceBySnapshot(offset: number, bytes: Buffer): Promise<void> {
+  async #installSnapshot(offset: number, bytes: Buffer): Promise<void> {
     // Flush first, so that earlier commits resolve as usual, and are durable if the restart fails.
     await this.#partition.flush()
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
@@ -489,12 +494,12 @@ export class OpenedLog implements Log {
       // remove whatever was appended until then, so fail the log.
       throw this.#failLog(error)
     }
-    this.#unsnapshottedBytes = 0
+    this.#bytesSinceSnapshot = 0
   }
 
   /**
-   * If the log has a backup, writes the marker file that tells it that records were truncated on
-   * purpose and not lost.
+   * If the log has a backup, writes the marker file that tells the backup that records were
+   * truncated on purpose and not lost.
    */
   async #writeTruncationMarker(): Promise<void> {
     const disk = this.#disk
@@ -508,12 +513,12 @@ export class OpenedLog implements Log {
     }
   }
 
-  #scheduleSnapshotIfDue(sizeBytes: number): void {
+  #maybeScheduleSnapshot(sizeBytes: number): void {
     const hook = this.#options.snapshot
-    this.#unsnapshottedBytes += sizeBytes
-    if (hook === undefined || this.#unsnapshottedBytes < hook.everyBytes) return
+    this.#bytesSinceSnapshot += sizeBytes
+    if (hook === undefined || this.#bytesSinceSnapshot < hook.everyBytes) return
     if (this.#runningSnapshot !== null || this.#closing !== null) return
-    this.#unsnapshottedBytes = 0
+    this.#bytesSinceSnapshot = 0
     this.#clock.soon(() => void this.#takeSnapshot(hook))
   }
 
@@ -527,7 +532,7 @@ export class OpenedLog implements Log {
     } catch (error) {
       if (error instanceof LogError && error.code === 'BUSY') {
         // Retry the snapshot at the next append.
-        this.#unsnapshottedBytes = everyBytes
+        this.#bytesSinceSnapshot = everyBytes
         return
       }
       const message = `Cannot take a snapshot of ${this.path}: ${String(error)}`

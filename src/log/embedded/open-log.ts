@@ -22,7 +22,10 @@ import { finishRestart, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
 
 const PARTITION = 0
-/** The size of the buffer pool for combined writes and for writes to the commit journal. */
+/**
+ * The size of the buffer pool for writes that combine several commits, and for writes to the commit
+ * journal (a write-ahead file).
+ */
 const POOL_BYTES = 1024 * 1024
 
 /** The file system, clock and randomness of this machine. */
@@ -53,7 +56,10 @@ export async function openLog(
   return options.readOnly === true ? openForReading(path, options) : openForWriting(path, options)
 }
 
-/** Throws LogError INVALID, and warns of options that neither the log nor the caller knows. */
+/**
+ * Throws LogError INVALID, and warns of options that are neither options of the log nor in
+ * `extraOptionNames`.
+ */
 export function validateOpenArguments(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
@@ -142,6 +148,7 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   const clean = storedLog?.isRecovered ?? true
   const partition = await (storedLog?.open() ??
     manager.openOrCreate(TOPIC, PARTITION, newId(), config))
+  // `cut` is the tail that recovery has truncated, if any.
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
@@ -149,12 +156,13 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // directory fsync.
   if (!clean || partition.sizeBytes === 0) await partition.syncStartAndEnd()
   await partition.flush()
+  // A crash may have interrupted a restart of the log at a snapshot beyond its end. Complete it.
   const { pending } = snapshots
   const notes = [...rebuilt]
   if (pending !== null) notes.push(`finished beginning anew at ${pending}`)
   await finishRestart(partition, snapshots)
-  // Nothing proves that snapshots beyond the end were taken of this log's records, and they would
-  // look valid once it has grown past their offsets.
+  // Remove the snapshots beyond the log end. They may reflect records that this log does not have,
+  // and would look valid once the log has grown past their offsets.
   const dropped = await snapshots.dropAbove(partition.logEnd)
   for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the end`)
   return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
@@ -181,7 +189,7 @@ function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): vo
 
 type Listener = OpenLogOptions['onEvent']
 
-/** Passes the engine's log lines to the listener. Has no metrics: see `Log.stats`. */
+/** Passes the storage engine's log messages to the listener. Has no metrics: see `Log.stats`. */
 function telemetryForListener(listener: Listener): Telemetry {
   return {
     log: (level, event, message) => listener?.({ level, event, message }),

@@ -1,4 +1,4 @@
-/** The options of `openLog`, and their translation into the engine's configuration. */
+/** The options of `openLog`, and their translation into the storage engine's configuration. */
 import type { Clock, Disk, Entropy, LogLevel } from '../../io/index.ts'
 import type { Codec } from '../../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
@@ -6,16 +6,16 @@ import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
 
-/** The log's access to the outside world. Tests can pass their own. */
+/** The file system, clock and source of randomness that the log uses. Tests can pass their own. */
 export interface LogIo {
   readonly disk: Disk
   readonly clock: Clock
   readonly entropy: Entropy
 }
 
-/** The state of a program, as of an offset. */
+/** A snapshot: the serialized state of a program, as of an offset. */
 export interface StateAt {
-  /** All records below this offset are in `data`, none at or above it. */
+  /** `data` reflects all records below this offset, and none at or above it. */
   readonly offset: number
   readonly data: Uint8Array
 }
@@ -33,7 +33,10 @@ export interface SnapshotHook {
 /** An event for the operator. */
 export interface LogEvent {
   readonly level: LogLevel
-  /** A short stable name: `log.cut`, `log.damaged`, `log.dir.failed`, `log.snapshot.failed` ... */
+  /**
+   * A short stable name: `log.cut` (recovery truncated the log), `log.damaged` (corrupt records),
+   * `log.dir.failed`, `log.snapshot.failed` ...
+   */
   readonly event: string
   readonly message: string
 }
@@ -66,8 +69,8 @@ export interface OpenLogOptions {
   /**
    * Commits wait for the disk on the event loop, as the calls of a synchronous database do. That
    * saves a round trip to the thread pool, but nothing else runs in the meantime. Commits of one
-   * event loop iteration still share a flush, and have the same durability. Needs the journal.
-   * Default false.
+   * event loop iteration still share a flush, and have the same durability. Needs the commit
+   * journal (see `journalBytes`). Default false.
    */
   readonly blockingFlush?: boolean
   /**
@@ -204,6 +207,9 @@ function retentionOption(options: OpenLogOptions, name: 'retentionMs' | 'retenti
   return value === Infinity ? -1 : value
 }
 
-function invalidOptionError(name: string, found: unknown, wanted: string): LogError {
-  return new LogError('INVALID', `Cannot open a log: ${name} is ${String(found)}, need ${wanted}`)
+function invalidOptionError(name: string, actual: unknown, expected: string): LogError {
+  return new LogError(
+    'INVALID',
+    `Cannot open a log: ${name} is ${String(actual)}, need ${expected}`,
+  )
 }

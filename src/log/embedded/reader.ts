@@ -51,11 +51,11 @@ export class Reader {
   }
 
   /**
-   * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was
-   * truncated since the {@link throwIfTruncated}. Rejects with LogError.
+   * The next records, up to `offsetEnd` (exclusive); none when they are corrupt, or if the log was
+   * truncated since the last call of {@link throwIfTruncated}. Rejects with LogError.
    *
    * Do not call it at the end of the log, or while a truncation runs: `truncations` counts a
-   * truncation before its records are gone, so `throwIfTruncated` may have counted it already.
+   * truncation before its records are removed, so `throwIfTruncated` may have counted it already.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options
@@ -73,7 +73,8 @@ export class Reader {
       return []
     }
     if (chunk.offsetEnd <= this.nextOffset) {
-      // Recovery accepts a gap if the checkpoint is lost too, so this need not be a bug.
+      // The read made no progress, so the log has an offset gap. That need not be a bug: recovery
+      // accepts a missing segment if the checkpoint was lost too.
       throw corruptError(path, {
         offset: this.nextOffset,
         offsetEnd,

@@ -20,7 +20,9 @@ import type { PartitionLog } from '../partition-log.ts'
  */
 export type LogRecord = RecordView
 
-/** Records whose stored bytes are damaged. The records before and after them are fine. */
+/**
+ * Records whose stored bytes are corrupt ("damaged"). The records before and after them are fine.
+ */
 export interface DamagedRange {
   /** The first offset that cannot be read. */
   readonly offset: number
@@ -40,7 +42,7 @@ export type ReadChunk =
 const PROBES_MAX = 10_000
 
 /**
- * The records from `offset` up to `offsetEnd` (exclusive), as many as are in about `maxBytes`, at
+ * The records from `offset` up to `offsetEnd` (exclusive), limited to about `maxBytes`, but at
  * least one. Throws LogError OUT_OF_RANGE, INVALID.
  */
 export async function readChunk(
@@ -64,7 +66,7 @@ export async function readChunk(
     const problem = verifyBatch(result.buffer, header.position, result.buffer.length)
     const batch = problem === null ? decodeRecords(result.buffer, header) : problem.message
     if (typeof batch === 'string') {
-      // Return the records before the damage first. The next call begins at the damage.
+      // Return the records before the corrupt batch first. The next call begins at that batch.
       if (nextOffset > offset) break
       return findDamagedRange(log, offset, offsetEndOf(header), batch)
     }
@@ -97,20 +99,20 @@ export function decodeRecords(
     return readRecords(buffer, header)
   } catch (error) {
     if (!(error instanceof RecordsError)) throw error
-    // A codec that this machine lacks does not mean that the batch is damaged.
+    // A codec that this machine lacks does not mean that the batch is corrupt.
     if (error.code === 'CODEC_UNAVAILABLE') throw new LogError('UNREADABLE', error.message, error)
     return error.message
   }
 }
 
 /**
- * Finds the end of the corrupt range that begins at `offset`. `claimedEnd` is the end offset in the
+ * Finds the end of the corrupt range that begins at `offset`. `headerEnd` is the end offset in the
  * corrupt batch's header; -1 if the header is unreadable too.
  */
 async function findDamagedRange(
   log: PartitionLog,
   offset: number,
-  claimedEnd: number,
+  headerEnd: number,
   reason: string,
 ): Promise<ReadChunk> {
   const { logEnd } = log
@@ -118,20 +120,20 @@ async function findDamagedRange(
     kind: 'damaged',
     range: { offset, offsetEnd, reason },
   })
-  // The PartitionLog scans the segment before it reports a read as corrupt, so it usually knows the
-  // range.
-  const known = log.damage.find(
+  // The PartitionLog scans the segment before it reports a read as corrupt, so its `damage` list
+  // usually has the range.
+  const recordedRange = log.damage.find(
     (candidate) => candidate.offset <= offset && offset < candidate.offsetEnd,
   )
-  if (known !== undefined) return range(known.offsetEnd)
-  if (claimedEnd === logEnd) return range(logEnd)
-  if (claimedEnd > offset && claimedEnd < logEnd) {
-    if ((await baseOffsetOfValidBatch(log, claimedEnd)) === claimedEnd) return range(claimedEnd)
+  if (recordedRange !== undefined) return range(recordedRange.offsetEnd)
+  if (headerEnd === logEnd) return range(logEnd)
+  if (headerEnd > offset && headerEnd < logEnd) {
+    if ((await baseOffsetOfValidBatch(log, headerEnd)) === headerEnd) return range(headerEnd)
   }
   const probesEnd = Math.min(logEnd, offset + PROBES_MAX)
   for (let probe = offset + 1; probe < probesEnd; probe++) {
-    const found = await baseOffsetOfValidBatch(log, probe)
-    if (found !== null && found > offset) return range(found)
+    const baseOffset = await baseOffsetOfValidBatch(log, probe)
+    if (baseOffset !== null && baseOffset > offset) return range(baseOffset)
   }
   return range(logEnd)
 }

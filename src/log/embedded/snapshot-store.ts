@@ -1,8 +1,8 @@
 /**
  * Stores snapshots of the application's state next to its embedded log: `<path>/snapshot-<offset>`.
  * Each is written to a temporary file, fsynced, and then renamed, so that after a crash at any
- * moment it is complete or absent. A checksum detects damage, and the previous snapshot is kept for
- * that case.
+ * moment it is complete or absent. A checksum detects corruption, and the previous snapshot is kept
+ * for that case.
  *
  * A snapshot beyond the log's end is named `snapshot-<offset>.pending` until the log has restarted
  * there ({@link finishRestart}).
@@ -27,7 +27,7 @@ const SIZE_POSITION = 20
 /** The size of the header. Its CRC, offset and size are enough to identify a snapshot. */
 export const SNAPSHOT_HEADER_BYTES = 28
 const SNAPSHOTS_RETAINED = 2
-const WRITE_BYTES = 1024 * 1024
+const WRITE_CHUNK_BYTES = 1024 * 1024
 /** Node's `readFile` cannot read a larger file. */
 const FILE_BYTES_MAX = 2 ** 31 - 1
 
@@ -38,7 +38,10 @@ export class SnapshotStore {
   /** The offsets of the snapshots, in descending order. */
   #offsets: number[] = []
   #pending: number | null = null
-  /** {@link dropAbove} has failed before its fsync, so a power cut could bring a snapshot back. */
+  /**
+   * True until the removals of {@link dropAbove} are fsynced, and so also after it has failed.
+   * Meanwhile a power cut could bring a snapshot back.
+   */
   #hasUnsyncedDrop = false
 
   constructor(disk: Disk, path: string, onEvent?: OpenLogOptions['onEvent']) {
@@ -72,8 +75,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The newest undamaged snapshot within `[offsetMin, offsetMax]`; null when there is none. Throws
-   * LogError.
+   * The newest uncorrupted snapshot within `[offsetMin, offsetMax]`; null when there is none.
+   * Throws LogError.
    */
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
@@ -153,8 +156,8 @@ export class SnapshotStore {
   }
 
   #register(offset: number): void {
-    const others = this.#offsets.filter((other) => other !== offset)
-    this.#offsets = [offset, ...others].sort((a, b) => b - a)
+    const otherOffsets = this.#offsets.filter((other) => other !== offset)
+    this.#offsets = [offset, ...otherOffsets].sort((a, b) => b - a)
   }
 
   #remove(offsets: readonly number[]): void {
@@ -178,8 +181,8 @@ export class SnapshotStore {
     const file = this.#disk.open(path, 'create')
     try {
       file.truncate(0)
-      for (let position = 0; position < bytes.length; position += WRITE_BYTES) {
-        await file.writeAsync([bytes.subarray(position, position + WRITE_BYTES)], position)
+      for (let position = 0; position < bytes.length; position += WRITE_CHUNK_BYTES) {
+        await file.writeAsync([bytes.subarray(position, position + WRITE_CHUNK_BYTES)], position)
       }
       await file.sync()
     } finally {
@@ -196,8 +199,8 @@ export class SnapshotStore {
 function offsetsIn(names: readonly string[], suffix: string): number[] {
   return names
     .flatMap((name) => {
-      const [, digits, rest] = /^snapshot-(\d{20})(.*)$/.exec(name) ?? []
-      return rest === suffix ? [Number(digits)] : []
+      const [, digits, nameSuffix] = /^snapshot-(\d{20})(.*)$/.exec(name) ?? []
+      return nameSuffix === suffix ? [Number(digits)] : []
     })
     .sort((a, b) => b - a)
 }
@@ -222,12 +225,12 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   MAGIC.copy(header)
   writeInt64(header, offset, OFFSET_POSITION)
   writeInt64(header, data.length, SIZE_POSITION)
-  const whole = Buffer.concat([header, data])
-  whole.writeUInt32BE(crc32c(whole, OFFSET_POSITION), CRC_POSITION)
-  return whole
+  const fileBytes = Buffer.concat([header, data])
+  fileBytes.writeUInt32BE(crc32c(fileBytes, OFFSET_POSITION), CRC_POSITION)
+  return fileBytes
 }
 
-/** Returns null if the bytes are incomplete, damaged or belong to another offset. */
+/** Returns null if the bytes are incomplete, corrupt or belong to another offset. */
 export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
   if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_POSITION).equals(MAGIC))
     return null
@@ -261,9 +264,9 @@ function asLogError(error: unknown): unknown {
 // 2. Remove all records, and start the log at the snapshot's offset.
 // 3. Give the snapshot its usual name.
 //
-// A crash before the first step leaves the old log. After it, opening the log finishes the others.
-// The usual name could not serve as the commit point, because any other snapshot beyond the end may
-// have been taken of records that the log no longer has, and is deleted.
+// A crash before the first step leaves the old log. After it, opening the log completes steps 2 and
+// 3. Step 1 needs the special name because opening the log deletes every ordinary snapshot beyond
+// the end: such a snapshot may reflect records that the log no longer has.
 
 /** Half of the safe integers, so that the offsets of later records stay exact. */
 export const RESTART_OFFSET_MAX = 2 ** 52

@@ -3,7 +3,9 @@
  * remembers an offset checks here whether it still refers to the same record.
  */
 export class Truncations {
-  /** The number of truncations that have ended. At most one more is running. */
+  /**
+   * The number of truncations that have finished, successfully or not. At most one more is running.
+   */
   completedCount = 0
   readonly #offsets: number[] = []
 
@@ -22,12 +24,12 @@ export class Truncations {
 
   /**
    * True if a truncation has removed records below `offsetEnd` since {@link count} had the value
-   * `count`. The backup library calls this across bundles, so its name must not change.
+   * `sinceCount`. The backup library calls this across bundles, so its name must not change.
    */
-  tookBelow(offsetEnd: number, count: number): boolean {
+  tookBelow(offsetEnd: number, sinceCount: number): boolean {
     return (
-      this.#offsets.length > count &&
-      this.#offsets.slice(count).some((truncatedTo) => truncatedTo < offsetEnd)
+      this.#offsets.length > sinceCount &&
+      this.#offsets.slice(sinceCount).some((truncatedTo) => truncatedTo < offsetEnd)
     )
   }
 }

@@ -42,8 +42,8 @@ export interface MachineOptions<State extends object, Change, Result> {
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
   /**
-   * A snapshot is taken when the changes since the last one take this many bytes in the log, and at
-   * least as many as that snapshot. Infinity takes none. Default 4 MiB.
+   * A snapshot is taken when the changes since the last one occupy this many bytes in the log, and
+   * at least as many as that snapshot. Infinity disables automatic snapshots. Default 4 MiB.
    */
   readonly snapshotBytes?: number
 }
@@ -70,13 +70,13 @@ export interface StateMachine<State extends object, Change, Result = void> exten
    *
    * Rejects with LogError. After INVALID, TOO_LARGE, NO_SPACE, TOO_MANY_FILES or CLOSED the change
    * was not stored. After FAILED it may have been stored: close the machine, and open it again to
-   * see.
+   * find out.
    */
   commit(change: Change): Promise<Result>
   /**
-   * Stores the state, with at least the changes that were applied before the call. Then removes the
-   * records that the previous snapshot covers. Commits go on in the meantime. Rejects with
-   * LogError; nothing is lost then.
+   * Stores a snapshot of the state, with at least the changes that were applied before the call.
+   * Then removes the records that the previous snapshot covers. Commits go on in the meantime.
+   * Rejects with LogError; nothing is lost then.
    */
   snapshot(): Promise<void>
   /** Finishes the commits and snapshots that have begun, and closes the log as `Log.close` does. */

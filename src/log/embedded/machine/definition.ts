@@ -42,13 +42,13 @@ export class MachineDefinition<State extends object, Change, Result> {
   }
 
   encodeState(state: State): Buffer {
-    const encode = (): Buffer => bufferOf(this.#stateFormat.encode(state))
+    const encode = (): Buffer => toBuffer(this.#stateFormat.encode(state))
     return this.#callUserCode('INVALID', 'encode the state (see stateFormat)', encode)
   }
 
   decodeSnapshot(bytes: Uint8Array): State {
     return this.#callUserCode('FAILED', 'decode the snapshot', () =>
-      this.#decodeState(bufferOf(bytes)),
+      this.#decodeState(toBuffer(bytes)),
     )
   }
 
@@ -59,7 +59,7 @@ export class MachineDefinition<State extends object, Change, Result> {
    */
   encodeChange(change: Change): { readonly bytes: Buffer; readonly copy: Change } {
     return this.#callUserCode('INVALID', 'encode a change (see changeFormat)', () => {
-      const bytes = bufferOf(this.#changeFormat.encode(change))
+      const bytes = toBuffer(this.#changeFormat.encode(change))
       return { bytes, copy: this.#changeFormat.decode(Buffer.from(bytes)) }
     })
   }
@@ -93,25 +93,28 @@ export class MachineDefinition<State extends object, Change, Result> {
   }
 }
 
-/** What is wrong with the options that `openLog` does not check; null if nothing is. */
+/**
+ * Validates the options that `openLog` does not check. Returns the problem, or null if there is
+ * none.
+ */
 function validateOptions(options: object): string | null {
-  const given: Readonly<Record<string, unknown>> = { ...options }
+  const optionsByName: Readonly<Record<string, unknown>> = { ...options }
   for (const name of ['initial', 'apply']) {
-    const value = given[name]
+    const value = optionsByName[name]
     if (typeof value !== 'function') return `${name} is ${typeof value}, need a function`
     if (value.constructor.name === 'AsyncFunction') return `${name} is async, need it synchronous`
   }
   for (const name of ['changeFormat', 'stateFormat']) {
-    const format = given[name] as Partial<Serializer<unknown>> | null | undefined
+    const format = optionsByName[name] as Partial<Serializer<unknown>> | null | undefined
     const isSerializer = typeof format?.encode === 'function' && typeof format.decode === 'function'
     if (format !== undefined && !isSerializer)
       return `${name} needs the functions encode and decode`
   }
-  const { snapshotBytes = DEFAULT_SNAPSHOT_BYTES } = given
+  const { snapshotBytes = DEFAULT_SNAPSHOT_BYTES } = optionsByName
   if (typeof snapshotBytes !== 'number' || !(snapshotBytes >= 1)) {
     return `snapshotBytes is ${String(snapshotBytes)}, need a number of at least 1`
   }
-  const forbiddenOption = RECORD_DELETING_OPTIONS.find((name) => given[name] !== undefined)
+  const forbiddenOption = RECORD_DELETING_OPTIONS.find((name) => optionsByName[name] !== undefined)
   if (forbiddenOption === undefined) return null
   return `${forbiddenOption} would remove changes that it needs. It takes its own snapshots: see snapshotBytes`
 }
@@ -121,8 +124,8 @@ function requireObject<State>(state: State): State {
   throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
 }
 
-/** Returns a view on a Uint8Array, without copying it. */
-function bufferOf(bytes: Bytes): Buffer {
+/** Encodes a string as UTF-8, or wraps a Uint8Array without copying it. */
+function toBuffer(bytes: Bytes): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes)
   if (bytes instanceof Uint8Array) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   throw new TypeError(`encode returned ${typeof bytes}, need a string or a Uint8Array`)
@@ -143,10 +146,10 @@ function losslessJson<Value>(onSharedObject: 'split' | 'refuse'): Serializer<Val
     encode(value) {
       // Stringify first: it throws on cycles, on which `findNonJsonValue` could recurse forever.
       const text = JSON.stringify(value)
-      const found = findNonJsonValue(value, onSharedObject === 'refuse' ? new Set() : null)
-      if (found === null) return text
-      const where = found.path.length === 0 ? '' : ` at ${found.path.join('.')}`
-      throw new TypeError(`JSON cannot hold the ${found.kind}${where}`)
+      const nonJson = findNonJsonValue(value, onSharedObject === 'refuse' ? new Set() : null)
+      if (nonJson === null) return text
+      const location = nonJson.path.length === 0 ? '' : ` at ${nonJson.path.join('.')}`
+      throw new TypeError(`JSON cannot hold the ${nonJson.kind}${location}`)
     },
     decode: (bytes) => JSON.parse(bytes.toString()) as Value,
   }
@@ -169,9 +172,9 @@ function findNonJsonValue(value: unknown, seen: Set<object> | null): NonJsonValu
   }
   if (seen?.has(value)) return { kind: 'second reference to an object', path: [] }
   seen?.add(value)
-  for (const [key, part] of isArray ? value.entries() : Object.entries(value)) {
-    const found = part === undefined && !isArray ? null : findNonJsonValue(part, seen)
-    if (found !== null) return { ...found, path: [key, ...found.path] }
+  for (const [key, child] of isArray ? value.entries() : Object.entries(value)) {
+    const nonJson = child === undefined && !isArray ? null : findNonJsonValue(child, seen)
+    if (nonJson !== null) return { ...nonJson, path: [key, ...nonJson.path] }
   }
   return null
 }

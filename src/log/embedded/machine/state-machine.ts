@@ -25,12 +25,12 @@ export function openStateMachine<State extends object, Change, Result = void>(
   options: ReadOnlyMachineOptions<State, Change, Result>,
 ): Promise<ReadOnlyStateMachine<State>>
 /**
- * Opens the log in the directory `path` as `openLog` does. Then loads its newest undamaged
+ * Opens the log in the directory `path` as `openLog` does. Then loads its newest uncorrupted
  * snapshot, and applies the changes after it.
  *
  * Rejects with the errors of `openLog`, with LogError CORRUPT if records that the state needs are
- * corrupt, and with FAILED if `apply` or a format throws on a stored record or snapshot. Nothing is
- * removed then.
+ * corrupt, and with FAILED if `apply` or a serializer throws on a stored record or snapshot.
+ * Nothing is removed then.
  */
 export function openStateMachine<State extends object, Change, Result = void>(
   path: string,
@@ -115,7 +115,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     const { bytes, copy } = this.#definition.encodeChange(change)
     const offset = await this.log.commit(bytes)
     const result = this.#apply(copy, offset, bytes.length)
-    this.#snapshotIfDue()
+    this.#maybeSnapshot()
     return result
   }
 
@@ -161,7 +161,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
    * The threshold is at least the size of the last snapshot, so that a large state is written
    * rarely.
    */
-  #snapshotIfDue(): void {
+  #maybeSnapshot(): void {
     const thresholdBytes = Math.max(this.#definition.snapshotBytes, this.#lastSnapshotBytes)
     if (this.#bytesSinceSnapshot < thresholdBytes || this.#closing !== null) return
     this.#bytesSinceSnapshot = 0
@@ -175,7 +175,8 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   }
 
   async #saveSnapshot(): Promise<void> {
-    // If `apply` itself has requested the snapshot, let it finish.
+    // If `apply` itself has requested the snapshot, wait until it has returned, so that the state
+    // is not half changed.
     await Promise.resolve()
     const data = this.#definition.encodeState(this.state)
     this.#lastSnapshotBytes = data.length

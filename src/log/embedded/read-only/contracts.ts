@@ -6,7 +6,9 @@ import type { LogRecord } from '../reading.ts'
 
 /** The writer's options may be passed too, so that both can share them. */
 export interface ReadOnlyOptions extends Omit<OpenLogOptions, 'readOnly'> {
-  /** Takes no lock and writes nothing, so that another process may write meanwhile. */
+  /**
+   * Opens the log without a lock and writes nothing, so that another process may write meanwhile.
+   */
   readonly readOnly: true
 }
 
@@ -18,13 +20,14 @@ export interface ReadOnlyMachineOptions<State extends object, Change, Result>
  * of its process. It has every commit that has resolved. It may also have records that are not
  * flushed yet, and that a power cut can lose.
  *
- * If the writer removes records from the end that this log has seen, every later call rejects with
- * LogError OUT_OF_RANGE: open it again. It can miss this only if the writer has also deleted that
- * segment from the front since the last call. Other errors are CORRUPT, FAILED (the disk) and
- * CLOSED. There is no `onDamage`: damage also makes the later records of its segment unreadable.
+ * If the writer truncates the end of the log below records that this reader has seen, every later
+ * call rejects with LogError OUT_OF_RANGE: open it again. The truncation goes undetected only if,
+ * since the last call, the writer has also deleted that segment by advancing the log start. Other
+ * errors are CORRUPT, FAILED (the disk) and CLOSED. There is no `onDamage`: a corrupt batch also
+ * makes the later records of its segment unreadable.
  *
  * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment
- * is damaged. After a power cut, commits may be only in the commit journal, the log's write-ahead
+ * is corrupt. After a power cut, commits may be only in the commit journal, the log's write-ahead
  * file: opening then rejects with BUSY until a writer has opened the log.
  */
 export interface ReadOnlyLog extends AsyncDisposable {
@@ -33,7 +36,9 @@ export interface ReadOnlyLog extends AsyncDisposable {
   readonly start: number
   /** The offset after the last record, as of the last {@link sync}. */
   readonly end: number
-  /** Updates `start` and `end`. Each of the other calls begins with that. */
+  /**
+   * Refreshes `start` and `end` from the files (it is not an fsync). Every read does this first.
+   */
   sync(): Promise<void>
   /** Records from `offset` on, about `maxBytes` of them; none at the end of the log. */
   read(offset: number, options?: ReadOptions): Promise<LogRecord[]>
@@ -43,16 +48,16 @@ export interface ReadOnlyLog extends AsyncDisposable {
     options?: ReadOptions & { readonly offsetEnd?: number },
   ): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * The records from `offset` (default: the end), then each new one, until the signal fires or the log
-   * closes. It looks for new ones every 50 ms, and keeps the process alive meanwhile.
+   * Yields the records from `offset` (default: the end), then each new one, until the signal fires
+   * or the log closes. It polls for new ones every 50 ms, and keeps the process alive meanwhile.
    */
   tail(
     offset?: number,
     options?: ReadOptions & { readonly signal?: AbortSignal },
   ): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * The newest undamaged snapshot from which the log continues; null if there is none and the log
-   * starts at offset 0.
+   * The newest uncorrupted snapshot whose offset lies between `start` and `end`; null if there is
+   * none and the log starts at offset 0.
    */
   loadSnapshot(): Promise<StateAt | null>
   /** Ends all `tail` iterators. */
@@ -60,7 +65,10 @@ export interface ReadOnlyLog extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** The state of a machine that another process may be writing. It changes only during {@link sync}. */
+/**
+ * The state of a state machine that another process may be writing. It changes only during
+ * {@link sync}.
+ */
 export interface ReadOnlyStateMachine<State extends object> extends AsyncDisposable {
   /**
    * Do not keep a reference: if the writer has deleted changes that this reader has not applied

@@ -77,7 +77,7 @@ export class LogFiles {
     return this.#readCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE)
   }
 
-  /** The beginning of the segment that has this offset. */
+  /** A cursor at the beginning of the segment that contains this offset. */
   cursorAtSegmentOf(offset: number): Cursor {
     return cursorAtSegmentStart(
       this.#segmentBaseOffsets().findLast((base) => base <= offset) ?? offset,
@@ -85,14 +85,16 @@ export class LogFiles {
   }
 
   /**
-   * The undamaged batches from the cursor on that begin below `offsetEnd`: about `maxBytes`, and at
-   * least one if there is one. Null if the batch before the cursor has been truncated.
+   * Reads the valid batches from the cursor on that begin below `offsetEnd`: about `maxBytes`, and
+   * at least one if there is one. Null if the batch before the cursor has been truncated.
    */
   async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<Batches | null> {
     const { segment, position, previous } = cursor
     let buffer = await this.#readSegment(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
-    const firstBytes = buffer.length < BATCH_HEADER_SIZE ? 0 : readBatchHeader(buffer, 0).sizeBytes
-    if (firstBytes > buffer.length) buffer = await this.#readSegment(segment, position, firstBytes)
+    const firstBatchBytes =
+      buffer.length < BATCH_HEADER_SIZE ? 0 : readBatchHeader(buffer, 0).sizeBytes
+    if (firstBatchBytes > buffer.length)
+      buffer = await this.#readSegment(segment, position, firstBatchBytes)
     // Check for a truncation after the read, so that one during the read is detected too.
     if (previous !== null) {
       const header = await this.#readSegment(segment, previous.position, BATCH_HEADER_SIZE)
@@ -114,11 +116,13 @@ export class LogFiles {
       const next = { offset, segment, position: lastPosition + last.sizeBytes }
       return { buffer, headers, next: { ...next, previous: { position: lastPosition, header } } }
     }
-    const following =
+    const nextSegmentBatches =
       offset > segment && (await this.read(cursorAtSegmentStart(offset), maxBytes, offsetEnd))
     // If the next segment is empty, keep the old cursor: its `previous` batch is needed to detect a
     // truncation.
-    return following && following.headers.length > 0 ? following : { buffer, headers, next: cursor }
+    return nextSegmentBatches && nextSegmentBatches.headers.length > 0
+      ? nextSegmentBatches
+      : { buffer, headers, next: cursor }
   }
 
   /** The offsets of the snapshot files, in descending order. */
@@ -139,6 +143,7 @@ export class LogFiles {
    * LogError BUSY until then.
    */
   async checkRecovered(): Promise<void> {
+    // A `.pending` snapshot means that the writer has not finished restarting the log at it.
     const isRestarting = this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
     // A running writer may truncate between our reads of the journal and of the segment, so retry
     // once on a mismatch.
@@ -151,6 +156,10 @@ export class LogFiles {
     throw new LogError('BUSY', message)
   }
 
+  /**
+   * True if the segments hold every write that a replay of the journal would make. Skips segments
+   * that have been deleted. False if the journal has an unknown format version.
+   */
   async #segmentsMatchJournal(): Promise<boolean> {
     const journal = this.#readFileOrNull(journalPath(this.#path))
     const decoded = journal && decodeHeader(journal)

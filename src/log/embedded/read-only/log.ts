@@ -47,7 +47,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
    * Where the last read ended. A sequential reader continues there, without scanning the segment
    * again.
    */
-  #lastRead: Cursor | null = null
+  #lastReadEnd: Cursor | null = null
   /** Set once the log was closed, or truncated by the writer. All later calls throw it. */
   #failure: LogError | null = null
 
@@ -91,7 +91,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   async read(offset: number, { maxBytes }: ReadOptions = {}): Promise<LogRecord[]> {
     await this.sync()
     this.#checkOffset(offset)
-    return offset === this.end ? [] : this.#readBelow(this.end, offset, maxBytes)
+    return offset === this.end ? [] : this.#readRecords(this.end, offset, maxBytes)
   }
 
   async *iterate(
@@ -103,7 +103,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.#checkOffset(next)
     const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
     while (next < offsetEnd) {
-      const records = await this.#readBelow(offsetEnd, next, options.maxBytes)
+      const records = await this.#readRecords(offsetEnd, next, options.maxBytes)
       next += records.length
       yield* records
     }
@@ -194,14 +194,17 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     }
   }
 
-  /** Returns at least one record. Requires `offset < offsetEnd <= this.end`. */
-  #readBelow(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
+  /**
+   * Reads from `offset` up to `offsetEnd` (exclusive), at least one record. Requires `offset <
+   * offsetEnd <= this.end`.
+   */
+  #readRecords(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
     return this.#withErrorHandling(async () => {
       if (Number.isNaN(Math.trunc(maxBytes))) {
         throw new LogError('INVALID', `Cannot read: maxBytes is ${String(maxBytes)}, need a number`)
       }
       let cursor = this.#files.cursorAtSegmentOf(offset)
-      const last = this.#lastRead
+      const last = this.#lastReadEnd
       if (last !== null && last.offset <= offset && last.offset > cursor.offset) cursor = last
       for (;;) {
         const batches = await (cursor.offset < offset
@@ -213,13 +216,13 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         this.#checkOffset(offset)
         if (batches === null) throw this.#failAsTruncated()
         if (batches.headers.length === 0) throw this.#corruptError(cursor.offset)
-        this.#lastRead = cursor = batches.next
+        this.#lastReadEnd = cursor = batches.next
         if (cursor.offset <= offset) continue
-        const wanted = batches.headers.filter((header) => offsetEndOf(header) > offset)
-        const records = wanted.flatMap((header) => {
-          const found = decodeRecords(batches.buffer, header)
-          if (typeof found === 'string') throw this.#corruptError(header.baseOffset)
-          return found
+        const headersInRange = batches.headers.filter((header) => offsetEndOf(header) > offset)
+        const records = headersInRange.flatMap((header) => {
+          const decoded = decodeRecords(batches.buffer, header)
+          if (typeof decoded === 'string') throw this.#corruptError(header.baseOffset)
+          return decoded
         })
         return records.filter((record) => record.offset >= offset && record.offset < offsetEnd)
       }

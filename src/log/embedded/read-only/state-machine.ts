@@ -19,6 +19,7 @@ export class ReadOnlyMachine<
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
   #state: State
   #appliedEnd = 0
+  /** True at the start, and when the writer has deleted changes that were not applied here yet. */
   #needsSnapshot = true
   /** Set when `apply` has thrown, so that the state may be half changed. */
   #failure: LogError | null = null
