@@ -33,13 +33,16 @@ export class EpochFile {
 
   /**
    * True if the file still lists an epoch that was truncated. If records of an older epoch were
-   * appended now, they would contradict the file after a crash and look damaged.
+   * appended now, they would contradict the file after a crash and look corrupt.
    */
   get hasTruncatedEpoch(): boolean {
     return this.#savedEpochMax > this.#epochs.latest
   }
 
-  /** Reads the file into the epochs. Returns false when it is missing or malformed. */
+  /**
+   * Loads the file's entries into the LeaderEpochs cache. Returns false when it is missing or
+   * malformed.
+   */
   load(): boolean {
     if (!this.#disk.exists(this.#path)) return false
     const entries = decodeEpochs(this.#disk.readFile(this.#path).toString('utf8'))
@@ -55,10 +58,10 @@ export class EpochFile {
    * dirs. It starts out stale, because the copy may predate the last save.
    */
   cloneForDir(disk: AsyncDisk, dirPath: string): EpochFile {
-    const next = new EpochFile(disk, dirPath, this.#epochs)
-    next.markStale()
-    next.#savedEpochMax = this.#savedEpochMax
-    return next
+    const clone = new EpochFile(disk, dirPath, this.#epochs)
+    clone.markStale()
+    clone.#savedEpochMax = this.#savedEpochMax
+    return clone
   }
 
   markStale(): void {

@@ -11,7 +11,7 @@ export interface EpochEntry {
   readonly startOffset: number
 }
 
-const UNKNOWN: EpochEnd = { leaderEpoch: -1, endOffset: -1 }
+const UNDEFINED_EPOCH_END: EpochEnd = { leaderEpoch: -1, endOffset: -1 }
 
 export class LeaderEpochs {
   #entries: readonly EpochEntry[]
@@ -57,22 +57,25 @@ export class LeaderEpochs {
    * at `offset`. True when something changed.
    */
   truncateFromStart(offset: number): boolean {
-    const before = this.#entries.filter((entry) => entry.startOffset <= offset)
-    const first = before.at(-1)
-    if (first === undefined || (before.length === 1 && first.startOffset === offset)) return false
-    const rest = this.#entries.slice(before.length)
-    this.#entries = [{ epoch: first.epoch, startOffset: offset }].concat(rest)
+    const entriesUpToOffset = this.#entries.filter((entry) => entry.startOffset <= offset)
+    const first = entriesUpToOffset.at(-1)
+    if (first === undefined || (entriesUpToOffset.length === 1 && first.startOffset === offset))
+      return false
+    const laterEntries = this.#entries.slice(entriesUpToOffset.length)
+    this.#entries = [{ epoch: first.epoch, startOffset: offset }].concat(laterEntries)
     return true
   }
 
   /** The epoch of the record at `offset`; -1 when unknown. */
   epochAt(offset: number): number {
-    return this.#entries[countStartedBy(this.#entries, offset) - 1]?.epoch ?? -1
+    return this.#entries[countEpochsStartingAtOrBefore(this.#entries, offset) - 1]?.epoch ?? -1
   }
 
   /** The first offset above `offset` that has another epoch; Infinity when none is known. */
   endAt(offset: number): number {
-    return this.#entries[countStartedBy(this.#entries, offset)]?.startOffset ?? Infinity
+    return (
+      this.#entries[countEpochsStartingAtOrBefore(this.#entries, offset)]?.startOffset ?? Infinity
+    )
   }
 
   /**
@@ -80,17 +83,17 @@ export class LeaderEpochs {
    * response.
    */
   endOffsetFor(epoch: number, logEnd: number): EpochEnd {
-    if (epoch < 0) return UNKNOWN
+    if (epoch < 0) return UNDEFINED_EPOCH_END
     if (epoch === this.latest) return { leaderEpoch: epoch, endOffset: logEnd }
     const count = countWhile(this.#entries, (entry) => entry.epoch <= epoch)
     const higher = this.#entries[count]
-    if (higher === undefined) return UNKNOWN
+    if (higher === undefined) return UNDEFINED_EPOCH_END
     const floor = this.#entries[count - 1]
     return { leaderEpoch: floor?.epoch ?? epoch, endOffset: higher.startOffset }
   }
 }
 
 /** How many epochs begin at or before `offset`. */
-function countStartedBy(entries: readonly EpochEntry[], offset: number): number {
+function countEpochsStartingAtOrBefore(entries: readonly EpochEntry[], offset: number): number {
   return countWhile(entries, ({ startOffset }) => startOffset <= offset)
 }

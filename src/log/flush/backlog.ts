@@ -1,11 +1,11 @@
 /**
- * With this many bytes above its recovery point, a log is fully flushed immediately, so that
- * recovery stays short. Recovery reads about 2 GB/s from the page cache.
+ * With this many bytes above its recovery point, a log gets a full flush (see {@link FlushBacklog})
+ * immediately, so that recovery stays short. Recovery reads about 2 GB/s from the page cache.
  */
 export const RECOVERY_BYTES_MAX = 64 * 1024 * 1024
 /**
  * A value for {@link FlushBacklog.dirtySinceMs} that lies so far in the past that the Flusher
- * treats the log as due at its next tick.
+ * schedules a full flush of the log at its next tick.
  */
 export const OVERDUE_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
 
@@ -13,8 +13,8 @@ export const OVERDUE_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
  * Tracks the flush work that is outstanding for one log. A "full flush" fsyncs the records,
  * indexes, leader epochs and producer snapshots, and then advances the recovery point.
  *
- * The code in `write/` adds to the backlog, log-flush.ts works it off, and recovery/loader.ts sets
- * the initial values.
+ * The code in `write/` adds to the backlog, log-flush.ts does the flushes that reduce it, and
+ * recovery/loader.ts sets the initial values.
  */
 export class FlushBacklog {
   /**
@@ -37,8 +37,9 @@ export class FlushBacklog {
    */
   dirtySinceMs: number | null = null
   /**
-   * The wall-clock time at which an fsync of the segments or of the commit journal last made new
-   * records durable; null if none has since the log opened. Only metrics and reports read it.
+   * The wall-clock time at which an fsync of the segments or of the commit journal (the log dir's
+   * shared write-ahead file) last made new records durable; null if none has since the log opened.
+   * Only metrics and reports read it.
    */
   flushedAtMs: number | null = null
   /**

@@ -6,8 +6,8 @@
  * arrive during a flush share the next one.
  *
  * Logs with few unflushed bytes share one "frame": a single durable write to the log dir's commit
- * journal. All other logs fsync their own segments, concurrently. In both cases the log's lock is
- * held in mode `flush`, so that no truncation runs meanwhile.
+ * journal (a write-ahead file). All other logs fsync their own segments, concurrently. In both
+ * cases the log's lock is held in mode `flush`, so that no truncation runs meanwhile.
  */
 import { assert } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -39,6 +39,7 @@ export class CommitQueue implements DurabilityWaiters {
 
   add(log: LogState, waiter: DurabilityWaiter): void {
     assert(waiter.offsetEnd <= log.ends.logEnd, 'nobody waits for an offset beyond the log end')
+    // `durableEnd` is the offset below which all records are fsynced.
     if (waiter.offsetEnd <= log.ends.durableEnd) return waiter.resolve()
     const waiters = this.#waiters.get(log)
     if (waiters !== undefined) return void waiters.push(waiter)
@@ -46,11 +47,13 @@ export class CommitQueue implements DurabilityWaiters {
     this.#enqueueLog(log)
   }
 
+  /** Runs `append` at the start of the next round, so that its records share that flush. */
   beforeNextFlush(append: () => void): void {
     this.#beforeRoundCallbacks.push(append)
     this.#scheduleRoundIf(true)
   }
 
+  /** Rejects the log's waiters that wait for a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void {
     for (const waiter of this.#removeWaiters(log, offset, Infinity)) waiter.reject(error)
   }
@@ -84,6 +87,7 @@ export class CommitQueue implements DurabilityWaiters {
       if (isUnlocked && log.ends.durableEnd === log.ends.logEnd) {
         this.#completeWaiters(log, log.env.health.failure)
       } else {
+        // The journal counts the commits that bypass it, to decide when to create its file.
         journal?.recordBypass(log)
         void this.#syncSegments(log)
       }
@@ -96,6 +100,7 @@ export class CommitQueue implements DurabilityWaiters {
     journal.commit(frame, (outcome) => {
       for (const release of lockReleases) release()
       for (const { log } of frame.logs) {
+        // `declined`: the journal did not write the frame, for example because it is full.
         if (outcome === 'declined') void this.#syncSegments(log)
         else this.#completeWaiters(log, outcome === 'durable' ? null : outcome)
       }

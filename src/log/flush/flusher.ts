@@ -18,6 +18,10 @@ import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
 import { OVERDUE_DIRTY_SINCE_MS, RECOVERY_BYTES_MAX } from './backlog.ts'
 
+/**
+ * When all logs together have this many bytes above their recovery points, the log with the most
+ * gets a full flush.
+ */
 const DIR_RECOVERY_BYTES_MAX = 256 * 1024 * 1024
 const DIRTY_AGE_MS_MAX = 5000
 const TICK_MS = 250
@@ -29,7 +33,7 @@ const FULL_FLUSHES_PER_TICK = 4
 /** How many full flushes run at the same time. */
 const CONCURRENT_FULL_FLUSHES = 2
 /**
- * The first this many logs in the queue get their full flush within the next second. Committing
+ * This many logs at the front of the queue get their full flush within the next second. Committing
  * them first would only fsync them twice.
  */
 const FULL_FLUSHES_PER_SECOND = 4 * FULL_FLUSHES_PER_TICK
@@ -46,17 +50,17 @@ const SEGMENT_FSYNC_WEIGHT = 8
 export class Flusher {
   readonly #clock: Clock
   /**
-   * The logs that need a full flush, in the order in which they get it. The value is a time
-   * (monotonic) before which none of the log's unflushed records was appended.
+   * The logs that need a full flush, in the order in which they get it. The value is a lower bound
+   * on the monotonic time at which the log's oldest unflushed record was appended.
    */
   readonly #dirtyLogs = new Map<LogState, number>()
   readonly #fullFlushQueue = new Set<LogState>()
   readonly #flushing = new Set<LogState>()
-  readonly #commitBacklog = new Set<LogState>()
+  readonly #logsToCommit = new Set<LogState>()
   #commitsWeight = 0
-  #workers = 0
+  #workerCount = 0
   #timer: Timer | null = null
-  #closed = false
+  #isClosed = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -67,7 +71,7 @@ export class Flusher {
    * to verify.
    */
   track(log: LogState): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     if (!this.#dirtyLogs.has(log)) this.#dirtyLogs.set(log, this.#clock.monotonicMs())
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
     if (log.flushState.bytesSinceFullFlush >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
@@ -75,19 +79,19 @@ export class Flusher {
 
   /** Starts no further work. */
   close(): void {
-    this.#closed = true
+    this.#isClosed = true
     this.#timer?.cancel()
     this.#timer = null
     this.#dirtyLogs.clear()
     this.#fullFlushQueue.clear()
-    this.#commitBacklog.clear()
+    this.#logsToCommit.clear()
   }
 
   #tick(): void {
     this.#timer = null
     const nowMs = this.#clock.monotonicMs()
     let sumBytes = 0
-    const dueCounts = { aged: 0, requested: 0 }
+    const queueLengths = { aged: 0, requested: 0 }
     let largest: LogState | null = null
     for (const [log, unflushedSinceMs] of this.#dirtyLogs) {
       if (log.phase !== 'open' || log.flushState.dirtySinceMs === null) {
@@ -101,12 +105,12 @@ export class Flusher {
       const isRequested = log.flushState.dirtySinceMs === OVERDUE_DIRTY_SINCE_MS || hasNewEpoch(log)
       const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (!isRequested && !isAged) continue
-      const queuePosition = isRequested ? dueCounts.requested++ : dueCounts.aged++
+      const queuePosition = isRequested ? queueLengths.requested++ : queueLengths.aged++
       const commitAfterMs =
         queuePosition < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (queuePosition < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
       else if (log.ends.durableEnd < log.ends.logEnd && nowMs - unflushedSinceMs >= commitAfterMs) {
-        this.#commitBacklog.add(log)
+        this.#logsToCommit.add(log)
       }
     }
     this.#startCommits()
@@ -115,10 +119,10 @@ export class Flusher {
   }
 
   #startCommits(): void {
-    for (const log of this.#commitBacklog) {
+    for (const log of this.#logsToCommit) {
       const weight = log.env.journal?.wouldAcceptCommit(log) === true ? 1 : SEGMENT_FSYNC_WEIGHT
       if (this.#commitsWeight + weight > COMMITS_WEIGHT_MAX) return
-      this.#commitBacklog.delete(log)
+      this.#logsToCommit.delete(log)
       if (log.phase === 'open' && this.#dirtyLogs.has(log)) void this.#commit(log, weight)
     }
   }
@@ -139,8 +143,8 @@ export class Flusher {
 
   #enqueueFullFlush(log: LogState): void {
     this.#fullFlushQueue.add(log)
-    if (this.#workers >= CONCURRENT_FULL_FLUSHES) return
-    this.#workers += 1
+    if (this.#workerCount >= CONCURRENT_FULL_FLUSHES) return
+    this.#workerCount += 1
     void this.#runFlushWorker()
   }
 
@@ -166,7 +170,7 @@ export class Flusher {
       if (this.#dirtyLogs.delete(log) && log.flushState.dirtySinceMs !== null)
         this.#dirtyLogs.set(log, startedMs)
     }
-    this.#workers -= 1
+    this.#workerCount -= 1
   }
 }
 
