@@ -10,7 +10,8 @@ import { BulkReadPermits } from './bulk-reads.ts'
 import { SharedResponses } from './shared-responses.ts'
 
 /**
- * The size of the cache of coalesced responses, as a fraction of the budget and in addition to it.
+ * The size of the cache through which identical requests share a response, as a fraction of the
+ * memory budget. This memory comes on top of the budget.
  */
 const SHARED_RESPONSES_FRACTION = 1 / 16
 
@@ -30,9 +31,9 @@ export type TrafficClass = 'cluster' | 'replication' | 'light' | 'medium' | 'tai
 /**
  * The kind of sender of a request.
  *
- * - `node`: claims to be a broker or controller, and has CLUSTER_ACTION if there is an authorizer.
- *   Without an authorizer any client can make that claim. A `node` is exempt from quotas, as in
- *   Kafka, but is scheduled like a client.
+ * - `node`: claims to be a broker or controller, and has the CLUSTER_ACTION permission if there is
+ * an authorizer.   Without an authorizer any client can make that claim. A `node` is exempt from
+ * quotas, as in   Kafka, but is scheduled like a client.
  * - `follower`: a node that also sends its current broker epoch, which is never disclosed to
  *   clients.
  */
@@ -54,15 +55,15 @@ export class Admission {
     this.saturation = new SaturationTracker(clock, this.budget)
     this.bulkReads = new BulkReadPermits(this.budget)
     this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_FRACTION)
-    const turns = (): Turns => new Turns(clock, 'requests')
+    const newScheduler = (): Turns => new Turns(clock, 'requests')
     const tailing = new Turns(clock, 'tailing')
     this.turns = {
-      cluster: turns(),
+      cluster: newScheduler(),
       replication: new Turns(clock, 'replication'),
-      light: turns(),
-      medium: turns(),
+      light: newScheduler(),
+      medium: newScheduler(),
       tailing,
-      heavy: turns(),
+      heavy: newScheduler(),
     }
   }
 }

@@ -27,8 +27,8 @@ export class BulkReadPermits {
   }
 
   /**
-   * Never waits. If it returns true, {@link release} the permit once every request that was read
-   * with it has reserved its memory.
+   * Tries to take a permit, without waiting. If it returns true, {@link release} the permit once
+   * every request that was read with it has reserved its memory.
    */
   tryAcquire(): boolean {
     if (this.#freeCount === 0) return false

@@ -36,6 +36,6 @@ export function classifyCaller(
   const access = services.authorizer?.accessOf(session, 'quotas')
   if (access?.has('CLUSTER_ACTION', 'CLUSTER') === false) return 'client'
   if (replica === null) return 'node'
-  const registered = services.image().cluster.broker(replica.nodeId)
-  return registered?.epoch === replica.brokerEpoch ? 'follower' : 'node'
+  const registration = services.image().cluster.broker(replica.nodeId)
+  return registration?.epoch === replica.brokerEpoch ? 'follower' : 'node'
 }

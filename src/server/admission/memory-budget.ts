@@ -20,8 +20,8 @@ const GUARANTEED_FRACTIONS = {
   /** Other requests of clients, until they are answered. */
   requests: 1 / 16,
   /**
-   * Responses that list many partitions, groups or the like, from before they are built until they
-   * are sent.
+   * Responses that list many partitions, groups or the like. The memory is reserved before the
+   * response is built, and held until it is sent.
    */
   lists: 1 / 32,
   /** Other large responses without records, until they are sent. */
@@ -114,12 +114,12 @@ export class MemoryPool {
    */
   reserve(sizeBytes: number, onGranted: () => void): Reservation {
     const reservation = this.emptyReservation()
-    if (!this.hasWaiters && this.#fits(sizeBytes)) reservation.resize(sizeBytes)
+    if (!this.hasWaiters && this.#canGrant(sizeBytes)) reservation.resize(sizeBytes)
     else this.#waiting.set(reservation, { sizeBytes, onGranted })
     return reservation
   }
 
-  /** For {@link Reservation}. */
+  /** Called by {@link Reservation}. True if it is still in the queue of waiters. */
   isWaiting(reservation: Reservation): boolean {
     return this.#waiting.has(reservation)
   }
@@ -152,15 +152,18 @@ export class MemoryPool {
     return guaranteedFreeBytes >= 0 ? guaranteedFreeBytes + Math.max(0, freeBytes) : freeBytes
   }
 
-  /** An empty pool grants any size. Otherwise a request above its share might never be served. */
-  #fits(sizeBytes: number): boolean {
+  /**
+   * An unused pool grants any size, so that a request larger than the pool's guaranteed share
+   * cannot starve.
+   */
+  #canGrant(sizeBytes: number): boolean {
     return this.#usedBytes === 0 || sizeBytes <= this.#availableBytes
   }
 
   #grantWaiters(): void {
     if (!this.hasWaiters) return
     for (const [reservation, { sizeBytes, onGranted }] of this.#waiting) {
-      if (!this.#fits(sizeBytes)) return
+      if (!this.#canGrant(sizeBytes)) return
       this.#waiting.delete(reservation)
       reservation.resize(sizeBytes)
       onGranted()
@@ -192,8 +195,8 @@ export class Reservation {
   }
 
   /**
-   * Never waits, so it may overcommit the pool. Use it only for memory that is known to be free, or
-   * that is already allocated.
+   * Sets the reserved size. Never waits, so it may overcommit the pool. Use it only for memory that
+   * is known to be free, or that is already allocated.
    */
   resize(sizeBytes: number): void {
     const deltaBytes = sizeBytes - this.#sizeBytes

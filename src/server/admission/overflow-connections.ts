@@ -33,7 +33,8 @@ export class OverflowConnections {
   }
 
   /**
-   * Evicts the oldest connection if the set is full, so that idle ones cannot lock a follower out.
+   * Evicts the oldest connection if the set is full, so that idle connections cannot prevent a
+   * follower from connecting.
    */
   add(connection: OverflowConnection): void {
     const [oldest] = this.#overflow

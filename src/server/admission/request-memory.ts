@@ -3,8 +3,8 @@ import { isAppend } from '../quotas/throttle.ts'
 import type { Reservation, MemoryBudget, MemoryPool, PoolName } from './memory-budget.ts'
 
 /**
- * A request up to this size needs no reservation, so heartbeats and offset commits never queue
- * behind records.
+ * A request up to this size needs no reservation, so heartbeats and offset commits never wait for
+ * memory behind Produce requests.
  */
 export const UNRESERVED_REQUEST_BYTES = 16 * 1024
 /** Approximate memory used by one decoded element of a request. */
@@ -35,7 +35,7 @@ export class RequestMemory {
    * A zero-byte reservation that waits in the `responses` pool while unsent responses overcommit
    * that pool. It serves only to get a callback when memory is free again.
    */
-  #responsesWait: Reservation | null = null
+  #responsesPoolWaiter: Reservation | null = null
 
   /** @param onGranted called when the connection should retry {@link tryAdmit} */
   constructor(budget: MemoryBudget, onGranted: () => void) {
@@ -46,8 +46,8 @@ export class RequestMemory {
   /** The pool for which the next request waits. */
   get awaitedPool(): PoolName | null {
     return (
-      [this.#reservation, this.#responsesWait].find((reservation) => reservation?.isWaiting)?.pool
-        .name ?? null
+      [this.#reservation, this.#responsesPoolWaiter].find((reservation) => reservation?.isWaiting)
+        ?.pool.name ?? null
     )
   }
 
@@ -85,15 +85,16 @@ export class RequestMemory {
     const reservation = this.#reservation
     this.#reservation = null
     if (reservation?.pool.name !== 'nodes') return reservation
-    // An inter-node request may be a long poll, and must not hold memory that the next Vote needs.
+    // Release at once: an inter-node request may be a long poll, and must not hold memory that a
+    // KRaft Vote request needs.
     reservation.release()
     return null
   }
 
   close(): void {
     this.#reservation?.release()
-    this.#responsesWait?.release()
-    this.#reservation = this.#responsesWait = null
+    this.#responsesPoolWaiter?.release()
+    this.#reservation = this.#responsesPoolWaiter = null
   }
 
   #poolOf({ apiKey, sizeBytes, isFromNode }: NextRequest): MemoryPool {
@@ -106,10 +107,10 @@ export class RequestMemory {
    * overcommitted.
    */
   #hasResponseMemory(): boolean {
-    if (this.#responsesWait?.isWaiting === true) return false
+    if (this.#responsesPoolWaiter?.isWaiting === true) return false
     const pool = this.#budget.pool('responses')
-    this.#responsesWait = pool.freeBytes < 0 ? pool.reserve(0, this.#onGranted) : null
-    return this.#responsesWait?.isWaiting !== true
+    this.#responsesPoolWaiter = pool.freeBytes < 0 ? pool.reserve(0, this.#onGranted) : null
+    return this.#responsesPoolWaiter?.isWaiting !== true
   }
 }
 

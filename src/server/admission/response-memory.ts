@@ -13,8 +13,8 @@ export const UNRESERVED_RESPONSE_BYTES = 64 * 1024
  */
 export const RESPONSE_ELEMENT_BYTES = 400
 /**
- * A response with at most this many elements needs no reservation, so it never waits behind long
- * ones.
+ * A response with at most this many elements needs no reservation, so it never waits behind large
+ * responses.
  */
 export const UNRESERVED_RESPONSE_ELEMENTS = 250
 /**
@@ -50,7 +50,7 @@ export class ResponseMemory {
    */
   #buffers: Buffer[] | null = null
   #frame: Buffer | null = null
-  /** For the records beyond {@link UNRESERVED_RESPONSE_BYTES}. */
+  /** Covers the bytes of records in excess of {@link UNRESERVED_RESPONSE_BYTES}. */
   #recordsReservation: Reservation | null = null
   /** Covers the encoded bytes of a large response other than its records. */
   #encodedReservation: Reservation | null = null
@@ -59,11 +59,11 @@ export class ResponseMemory {
    */
   #listReservation: Reservation | null = null
   /**
-   * A handler keeps running after its client disconnects, so its reservation outlives the
-   * connection.
+   * True from {@link reserveList} until {@link endBuilding}. A handler keeps running after its
+   * client disconnects, so a granted list reservation must outlive the connection.
    */
   #isBuilding = false
-  #heldBytes = 0
+  #heldRecordBytes = 0
   #resolveWait: (() => void) | null = null
   #isConnectionClosed = false
 
@@ -120,32 +120,35 @@ export class ResponseMemory {
    */
   reserveForRead(wantedBytes: number): number {
     if (this.#owner.isNode) return Infinity
-    const neededBytes = this.#heldBytes + wantedBytes - UNRESERVED_RESPONSE_BYTES
+    const neededBytes = this.#heldRecordBytes + wantedBytes - UNRESERVED_RESPONSE_BYTES
     if (neededBytes > (this.#recordsReservation?.sizeBytes ?? 0) && !this.#isConnectionClosed) {
       const reservation = (this.#recordsReservation ??= this.#owner.budget
         .pool('fetch')
         .emptyReservation())
-      const fairBytes = Math.floor(
+      const fairShareBytes = Math.floor(
         (reservation.sizeBytes + reservation.pool.freeBytes) * FREE_MEMORY_FRACTION_MAX,
       )
-      reservation.resize(Math.max(reservation.sizeBytes, Math.min(neededBytes, fairBytes)))
+      reservation.resize(Math.max(reservation.sizeBytes, Math.min(neededBytes, fairShareBytes)))
     }
     return Math.max(
       0,
-      UNRESERVED_RESPONSE_BYTES + (this.#recordsReservation?.sizeBytes ?? 0) - this.#heldBytes,
+      UNRESERVED_RESPONSE_BYTES +
+        (this.#recordsReservation?.sizeBytes ?? 0) -
+        this.#heldRecordBytes,
     )
   }
 
   /**
-   * Waits for the memory of a first batch that was larger than what {@link reserveForRead} granted.
-   * Also resolves when the connection closes.
+   * Waits for memory for the first record batch of a Fetch response, if that batch is larger than
+   * what {@link reserveForRead} granted. A Fetch must return it whatever its size (KIP-74). Also
+   * resolves when the connection closes.
    */
   reserveFirstBatch(sizeBytes: number): Promise<void> {
     this.#recordsReservation?.release()
     if (this.#isConnectionClosed) return Promise.resolve()
     return new Promise((resolve) => {
       this.#resolveWait = resolve
-      const neededBytes = Math.max(0, this.#heldBytes + sizeBytes - UNRESERVED_RESPONSE_BYTES)
+      const neededBytes = Math.max(0, this.#heldRecordBytes + sizeBytes - UNRESERVED_RESPONSE_BYTES)
       this.#recordsReservation = this.#owner.budget
         .pool('fetch', sizeBytes)
         .reserve(neededBytes, resolve)
@@ -159,9 +162,11 @@ export class ResponseMemory {
    */
   holdRecords(records: Buffer): void {
     if (records.length > 0) (this.#buffers ??= []).push(records)
-    this.#heldBytes += records.length
+    this.#heldRecordBytes += records.length
     if (!this.#isConnectionClosed)
-      this.#recordsReservation?.resize(Math.max(0, this.#heldBytes - UNRESERVED_RESPONSE_BYTES))
+      this.#recordsReservation?.resize(
+        Math.max(0, this.#heldRecordBytes - UNRESERVED_RESPONSE_BYTES),
+      )
   }
 
   /**
@@ -177,7 +182,7 @@ export class ResponseMemory {
    * the pool.
    */
   accountEncodedSize(sizeBytes: number): void {
-    const neededBytes = sizeBytes - this.#heldBytes - UNRESERVED_RESPONSE_BYTES
+    const neededBytes = sizeBytes - this.#heldRecordBytes - UNRESERVED_RESPONSE_BYTES
     if (this.#listReservation !== null)
       return this.#listReservation.resize(Math.max(0, neededBytes))
     if (neededBytes <= 0 || this.#owner.isNode || this.#isConnectionClosed) return
@@ -194,7 +199,7 @@ export class ResponseMemory {
     if (this.#buffers !== null) for (const buffer of this.#buffers) pool.give(buffer)
     if (this.#frame !== null) pool.give(this.#frame)
     this.#buffers = this.#frame = null
-    this.#heldBytes = 0
+    this.#heldRecordBytes = 0
     this.#release()
   }
 
@@ -223,7 +228,8 @@ const CACHE_BYTES_MAX = 16 * 1024 * 1024
 
 /**
  * Accounts for the broker's cache of recently appended and read records, as one reservation in the
- * `fetch` pool. The cache never waits for memory, and cannot grow while a response waits.
+ * `fetch` pool. The cache never waits for memory, and cannot grow while a response is waiting for
+ * that pool.
  */
 export function readCacheMemoryOf(budget: MemoryBudget): CacheMemory {
   const reservation = budget.pool('fetch').emptyReservation()

@@ -12,7 +12,7 @@ import type { Session } from '../../security/index.ts'
 
 /** Kept small, because a lookup compares the request with every entry. */
 const ENTRIES_MAX = 16
-/** Every response begins with its length and its correlation id. */
+/** Every response frame begins with a prefix: its length, followed by its correlation id. */
 const LENGTH_BYTES = 4
 const PREFIX_BYTES = 8
 
@@ -101,7 +101,7 @@ export class SharedResponses {
     )?.response
   }
 
-  /** Calls `build`, and offers its response to the requests that have arrived so far. */
+  /** Calls `build`, and caches its response for the identical requests that have arrived so far. */
   build(
     requestKey: RequestKey,
     sizeBytes: number,
@@ -109,8 +109,10 @@ export class SharedResponses {
   ): Promise<BuiltResponse> {
     const newest = { requestKey, sizeBytes, lastSequence: this.#lastSequence, response: build() }
     let totalBytes = sizeBytes
-    const older = this.#entries.slice(1 - ENTRIES_MAX).toReversed()
-    const retained = older.filter((entry) => (totalBytes += entry.sizeBytes) <= this.#sizeBytesMax)
+    const newestFirst = this.#entries.slice(1 - ENTRIES_MAX).toReversed()
+    const retained = newestFirst.filter(
+      (entry) => (totalBytes += entry.sizeBytes) <= this.#sizeBytesMax,
+    )
     this.#entries = [...retained.toReversed(), newest]
     return newest.response
   }
