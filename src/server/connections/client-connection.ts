@@ -27,7 +27,8 @@ import { InFlightRequest } from './in-flight-request.ts'
 /** How many requests of one connection may be in flight at once. */
 const IN_FLIGHT_MAX = 64
 /**
- * The largest frame of the `light` traffic class: enough for a heartbeat, a small record, or a
+ * The largest frame of the `light` traffic class. (Each traffic class has its own share of event
+ * loop time, see `../admission/admission.ts`.) It is enough for a heartbeat, a small record, or a
  * commit of twenty offsets.
  */
 const LIGHT_FRAME_BYTES = 512
@@ -93,7 +94,7 @@ export class ClientConnection implements ResponseOwner {
   /** Why the connection will close, once the earlier requests are answered. */
   #closeReason: FrameProblem | Error | null = null
   /** The responses that are not yet completely written to the socket, oldest first. */
-  readonly #unsent: ResponseMemory[] = []
+  readonly #unsentResponses: ResponseMemory[] = []
   #unsentBytes = 0
   #writtenBytes = 0
   /** True if the last request came from a follower. */
@@ -102,8 +103,8 @@ export class ClientConnection implements ResponseOwner {
    * True if the last request, its records or its response were large, or if another request was
    * queued behind it.
    */
-  #wasHeavy = false
-  #wasFetch = false
+  #wasLastRequestHeavy = false
+  #wasLastRequestFetch = false
   #lastFrameBytes = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
   #isClosing = false
@@ -115,12 +116,12 @@ export class ClientConnection implements ResponseOwner {
   constructor(options: ClientConnectionOptions) {
     this.#options = options
     this.#connection = options.connection
-    this.#memory = new RequestMemory(options.admission.budget, () => this.#schedulePump())
+    this.#memory = new RequestMemory(options.admission.budget, () => this.#scheduleProcessing())
     this.stream = new RequestStream(options)
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
-    this.throttle = new Throttle(options.clock, () => this.#pump())
+    this.throttle = new Throttle(options.clock, () => this.#processRequests())
     this.#startRequest = options.createRequestStarter(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
@@ -154,6 +155,7 @@ export class ClientConnection implements ResponseOwner {
     return this.#options.buffers
   }
 
+  /** True if the peer is a follower, or is connected to a controller listener. */
   get isNode(): boolean {
     return this.#options.isControllerListener || this.#isFollower
   }
@@ -179,18 +181,19 @@ export class ClientConnection implements ResponseOwner {
       this.stream.frameStartedMs !== null ||
       this.throttle.isDelayingRequest ||
       this.#hasWriteBackpressure
-    const last = this.#inFlight.at(-1)
-    const isPolling = last?.memory.isLongPoll === true && last.memory.awaitedPool === null
+    const lastRequest = this.#inFlight.at(-1)
+    const isPolling =
+      lastRequest?.memory.isLongPoll === true && lastRequest.memory.awaitedPool === null
     return (
       (isWaitingForClient ? this.#memory.contendedBytes : 0) +
-      (isPolling ? (last.reservation?.contendedBytes ?? 0) : 0) +
-      this.#unsent.reduce((sum, { contendedBytes }) => sum + contendedBytes, 0)
+      (isPolling ? (lastRequest.reservation?.contendedBytes ?? 0) : 0) +
+      this.#unsentResponses.reduce((sum, { contendedBytes }) => sum + contendedBytes, 0)
     )
   }
 
   /**
-   * Records who sent the current request. That decides the traffic class until the next request is
-   * decoded.
+   * Records whether a follower sent the current request. That decides the traffic class until the
+   * next request is decoded.
    */
   identifyCaller(caller: CallerKind): void {
     this.#isFollower = caller === 'follower'
@@ -210,6 +213,7 @@ export class ClientConnection implements ResponseOwner {
     }
   }
 
+  /** Limits the frame size during SASL authentication. Null restores the normal limit. */
   setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.stream.setLoginFrameLimit(sizeBytesMax)
   }
@@ -235,7 +239,7 @@ export class ClientConnection implements ResponseOwner {
    */
   setAppendsPaused(isPaused: boolean): void {
     this.#areAppendsPaused = isPaused
-    this.#pump()
+    this.#processRequests()
   }
 
   /**
@@ -246,7 +250,7 @@ export class ClientConnection implements ResponseOwner {
     const last = this.#inFlight.at(-1)
     if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, CLOSED_BY_SHUTDOWN)
     this.#closeAfterResponses(this.#closeReason ?? CLOSED_BY_SHUTDOWN)
-    this.#pump()
+    this.#processRequests()
   }
 
   /** Ends the connection at once; nothing more is sent. */
@@ -259,12 +263,12 @@ export class ClientConnection implements ResponseOwner {
     if (this.#isClosing || this.#closeReason !== null) return
     this.lastActiveMs = this.#options.clock.monotonicMs()
     this.#closeReason = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
-    this.#pump()
+    this.#processRequests()
     if (!this.#isClosing) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
-  #pump(): void {
+  #processRequests(): void {
     const { frames } = this.stream
     while (!this.#isClosing && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
       this.#start(frames.shift() as Buffer)
@@ -293,15 +297,15 @@ export class ClientConnection implements ResponseOwner {
     const next = { apiKey, sizeBytes, isFromNode: this.isNode, isOnlyInFlight: last === undefined }
     if (!this.#memory.tryAdmit(next)) return false
     if (this.turns.hasTimeLeft()) return true
-    this.#schedulePump()
+    this.#scheduleProcessing()
     return false
   }
 
   #mayPipeline(last: InFlightRequest, apiKey: number): boolean {
     if (this.#inFlight.length >= IN_FLIGHT_MAX) return false
-    // The handlers of appends enforce request order themselves (`in-flight-request.ts`). During
-    // authentication, the first bytes of a raw SASL token may happen to equal the API key of an
-    // append.
+    // The handlers of append requests (Produce and RestoreAppend) enforce request order themselves
+    // (`in-flight-request.ts`). During authentication, the first bytes of a raw SASL token may
+    // happen to equal the API key of an append.
     return last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
   }
 
@@ -312,8 +316,8 @@ export class ClientConnection implements ResponseOwner {
   #mayReceive(): boolean {
     const { frames, reader, isReceivingLargeFrame } = this.stream
     if (frames.length > 0) {
-      // Pausing and resuming cost system calls, and most clients send nothing more until they have
-      // the response.
+      // Keep reading if a single small request only waits for event loop time. Pausing and resuming
+      // cost system calls, and most clients send nothing more until they have the response.
       const isOnlyFrame = frames.length === 1 && !reader.isInsideFrame
       return (
         this.#isWaitingForEventLoop &&
@@ -336,28 +340,29 @@ export class ClientConnection implements ResponseOwner {
     if (this.#options.isControllerListener) return 'cluster'
     if (this.#isFollower) return 'replication'
     const isPipelining = this.#inFlight.length > 0 || this.stream.frames.length > 1
-    if (this.#wasHeavy || isPipelining || this.stream.isReceivingLargeFrame) return 'heavy'
-    if (this.#wasFetch) return 'tailing'
+    if (this.#wasLastRequestHeavy || isPipelining || this.stream.isReceivingLargeFrame)
+      return 'heavy'
+    if (this.#wasLastRequestFetch) return 'tailing'
     return (this.stream.frames[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
       ? 'medium'
       : 'light'
   }
 
-  /** Schedules `#pump` for a later event loop iteration. */
-  #schedulePump(): void {
+  /** Schedules `#processRequests` for a later event loop iteration. */
+  #scheduleProcessing(): void {
     if (this.#isWaitingForEventLoop) return
     this.#isWaitingForEventLoop = true
     this.turns.wait(() => {
       this.#isWaitingForEventLoop = false
-      this.#pump()
+      this.#processRequests()
     })
   }
 
   #start(frame: Buffer): void {
     const isHeavy = frame.length > UNRESERVED_REQUEST_BYTES || this.stream.frames.length > 0
-    this.#wasHeavy ||= isHeavy
+    this.#wasLastRequestHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
-    this.#wasFetch = isFetch(apiKey)
+    this.#wasLastRequestFetch = isFetch(apiKey)
     this.#lastFrameBytes = frame.length
     const memory = new ResponseMemory(this)
     const request = new InFlightRequest(
@@ -375,14 +380,14 @@ export class ClientConnection implements ResponseOwner {
       return this.#closeAfterResponses(toError(error))
     }
     const { response, decodedBytes = 0 } = started
-    this.#wasHeavy = isHeavy
+    this.#wasLastRequestHeavy = isHeavy
     this.#inFlight.push(request)
     if (!(response instanceof Promise)) return this.#sendResponse(request, response)
     request.reservation?.resize(frame.length + decodedBytes)
     response.then(
       (encoded) => {
         this.#sendResponse(request, encoded)
-        this.#pump() // Requests that had to wait for this one may start.
+        this.#processRequests() // Requests that had to wait for this one may start.
       },
       (error: unknown) => this.#fail(request, error),
     )
@@ -399,7 +404,7 @@ export class ClientConnection implements ResponseOwner {
     if (index === -1) return
     for (const dropped of this.#inFlight.splice(index)) dropped.discard()
     this.#closeAfterResponses(toError(error))
-    this.#pump()
+    this.#processRequests()
   }
 
   /**
@@ -410,7 +415,7 @@ export class ClientConnection implements ResponseOwner {
     completed.markApplied()
     if (this.#isClosing) return
     completed.response = response
-    this.#wasHeavy ||= completed.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
+    this.#wasLastRequestHeavy ||= completed.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
     completed.memory.accountEncodedSize(response === null ? 0 : sizeOf(response))
     for (
       let request = this.#inFlight[0];
@@ -427,15 +432,15 @@ export class ClientConnection implements ResponseOwner {
   #write(response: readonly Buffer[], memory: ResponseMemory): void {
     const sizeBytes = sizeOf(response)
     this.lastActiveMs = this.#options.clock.monotonicMs()
-    this.#wasHeavy ||= sizeBytes > UNRESERVED_RESPONSE_BYTES
+    this.#wasLastRequestHeavy ||= sizeBytes > UNRESERVED_RESPONSE_BYTES
     this.#writtenBytes += sizeBytes
     this.#unsentBytes += sizeBytes
-    this.#unsent.push(memory)
+    this.#unsentResponses.push(memory)
     const onSent = (): void => {
       const wasBackpressured = this.stream.isPaused && this.#hasWriteBackpressure
       this.#unsentBytes -= sizeBytes
-      this.#unsent.shift()?.releaseAndRecycle()
-      if (wasBackpressured) this.#schedulePump()
+      this.#unsentResponses.shift()?.releaseAndRecycle()
+      if (wasBackpressured) this.#scheduleProcessing()
     }
     this.#connection.write(
       response,
@@ -474,12 +479,15 @@ export class ClientConnection implements ResponseOwner {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#beginClose()
-    for (const memory of this.#unsent.splice(0)) memory.close()
+    for (const memory of this.#unsentResponses.splice(0)) memory.close()
     this.#options.onClosed(this)
   }
 }
 
-/** True for the APIs that wait for other clients, with a timeout that the sender chooses. */
+/**
+ * True for the APIs that wait for records or for a group's other members, with a timeout that the
+ * sender chooses.
+ */
 function isLongPoll(apiKey: number): boolean {
   return isFetch(apiKey) || apiKey === JoinGroupRequest.key || apiKey === SyncGroupRequest.key
 }

@@ -32,8 +32,8 @@ export interface DelegationOptions {
   /** The HTTP routes that HttpCall serves. */
   readonly routes?: VisitorHandler
   /**
-   * Set for a port that only the node's own console or backup uses. Such a port serves only
-   * ApiVersions until it receives an ActAsUser with this secret.
+   * Set for a private port that only this node's web console or backup archiver uses. Such a port
+   * serves only ApiVersions until it receives an ActAsUser with this secret.
    */
   readonly secret?: string
 }
@@ -44,8 +44,9 @@ export interface DelegationOptions {
  */
 export function withDelegation(next: Dispatch, options: DelegationOptions): Dispatch {
   const { authorizer, routes, secret } = options
-  // Without an authorizer any client can pose as a node, and could use up another user's quota.
-  const isTrusted = authorizer !== null || secret !== undefined
+  // With neither an authorizer nor a secret, any client can pose as a node, and could use up
+  // another user's quota. The connection then keeps its original session.
+  const canTrustCaller = authorizer !== null || secret !== undefined
   /**
    * The impersonated user. Set only once, so the connection never regains the node's permissions.
    */
@@ -53,13 +54,15 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
   return {
     start(frame, origin) {
       if (user !== null) {
-        const session: Session = isTrusted
+        // As for a request forwarded in an Envelope (KIP-590), a node vouches for the principal.
+        const session: Session = canTrustCaller
           ? { ...origin.session, ...user, proof: 'envelope' }
           : origin.session
         return next.start(frame, { ...origin, session, routes })
       }
       const actAsUser = decodeActAsUser(frame)
       if (actAsUser === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
+        // Old consoles prefix every frame with the user instead of sending ActAsUser. Reject those.
         const response = refusePrefixedFrame(frame)
         return response === null ? next.start(frame, origin) : { response }
       }
@@ -86,21 +89,21 @@ function mayImpersonate(
 }
 
 /**
- * Decodes an ActAsUser request, also in the encoding of Highwater 0.1, and encodes its success
- * response. Returns null for any other request.
+ * Decodes an ActAsUser request, also if it is tunnelled in SaslAuthenticate as Highwater 0.1 sends
+ * it, and encodes its success response. Returns null for any other request.
  */
 function decodeActAsUser(frame: Buffer): { user: ActAsUser; accepted: Buffer[] } | null {
-  const legacyForm = actAsUserInSasl
-  const isLegacy = isRequest(frame, legacyForm.carrier)
+  const legacyEncoding = actAsUserInSasl
+  const isLegacy = isRequest(frame, legacyEncoding.carrier)
   const request = isLegacy || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
   if (request?.ok !== true) return null
   const { api, body, version, header } = request
   const user = isLegacy
-    ? legacyForm.unpackRequest(legacyForm.carrier.request.decode(body, version))
+    ? legacyEncoding.unpackRequest(legacyEncoding.carrier.request.decode(body, version))
     : ActAsUserRequest.decode(body, version)
   if (user === null) return null
   const success = { errorCode: errorCodes.NONE }
-  const response = isLegacy ? legacyForm.packResponse(success) : success
+  const response = isLegacy ? legacyEncoding.packResponse(success) : success
   return { user, accepted: encodeResponse(api.response, version, header.correlationId, response) }
 }
 

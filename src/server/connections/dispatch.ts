@@ -34,12 +34,12 @@ import type { NodeServices } from '../services.ts'
  * A frame below this size has few array elements, so it is decoded without yielding to the event
  * loop.
  */
-const LONG_FRAME_BYTES = 16 * 1024
+const LARGE_FRAME_BYTES = 16 * 1024
 /**
  * A larger frame is also decoded without yielding if it has at most this many array elements, such
  * as a Produce with a few large batches.
  */
-const SINGLE_STEP_ELEMENTS_MAX = 200
+const SYNC_DECODE_ELEMENTS_MAX = 200
 /**
  * From this many array elements on, decoding, handling and encoding each take milliseconds. The
  * request then yields to the event loop between these phases.
@@ -52,7 +52,7 @@ const LARGE_ELEMENTS_MIN = 4_000
  */
 const LONG_POLL_MS = 5_000
 
-/** Starts the request in a frame; throws {@link WireError}. */
+/** Starts the request that a frame contains. Throws {@link WireError} if it cannot be served. */
 export interface Dispatch {
   start(frame: Buffer, origin: RequestOrigin): StartedRequest
 }
@@ -81,8 +81,9 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
   }
 
   /**
-   * Starts one request. Throws {@link WireError} when the bytes are bad or the API is not served:
-   * there is no response that the client could read, so its connection is closed, as Kafka does.
+   * Starts one request. Throws {@link WireError} when the frame is malformed or the API is not
+   * served: there is no response that the client could read, so its connection is closed, as Kafka
+   * does.
    */
   start(frame: Buffer, origin: RequestOrigin): StartedRequest {
     const request = decodeRequest(frame)
@@ -105,8 +106,9 @@ class RequestExecution<Services extends NodeServices> {
   #context: RequestContext
   readonly #startedMs: number
   readonly #quotaMeter: QuotaMeter | null
+  /** Splits long work across event loop iterations ("turns"), so that other requests can run. */
   #yielder: Yielder
-  /** The request or its response has {@link LARGE_ELEMENTS_MIN}. */
+  /** True if the request or its response has at least {@link LARGE_ELEMENTS_MIN} array elements. */
   #isLarge = false
   #decoded: unknown
   #caller: CallerKind = 'client'
@@ -193,7 +195,7 @@ class RequestExecution<Services extends NodeServices> {
     const { memory } = this.#context
     const sequence = sharedResponses.beginRequest()
     const respond = () =>
-      memory.isConnectionClosed ? null : this.#buildOrShare(sequence, sizeBytes, reader)
+      memory.isConnectionClosed ? null : this.#buildOrReuseResponse(sequence, sizeBytes, reader)
     try {
       const granted = memory.reserveList(sizeBytes)
       if (granted === null && !this.#isLarge) return await respond()
@@ -207,7 +209,7 @@ class RequestExecution<Services extends NodeServices> {
   }
 
   /** Reuses the response to an identical request if it is recent enough, or else builds one. */
-  async #buildOrShare(
+  async #buildOrReuseResponse(
     sequence: number,
     sizeBytes: number,
     reader: Reader,
@@ -235,8 +237,8 @@ class RequestExecution<Services extends NodeServices> {
   }
 
   /**
-   * Moves the request to the `heavy` traffic class. The request is small, but building its large
-   * response must not delay light clients.
+   * Moves the request to the event loop scheduler of the `heavy` traffic class. Even if the request
+   * is small, building its large response must not delay clients with cheap requests.
    */
   #moveToHeavyClass(): void {
     const turns = this.#dependencies.admission.turns.heavy
@@ -341,14 +343,14 @@ interface DecodedBody {
 
 function decodeBody(request: RequestFrame, yielder: Yielder): DecodedBody {
   const { api, version, body } = request
-  if (body.end < LONG_FRAME_BYTES) return decodeAtOnce(request, body)
+  if (body.end < LARGE_FRAME_BYTES) return decodeSync(request, body)
   try {
     const boundedReader = new Reader(body.buffer, body.position, body.end)
-    boundedReader.elementCountMax = SINGLE_STEP_ELEMENTS_MAX
-    return decodeAtOnce(request, boundedReader)
+    boundedReader.elementCountMax = SYNC_DECODE_ELEMENTS_MAX
+    return decodeSync(request, boundedReader)
   } catch (error) {
-    // The request has too many elements for one step, or is malformed. The incremental decoding
-    // below handles both cases.
+    // The request has too many elements to decode without yielding, or is malformed. The
+    // incremental decoding below handles both cases.
     if (!(error instanceof WireError)) throw error
   }
   const message = yielder.finish(api.request.decodeInSteps(body, version))
@@ -356,7 +358,7 @@ function decodeBody(request: RequestFrame, yielder: Yielder): DecodedBody {
   return { message, elementCount, reader: body }
 }
 
-function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): DecodedBody {
+function decodeSync({ api, version }: RequestFrame, reader: Reader): DecodedBody {
   const message = api.request.decode(reader, version)
   return { message, elementCount: reader.elementCount, reader }
 }

@@ -46,8 +46,8 @@ const SWEEP_MS = 1_000
 const PROGRESS_BYTES = 16 * 1024
 const STALL_SWEEPS_MAX = 10
 /**
- * How long a node that shuts down waits for its disk and its followers to complete in-flight
- * requests.
+ * How long a node that shuts down waits for in-flight requests to complete. They may be waiting for
+ * an fsync or for replication.
  */
 const DRAIN_TIMEOUT_MS = 5_000
 /** How long the node then waits for its clients to read the responses and close their sockets. */
@@ -61,8 +61,8 @@ const STOP_POLL_MS = 2
 interface Stall {
   readonly transferredBytes: number
   /**
-   * The duration, in sweeps and not in time, so that a pause of this process does not count against
-   * the client.
+   * The duration of the stall. It is counted in sweeps instead of milliseconds, so that a pause of
+   * this process does not count against the client.
    */
   readonly sweeps: number
 }
@@ -103,12 +103,13 @@ export class Listener {
   readonly #options: ListenerOptions
   /** The open connections, each with its current stall or null. */
   readonly #clients = new Map<ClientConnection, Stall | null>()
+  /** Connections accepted beyond the connection limit, because they may come from a broker. */
   readonly #overflow = new OverflowConnections()
   readonly #countByHost = new Map<string, number>()
   readonly #log: LogLimiter
   readonly #delayedConnections: DelayedConnections
   #serverSocket: NetworkListener | null = null
-  #sweep: Timer | null = null
+  #sweepTimer: Timer | null = null
   #areAppendsPaused = false
 
   constructor(options: ListenerOptions) {
@@ -195,8 +196,8 @@ export class Listener {
    * @param shouldDrain if true, clients first get the responses to the requests that have started
    */
   async close(shouldDrain: boolean): Promise<void> {
-    this.#sweep?.cancel()
-    this.#sweep = null
+    this.#sweepTimer?.cancel()
+    this.#sweepTimer = null
     const closed = this.#serverSocket?.close()
     this.#delayedConnections.close()
     this.handshakes?.close()
@@ -252,7 +253,8 @@ export class Listener {
   }
 
   /**
-   * Describes the limit that a new client exceeds if `count` others are connected, or returns null.
+   * Returns a description of the limit that a new connection exceeds when `count` other connections
+   * are open, or null if it exceeds none.
    */
   #exceededLimit({ usesReservedFd }: Connection | TlsPeer, count: number): string | null {
     const { limits, isControllerListener } = this.#options
@@ -293,15 +295,17 @@ export class Listener {
       connection,
       session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
       authenticate:
-        sasl && ((accepted) => new Authenticator(sasl, io.clock, accepted, anonymous, acceptedMs)),
+        sasl &&
+        ((saslConnection) =>
+          new Authenticator(sasl, io.clock, saslConnection, anonymous, acceptedMs)),
       clock: io.clock,
       admission,
       isControllerListener: this.#options.isControllerListener,
       buffers,
       frameBytesMax: limits.frameBytesMax,
       createRequestStarter: this.#options.createRequestStarter,
-      onProblem: (accepted, problem) => this.#onProblem(accepted, problem),
-      onClosed: (accepted) => this.#onClosed(accepted),
+      onProblem: (failedClient, problem) => this.#onProblem(failedClient, problem),
+      onClosed: (closedClient) => this.#onClosed(closedClient),
     })
     if (limits.isSharedWithBrokers && this.#exceededLimit(connection, this.#clients.size) !== null)
       this.#overflow.add(client)
@@ -322,6 +326,7 @@ export class Listener {
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
     if (problem instanceof LeadershipUnconfirmedError)
       return this.#log.log('info', 'connection.leader_in_doubt', message, { listener: this.name })
+    // An UnwritableError means that the broker failed to encode its own message.
     const isBadInput = problem instanceof WireError && !(problem instanceof UnwritableError)
     if (problem instanceof Error && !isBadInput) {
       const { stack = '' } = problem
@@ -354,15 +359,15 @@ export class Listener {
 
   #scheduleSweep(): void {
     const { clock } = this.#options.io
-    this.#sweep = clock.after(SWEEP_MS, () => {
+    this.#sweepTimer = clock.after(SWEEP_MS, () => {
       const now = clock.monotonicMs()
-      for (const [client, stallBefore] of this.#clients) {
+      for (const [client, previousStall] of this.#clients) {
         const { awaitedResource } = client
         if (awaitedResource !== null) this.#options.admission.saturation.record(awaitedResource)
-        const stall = updateStall(client, stallBefore)
+        const stall = updateStall(client, previousStall)
         const reason = this.#evictionReason(client, now, stall)
         if (reason !== null) this.#evict(client, reason)
-        else if (stall !== stallBefore) this.#clients.set(client, stall)
+        else if (stall !== previousStall) this.#clients.set(client, stall)
       }
       this.handshakes?.rateLimiter.prune()
       this.#scheduleSweep()
@@ -401,6 +406,7 @@ export class Listener {
   }
 }
 
+/** Returns the client's stall after one more sweep, or null if it holds little contended memory. */
 function updateStall(
   { contendedBytesHeldByClient, transferredBytes }: ClientConnection,
   before: Stall | null,

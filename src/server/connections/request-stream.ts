@@ -15,13 +15,13 @@ import { UNRESERVED_REQUEST_BYTES } from '../admission/request-memory.ts'
  * to this size. For a larger frame they would save few system calls, and would copy the start of
  * the frame twice.
  */
-const SHORT_FRAME_BYTES = 64 * 1024
+const BULK_READ_FRAME_BYTES_MAX = 64 * 1024
 /**
  * Limits for unauthenticated clients: the bytes that may be allocated ahead of what was received,
  * and the number of queued frames.
  */
-const LOGIN_SPARE_BYTES = 32 * 1024
-const LOGIN_QUEUE_MAX = 16
+const UNAUTHENTICATED_SPARE_BYTES_MAX = 32 * 1024
+const UNAUTHENTICATED_FRAMES_MAX = 16
 
 export interface StreamOptions {
   readonly connection: Connection
@@ -33,7 +33,7 @@ export interface StreamOptions {
 
 export class RequestStream {
   readonly reader: FrameReader
-  /** Whole frames whose requests have not started. */
+  /** Completely received frames whose requests have not started. */
   readonly frames: Buffer[] = []
   readonly #options: StreamOptions
   readonly #onFrame = (frame: Buffer): void => void this.frames.push(frame)
@@ -46,7 +46,7 @@ export class RequestStream {
    * until all requests that were read with it have started.
    */
   #hasPermit = false
-  #readsInBulk = false
+  #isReadingInBulk = false
 
   constructor(options: StreamOptions) {
     this.#options = options
@@ -74,7 +74,7 @@ export class RequestStream {
    */
   setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
-    this.reader.spareBytesMax = sizeBytesMax === null ? Infinity : LOGIN_SPARE_BYTES
+    this.reader.spareBytesMax = sizeBytesMax === null ? Infinity : UNAUTHENTICATED_SPARE_BYTES_MAX
   }
 
   /**
@@ -82,11 +82,11 @@ export class RequestStream {
    * must close.
    */
   receive(chunk: Buffer, nowMs: number, isLoggingIn: boolean): FrameProblem | null {
-    const count = this.frames.length
+    const queuedBefore = this.frames.length
     const wasInsideFrame = this.reader.isInsideFrame
-    const framesMax = isLoggingIn ? LOGIN_QUEUE_MAX - count : Infinity
+    const framesMax = isLoggingIn ? UNAUTHENTICATED_FRAMES_MAX - queuedBefore : Infinity
     const problem = this.reader.push(chunk, this.#onFrame, framesMax)
-    if (!wasInsideFrame || this.frames.length > count) this.#frameStartedMs = nowMs
+    if (!wasInsideFrame || this.frames.length > queuedBefore) this.#frameStartedMs = nowMs
     return problem
   }
 
@@ -98,15 +98,16 @@ export class RequestStream {
     const { frameLength, frameBytes } = this.reader
     const permits = this.#options.admission.bulkReads
     // A read that filled its limit has probably left more data in the socket.
-    const isPipelining = lastReadBytes >= this.#readBytesMax && frameLength <= SHORT_FRAME_BYTES
+    const isPipelining =
+      lastReadBytes >= this.#readBytesMax && frameLength <= BULK_READ_FRAME_BYTES_MAX
     const wantsBulkRead =
       isPipelining && !isLoggingIn && !this.#isPaused && permits.hasMemoryForBulkRead
-    this.#readsInBulk = wantsBulkRead && (this.#hasPermit ||= permits.tryAcquire())
-    if (!this.#readsInBulk && !this.#isPaused) this.releasePermit()
+    this.#isReadingInBulk = wantsBulkRead && (this.#hasPermit ||= permits.tryAcquire())
+    if (!this.#isReadingInBulk && !this.#isPaused) this.releasePermit()
     // The rest of a large frame is read only once its memory is reserved. The frames after it have
     // no reservation yet, so only a small amount beyond it may be read.
     const remainingFrameBytes = this.isReceivingLargeFrame ? frameLength - frameBytes : 0
-    this.#readBytesMax = this.#readsInBulk
+    this.#readBytesMax = this.#isReadingInBulk
       ? BULK_READ_BYTES
       : remainingFrameBytes + UNRESERVED_REQUEST_BYTES
     this.#options.connection.limitReads?.(this.#readBytesMax)
@@ -122,7 +123,7 @@ export class RequestStream {
     }
     // Time spent paused does not count against the client's deadline for the frame.
     this.#frameStartedMs += clock.monotonicMs() - this.#pausedAtMs
-    if (!this.#readsInBulk) this.releasePermit()
+    if (!this.#isReadingInBulk) this.releasePermit()
     connection.resume()
   }
 

@@ -10,7 +10,7 @@ import { ownApis } from '../../protocol/own/index.ts'
 import type { Session } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 
-const LOG_EVERY_MS = 60_000
+const LOG_INTERVAL_MS = 60_000
 /** Client ids are truncated in the log, because they can be 32 KiB long. */
 const CLIENT_ID_BYTES_MAX = 256
 
@@ -37,7 +37,7 @@ export class UnsupportedRequestLog {
   readonly #limiter: LogLimiter
 
   constructor({ telemetry, clock }: Io) {
-    this.#limiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
+    this.#limiter = new LogLimiter(telemetry, clock, LOG_INTERVAL_MS)
   }
 
   /** Writes at most one line a minute for each address and client id. */
