@@ -11,17 +11,17 @@ import { READ_COMMITTED, topicRefOf } from './request.ts'
 import { prepareReadSpec } from './state.ts'
 import type { FetchState, PartitionRead, FetchStrategy } from './state.ts'
 
-type Outcome = FetchOutcome | Promise<FetchOutcome>
+type MaybeAsyncOutcome = FetchOutcome | Promise<FetchOutcome>
 
 const { NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE, OFFSET_OUT_OF_RANGE } = errorCodes
 /** From this version on, consumers may read from followers (KIP-392). */
-const ANY_REPLICA_SINCE = 11
+const FETCH_FROM_FOLLOWER_SINCE = 11
 /**
  * How long a fetch beyond the log end waits for the followers to confirm that this node is still
  * the leader.
  */
-const CONFIRM_MS_MAX = 1_000
-const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
+const CONFIRM_LEADERSHIP_MS_MAX = 1_000
+const RACK_AWARE_SELECTOR = /(^|\.)RackAwareReplicaSelector$/
 /**
  * The client ids of brokers and of the web console, which also fetch as consumers. The match only
  * selects a metric, and grants no permission.
@@ -37,6 +37,8 @@ export const consumerStrategy: FetchStrategy = {
     const partitionOrError =
       leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, target) : leaderOrError
     if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
+    // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
+    // (KIP-207). If so, the fetch waits for this recovery and reads the partition again.
     read.recovery = fetch.hasWaited ? null : partitionOrError.awaitRecovery(fetch.broker.io.clock)
     if (read.recovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
     try {
@@ -65,6 +67,7 @@ export const consumerStrategy: FetchStrategy = {
   onResponse(fetch, read, { traffic, replica }) {
     const session = fetch.plan.partitions
     if (session !== null && isUpToDate(fetch, read)) {
+      // The consumer is caught up, so the fetch session skips the partition until it changes.
       session.beginIdle(read.target, (listener) => replica.consumerFetchWaiters.add(listener))
     }
     const sizeBytes = read.outcome.records.length
@@ -90,12 +93,12 @@ function isUpToDate(
   )
 }
 
-/** The local follower replica, if the consumer's version may read from one. */
+/** The local follower replica, if the request's version supports fetching from followers. */
 function findFollowerReplica(
   { broker, context }: FetchState,
   target: FetchTarget,
 ): PartitionOrError {
-  if (context.apiVersion < ANY_REPLICA_SINCE) return NOT_LEADER_OR_FOLLOWER
+  if (context.apiVersion < FETCH_FROM_FOLLOWER_SINCE) return NOT_LEADER_OR_FOLLOWER
   const { topicId, topic, partition } = target
   return hideIfRestoring(
     broker.partitions.getIfFollower(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER,
@@ -104,10 +107,11 @@ function findFollowerReplica(
 
 function preferredReplica(fetch: FetchState, partition: Partition, target: FetchTarget): number {
   const { broker, request } = fetch
-  // Followers copy the recovering leader's high watermark, and would report it as the end of the
-  // partition.
+  // Do not redirect while a new leader's high watermark may still be too low: followers copy it,
+  // and would report it as the end of the partition.
   if (request.rackId === '' || partition.isRecovering) return -1
-  if (!RACK_AWARE.test(broker.brokerSettings().get('replica.selector.class') ?? '')) return -1
+  if (!RACK_AWARE_SELECTOR.test(broker.brokerSettings().get('replica.selector.class') ?? ''))
+    return -1
   const { cluster } = broker.image()
   const rackOf = (id: number) => (cluster.isAlive(id) ? (cluster.broker(id)?.rack ?? null) : null)
   return partition.leader?.preferredReadReplica(request.rackId, target.fetchOffset, rackOf) ?? -1
@@ -116,15 +120,15 @@ function preferredReplica(fetch: FetchState, partition: Partition, target: Fetch
 /**
  * Validates an outcome without records. Any replica may serve committed records, but a consumer may
  * stop when it reaches the end of a partition, and resets or rewinds its position after
- * OFFSET_OUT_OF_RANGE or a diverging epoch. A replica that may be stale returns a retriable error
- * instead of any of these.
+ * OFFSET_OUT_OF_RANGE or a diverging epoch. A replica that may be stale must trigger none of these
+ * reactions, so it returns a retriable error instead.
  */
 function validateEmptyFetch(
   fetch: FetchState,
   target: FetchTarget,
   partition: Partition,
   outcome: FetchOutcome,
-): Outcome {
+): MaybeAsyncOutcome {
   if (outcome.records.length > 0) return outcome
   const isAtEndOffset = isAtEnd(fetch, target, outcome)
   if (isAtEndOffset && partition.isHighWatermarkUnconfirmed)
@@ -134,14 +138,14 @@ function validateEmptyFetch(
     outcome.errorCode === OFFSET_OUT_OF_RANGE || outcome.divergingEpoch !== null
   if (!resetsPosition && (!isAtEndOffset || leader !== null)) return outcome
   const { broker } = fetch
-  const outcomeIf = (isAuthoritative: boolean) =>
+  const outcomeOrNotLeader = (isAuthoritative: boolean) =>
     isAuthoritative ? outcome : failedFetch(NOT_LEADER_OR_FOLLOWER)
   if (leader === null) {
     const isr =
       broker.image().topics.byId(partition.topicId)?.partitions[partition.index]?.isr ?? []
     // A consumer that sends no leader epoch may mistake this follower for the leader, and trust its
     // offsets.
-    return outcomeIf(
+    return outcomeOrNotLeader(
       isr.includes(broker.nodeId) && (isAtEndOffset || target.currentLeaderEpoch !== -1),
     )
   }
@@ -149,9 +153,11 @@ function validateEmptyFetch(
   // The consumer's offset may come from a newer leader, so confirm that this broker is not a stale
   // leader.
   const nowMs = broker.io.clock.monotonicMs()
-  fetch.confirmDeadlineMs ??= nowMs + CONFIRM_MS_MAX
+  fetch.confirmDeadlineMs ??= nowMs + CONFIRM_LEADERSHIP_MS_MAX
   const isConfirmed = leader.lease.confirmLeadership(Math.max(0, fetch.confirmDeadlineMs - nowMs))
-  return isConfirmed instanceof Promise ? isConfirmed.then(outcomeIf) : outcomeIf(isConfirmed)
+  return isConfirmed instanceof Promise
+    ? isConfirmed.then(outcomeOrNotLeader)
+    : outcomeOrNotLeader(isConfirmed)
 }
 
 /**

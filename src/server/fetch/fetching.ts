@@ -19,7 +19,7 @@ type FetchResult = Response | Promise<Response>
  * An empty read costs about as much as reading the clock, so we check whether to yield to the event
  * loop only once per this many empty reads.
  */
-const EMPTY_READS_PER_STEP = 16
+const EMPTY_READS_PER_YIELD_CHECK = 16
 
 /** Reads the partitions from `startIndex` on, and then responds or waits. */
 export function readPartitionsFrom(fetch: FetchState, startIndex: number): FetchResult {
@@ -27,10 +27,10 @@ export function readPartitionsFrom(fetch: FetchState, startIndex: number): Fetch
   for (let index = startIndex, emptyCount = 0; index < reads.length; index++) {
     const read = reads[index] as PartitionRead
     if (fetch.context.memory.isConnectionClosed) return emptyResponse(fetch)
-    // A partition that has not changed during the wait keeps its outcome.
+    // Skip a partition that was read before the wait and has not changed since.
     if (read.partition !== null) continue
-    const isNewStep = emptyCount % EMPTY_READS_PER_STEP === 0
-    if (isNewStep && !yielder.hasTimeLeft())
+    const shouldCheckYield = emptyCount % EMPTY_READS_PER_YIELD_CHECK === 0
+    if (shouldCheckYield && !yielder.hasTimeLeft())
       return yielder.yield().then(() => readPartitionsFrom(fetch, index))
     const partitionOrError = strategy.findPartition(fetch, read.target)
     const outcome =
@@ -75,8 +75,9 @@ function storeOutcome(
 function respondOrWait(fetch: FetchState): FetchResult {
   const { broker, request, context, reads, strategy, readBytes } = fetch
   if (reads.some(({ recovery }) => recovery !== null)) {
-    // Some partitions have just got this broker as leader, and are still recovering their high
-    // watermark. Wait for all of them concurrently, so that their fsyncs overlap.
+    // This broker has just become the leader of some partitions, whose high watermark has not yet
+    // reached the start of the new epoch (KIP-207). Wait for all of them concurrently, so that
+    // their fsyncs overlap.
     const recoveries = reads.flatMap(({ recovery }) => recovery ?? [])
     dropRecords(fetch)
     return Promise.all(recoveries).then(() => readAgain(fetch))
@@ -121,31 +122,31 @@ function readAgainWhenScheduled(fetch: FetchState): FetchResult {
 }
 
 /**
- * False if there are enough records, no more would fit, or an error, a diverging epoch or a
- * preferred replica must be returned at once.
+ * True if the fetch should be delayed. False if it has enough records, if a size or memory limit
+ * allows no more, or if it must return an error, a diverging epoch or a preferred replica at once.
  */
 function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
   if (request.maxWaitMs <= 0 || readBytes >= request.minBytes) return false
-  let hasKnownPartition = (plan.partitions?.idleCount ?? 0) > 0
+  let hasExistingPartition = (plan.partitions?.idleCount ?? 0) > 0
   for (const { outcome, preferredReplica, wasLimitedByMemory } of reads) {
     const { errorCode } = outcome
     // As in Kafka, an unknown partition does not end the wait: the client asks for it in every
     // fetch until it has newer metadata.
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
     if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) continue
-    hasKnownPartition = true
+    hasExistingPartition = true
     // A new leader may recover its high watermark during the wait.
     if (errorCode === errorCodes.OFFSET_NOT_AVAILABLE) continue
     if (errorCode !== 0 || outcome.divergingEpoch !== null || preferredReplica >= 0) return false
     if (outcome.hasMore || (wasLimitedByMemory && readBytes > 0 && outcome.records.length === 0))
       return false
   }
-  return hasKnownPartition
+  return hasExistingPartition
 }
 
 /**
- * Frees the records read so far, because `maxWaitMs` can be weeks. They are read again after the
- * wait.
+ * Frees the records read so far, so that they hold no memory during the wait: `maxWaitMs` can be
+ * weeks. They are read again after the wait.
  */
 function dropRecords(fetch: FetchState): void {
   if (fetch.readBytes > 0) resetReads(fetch, ({ outcome }) => outcome.records.length > 0)
@@ -156,7 +157,7 @@ function dropRecords(fetch: FetchState): void {
 function readAgain(fetch: FetchState): FetchResult {
   const { broker, context, strategy } = fetch
   const session = fetch.plan.partitions
-  // Newer metadata may have other leaders or ACLs.
+  // A new metadata image may change leaders or ACLs, so all partitions must then be read again.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
   fetch.yielder = new Yielder(context.turns)

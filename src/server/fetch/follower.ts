@@ -44,6 +44,8 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
         fetch.hasWaited,
       )
     },
+    // Also respond at once if the leader needs a new fetch from this follower, to confirm that it
+    // is still the leader.
     hasNewData: ({ log, leader }, endOffsetAtRead) =>
       log.logEnd > endOffsetAtRead || leader?.state.needsConfirmationFrom(nodeId) === true,
     // Always read again, because each read updates the follower's last caught-up time on the
@@ -57,7 +59,8 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
         markFollowerIdle(leader, nodeId, session.fetchTimes, listener),
       )
     },
-    // Expire at a multiple of `maxWaitMs`, so that the timers of an idle broker share one wake-up.
+    // The delayed fetch expires at a multiple of `maxWaitMs`, so that the timers of an idle broker
+    // share one wake-up.
     waitMs: ({ broker, request }) => untilTickMs(broker.io.clock.monotonicMs(), request.maxWaitMs),
   }
 }

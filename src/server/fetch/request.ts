@@ -12,7 +12,7 @@ export const TOPIC_IDS_SINCE = 13
 /** From this version on, a follower sends its broker epoch (KIP-903). */
 const REPLICA_STATE_SINCE = 15
 
-/** The follower that fetches. */
+/** Identifies the follower that sent a Fetch. */
 export interface FetchingReplica {
   readonly nodeId: number
   /** -1 if the request has none. */

@@ -58,7 +58,10 @@ export function buildFetchResponse(fetch: FetchState): Response {
   return { errorCode: errorCodes.NONE, sessionId, responses, nodeEndpoints: hints?.endpoints() }
 }
 
-/** Older clients would not retry after an error that their version does not know. */
+/**
+ * Replaces error codes that are newer than the API version, because the client would not retry
+ * after them.
+ */
 function downgradeErrorCode(errorCode: number, apiVersion: number): number {
   const isTooNew =
     (errorCode === errorCodes.KAFKA_STORAGE_ERROR && apiVersion < 6) ||

@@ -13,6 +13,7 @@ export interface FetchState {
   readonly broker: Broker
   readonly request: Request
   readonly context: RequestContext
+  /** The request's fetch session, if it has one (FetchContext in Apache Kafka). */
   readonly plan: FetchPlan
   readonly strategy: FetchStrategy
   yielder: Yielder
@@ -20,14 +21,18 @@ export interface FetchState {
   image: unknown
   reads: PartitionRead[]
   readBytes: number
+  /** True once the fetch has been delayed to wait for `minBytes`. That happens at most once. */
   hasWaited: boolean
-  /** The deadline, on the monotonic clock, for confirming leadership. All partitions share it. */
+  /**
+   * The deadline, on the monotonic clock, for the followers to confirm that this broker is still
+   * the leader. All partitions of the request share it.
+   */
   confirmDeadlineMs: number | null
 }
 
 /**
  * The behaviour that depends on the sender: a consumer, a follower, or a newly elected leader that
- * probes this replica's log end.
+ * asks for this replica's log end offset, to check that its own log is complete.
  */
 export interface FetchStrategy {
   findPartition(
@@ -73,8 +78,9 @@ export class PartitionRead {
   /** The follower that the consumer should read from; -1 for this broker. */
   preferredReplica = -1
   /**
-   * Set if the read was skipped because a new leader is still recovering its high watermark. The
-   * read is retried when the promise resolves.
+   * Set if the read was skipped because a new leader is still recovering its high watermark, which
+   * has not yet reached the start of the leader's epoch (KIP-207). The read is retried when the
+   * promise resolves.
    */
   recovery: Promise<void> | null = null
   /** True if the partition had records, but the memory budget granted less than the fetch size. */
@@ -86,8 +92,8 @@ export class PartitionRead {
   }
 
   /**
-   * True if the read returned no records, error or redirect, and the partition has not changed
-   * since.
+   * True if the read returned no records, error, diverging epoch or preferred replica, and the
+   * partition has not changed since.
    */
   get isEmptyAndUnchanged(): boolean {
     const { records, errorCode, divergingEpoch } = this.outcome
