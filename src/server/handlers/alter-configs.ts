@@ -29,8 +29,9 @@ interface AlterRequest {
 }
 
 /** The broker configs that control authentication and principal mapping. */
-const LOGIN_KEY =
+const AUTHENTICATION_CONFIG_KEY =
   /(^|\.)(sasl\.(jaas|enabled)|ssl\.(truststore|ca|client|principal)|principal\.builder)\./
+/** The first flexible versions (KIP-482). Older requests get no warnings in their responses. */
 const ALTER_FLEXIBLE_SINCE = 2
 const INCREMENTAL_FLEXIBLE_SINCE = 1
 
@@ -92,6 +93,9 @@ export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = 
   }),
 ]
 
+/**
+ * Marks a request that a client sent directly to the controller, so that no broker validated it.
+ */
 function requestInfoOf(context: RequestContext): RequestInfo {
   return { ...context, skipsBroker: context.session.proof !== 'envelope' }
 }
@@ -116,7 +120,7 @@ function authorizeAlterConfigs<Request extends AlterRequest>({
             isLoggerResource(resource) ? loggerOperation : 'ALTER_CONFIGS',
             resource,
           ) ||
-          authorizeLoginConfigs(authContext, resource, replacesAllKeys) ||
+          authorizeAuthenticationConfigs(authContext, resource, replacesAllKeys) ||
           authorizeDeadLetterTopic(authContext, resource)
         )
       },
@@ -130,7 +134,7 @@ function authorizeAlterConfigs<Request extends AlterRequest>({
  * configs therefore requires ALTER on the cluster, like setting a SCRAM password. Apache Kafka
  * requires only ALTER_CONFIGS, but its running brokers ignore a new JAAS entry.
  */
-function authorizeLoginConfigs(
+function authorizeAuthenticationConfigs(
   { access, image }: AuthorizationContext,
   { resourceType, resourceName, configs }: ChangedResource,
   replacesAllKeys: boolean,
@@ -138,14 +142,16 @@ function authorizeLoginConfigs(
   if (resourceType !== configResourceTypes.BROKER) return 0
   const removed = replacesAllKeys ? image().configs.of(resourceType, resourceName).keys() : []
   const keys = [...configs.map(({ name }) => name), ...removed]
-  return keys.some((key) => LOGIN_KEY.test(key)) ? access.check('ALTER', 'CLUSTER') : 0
+  return keys.some((key) => AUTHENTICATION_CONFIG_KEY.test(key))
+    ? access.check('ALTER', 'CLUSTER')
+    : 0
 }
 
 /**
  * Brokers write to a share group's dead-letter topic with their own permissions. Setting that topic
  * therefore requires WRITE on it; otherwise a user could inject records into another team's topic.
- * Apache Kafka requires only ALTER_CONFIGS on the group. Resending the current value needs no
- * WRITE.
+ * Apache Kafka requires only ALTER_CONFIGS on the group. Setting the config to its current value
+ * does not require WRITE.
  */
 function authorizeDeadLetterTopic(
   { access, image }: AuthorizationContext,

@@ -33,9 +33,9 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
       }
     }
     const moveResults = [...movesByPartition.values()].map((move) => ({ move, errorCode: 0 }))
-    const remaining = moveResults.values()
+    const sharedQueue = moveResults.values()
     const runWorker = async (): Promise<void> => {
-      for (const result of remaining) {
+      for (const result of sharedQueue) {
         if (!yielder.hasTimeLeft()) await yielder.yield()
         result.errorCode = await startMove(broker, result.move)
       }
@@ -53,7 +53,10 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
   },
 })
 
-/** The checks come in the order of `ReplicaManager.alterReplicaLogDirs` in Apache Kafka. */
+/**
+ * Starts a move, and returns 0 or an error code. The checks come in the order of
+ * `ReplicaManager.alterReplicaLogDirs` in Apache Kafka.
+ */
 async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const { logs, nodeId } = broker
   const { topic: name, partition: index, path } = move
@@ -61,7 +64,8 @@ async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const dir = logs.dirs.find((candidate) => candidate.path === path && candidate.holdsPartitions)
   if (dir === undefined) return errorCodes.LOG_DIR_NOT_FOUND
   if (dir.failure !== null) return errorCodes.KAFKA_STORAGE_ERROR
-  // A replica may stay in a cordoned log dir, so a move out of it can still be cancelled.
+  // A cordoned log dir takes no new replicas (KIP-1066). The replica's current log dir is still a
+  // valid target, because that is how a move is cancelled.
   if (dir.isCordoned && logs.get(name, index)?.logDir !== path) {
     return errorCodes.INVALID_REPLICA_ASSIGNMENT
   }

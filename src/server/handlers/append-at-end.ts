@@ -18,6 +18,7 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
       resolveTopicName(authContext, request) === SCHEMAS_TOPIC &&
       authContext.access.has('CLUSTER_ACTION', 'CLUSTER')
     if (isRegistry) return authContext.serve(request)
+    // A writer epoch fences earlier writers, so it requires WRITE even without a batch.
     const isWrite = request.batch !== null || request.writerEpoch >= 0
     const errorCode =
       (isWrite ? authorizeNamedTopic(authContext, 'WRITE', request) : 0) ||

@@ -12,7 +12,7 @@ import type { Handler } from '../handler.ts'
 import { allowEveryone } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
 
-/** Names and versions of client software (KIP-511). */
+/** The valid form of a client software name or version (KIP-511). */
 const VALID_SOFTWARE_STRING = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 /**
@@ -60,8 +60,8 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
         .filter(([, range]) => range.max > 0 && (apiVersion >= 4 || range.min > 0))
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
-      // Report the cluster's finalized levels as they are, including a level that this node
-      // tolerates but does not list in `supportedFeatures`.
+      // Report the cluster's finalized levels as they are, including a level above the range in
+      // `supportedFeatures`: this node can run in such a cluster without implementing that level.
       finalizedFeatures: [...levels].map(([name, level]) => ({
         name,
         maxVersionLevel: level,

@@ -15,7 +15,7 @@ import type { Handler } from '../handler.ts'
 import { authorizeGroupRead, serveAuthorizedItems, topicAuthorizerFor } from '../authorization.ts'
 
 export const consumerGroupHandlers: readonly Handler[] = [
-  // A member joins, stays, learns its partitions, or leaves.
+  // A member joins the group, keeps its session alive, receives its assignment, or leaves.
   defineHandler(ConsumerGroupHeartbeatApi, {
     estimateResponseElements: skipMemoryReservation,
     authorize(request, { access, serve, refuse }) {

@@ -33,7 +33,7 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
     const topics: Array<{ name: string; partitions: LocalDeletion[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
       const partitions = await yielder.map([...offsets], ([partitionIndex, offset]) =>
-        deleteUpTo(broker, name, partitionIndex, offset, authorizeTopic),
+        deleteOnLeader(broker, name, partitionIndex, offset, authorizeTopic),
       )
       topics.push({ name, partitions })
     }
@@ -70,8 +70,8 @@ async function awaitFollowers(
 }
 
 /**
- * Topic → partition → offset. As in Kafka, only the last entry for a partition counts, because each
- * costs a disk write.
+ * Topic → partition → offset. As in Kafka, only the last entry for a partition is used, because
+ * each deletion costs a disk write.
  */
 function offsetsByTopic({ topics }: Request): Map<string, Map<number, number>> {
   const byTopic = new Map<string, Map<number, number>>()
@@ -83,7 +83,7 @@ function offsetsByTopic({ topics }: Request): Map<string, Map<number, number>> {
   return byTopic
 }
 
-async function deleteUpTo(
+async function deleteOnLeader(
   broker: Broker,
   name: string,
   partitionIndex: number,
@@ -105,6 +105,7 @@ async function deleteUpTo(
   if (typeof partitionOrError === 'number') return refuse(partitionOrError)
   const { cleanupCompact, cleanupDelete } = partitionOrError.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
+  // A new or possibly stale leader's high watermark may be too low, so the client must retry.
   if (
     partitionOrError.isHighWatermarkUnconfirmed &&
     (offset === HIGH_WATERMARK || offset > partitionOrError.highWatermark)

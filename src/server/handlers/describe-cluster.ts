@@ -18,9 +18,9 @@ const BROKERS = 1
 const CONTROLLERS = 2
 /** The first version in which a client can choose the endpoint type. */
 const ENDPOINT_TYPES_SINCE = 1
-const UNKNOWN = -1
+const NO_CONTROLLER_ID = -1
 
-/** For the listeners of brokers. */
+/** The handler on broker listeners: lists the brokers. */
 export const describeCluster = defineHandler(DescribeClusterApi, {
   authorize: async (request, { access, serve }) =>
     withClusterOperations(access, await serve(request)),
@@ -43,7 +43,7 @@ export const describeCluster = defineHandler(DescribeClusterApi, {
   },
 })
 
-/** For the listeners of controllers: the controllers that have registered. */
+/** The handler on controller listeners: lists the registered controllers. */
 export const describeControllers = defineHandler(DescribeClusterApi, {
   async authorize(request, { access, serve, refuse }) {
     const errorCode = access.check('ALTER', 'CLUSTER')
@@ -67,7 +67,7 @@ export const describeControllers = defineHandler(DescribeClusterApi, {
       services,
       request,
       controllers,
-      isLoading ? UNKNOWN : (leaderId ?? UNKNOWN),
+      isLoading ? NO_CONTROLLER_ID : (leaderId ?? NO_CONTROLLER_ID),
     )
   },
 })
@@ -80,8 +80,10 @@ function validateEndpointType(
   servedType: number,
 ): Response | null {
   if (endpointType === servedType) return null
-  const isKnown = endpointType === BROKERS || endpointType === CONTROLLERS
-  const code = isKnown ? errorCodes.MISMATCHED_ENDPOINT_TYPE : errorCodes.UNSUPPORTED_ENDPOINT_TYPE
+  const isValidType = endpointType === BROKERS || endpointType === CONTROLLERS
+  const code = isValidType
+    ? errorCodes.MISMATCHED_ENDPOINT_TYPE
+    : errorCodes.UNSUPPORTED_ENDPOINT_TYPE
   const role = servedType === BROKERS ? 'broker' : 'controller'
   return {
     errorCode: apiVersion < ENDPOINT_TYPES_SINCE ? errorCodes.INVALID_REQUEST : code,
@@ -95,14 +97,16 @@ function buildResponse(
   { clusterId }: NodeServices,
   { endpointType, includeClusterAuthorizedOperations }: Request,
   nodes: Response['brokers'],
-  leader: number,
+  activeControllerId: number,
 ): Response {
   return {
     errorCode: errorCodes.NONE,
     endpointType,
     clusterId,
     // Name the controller only if the response also has its address.
-    controllerId: nodes.some(({ brokerId }) => brokerId === leader) ? leader : UNKNOWN,
+    controllerId: nodes.some(({ brokerId }) => brokerId === activeControllerId)
+      ? activeControllerId
+      : NO_CONTROLLER_ID,
     brokers: nodes,
     ...(includeClusterAuthorizedOperations
       ? { clusterAuthorizedOperations: ALL_CLUSTER_OPERATIONS }

@@ -27,6 +27,7 @@ type Request = Decoded<typeof DescribeConfigsRequest>
 type Resource = Request['resources'][number]
 type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 
+/** The estimated array elements in the response for all configs of one broker. */
 const BROKER_CONFIG_ELEMENTS = 500
 
 export const describeConfigs = defineHandler(DescribeConfigsApi, {
@@ -56,7 +57,7 @@ function estimateElements({ resourceType, configurationKeys }: Resource): number
   const { BROKER, BROKER_LOGGER } = configResourceTypes
   const isBrokerResource = resourceType === BROKER || resourceType === BROKER_LOGGER
   const allKeysEstimate = isBrokerResource ? BROKER_CONFIG_ELEMENTS : TOPIC_CONFIG_ELEMENTS
-  // Each key may come with a synonym.
+  // One element for the resource, and two for each key: its entry and a synonym.
   return configurationKeys?.length
     ? Math.min(allKeysEstimate, 1 + 2 * configurationKeys.length)
     : allKeysEstimate

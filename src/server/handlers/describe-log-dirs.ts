@@ -30,8 +30,8 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
     const uncreated = await ensureRequestedLogs(broker, requested)
     const isRequested = ({ topic, partition }: TopicPartition): boolean =>
       requested === null || requested.get(topic)?.has(partition) === true
-    // Take all lists without yielding, so that a replica whose move between log dirs is just
-    // completing appears as either a current or a future log.
+    // List current and future logs without an `await` in between, so that a replica whose move
+    // between log dirs is just completing appears as either a current or a future log.
     const replicaLogs = [
       ...broker.logs.list(),
       ...broker.logs.moves.futures(),
@@ -98,8 +98,8 @@ async function ensureRequestedLogs(
  * Opens a replica, and creates its log if necessary. Returns false if that is impossible.
  *
  * Checks the latest metadata first, for two reasons. A log created for a removed replica would
- * never be deleted. And an empty log created for a replica whose log dir was lost would be taken
- * for the original, and could be elected leader.
+ * never be deleted. And an empty log created for a replica whose log dir was lost would be mistaken
+ * for the original replica, and could be elected leader.
  */
 export async function ensureReplicaLog(
   broker: Broker,

@@ -30,7 +30,8 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
     const seen = new TopicPartitionSet()
     for (const { name, partitionIndexes } of request.topics) {
       const partitions = await yielder.map(partitionIndexes, (index) => {
-        // Refuse duplicates, because a partition may have a hundred thousand producers.
+        // Reject duplicate partitions, which would multiply the size of the response: a partition
+        // may have a hundred thousand producers.
         if (!seen.add(name, index)) return errorResponse(index, errorCodes.INVALID_REQUEST)
         // Also serve topics that are being restored from a backup, because admin tools query every
         // topic that DescribeTopicPartitions lists.
@@ -59,6 +60,8 @@ function describePartition(
   partitionIndex: number,
 ): PartitionResponse {
   if (typeof partitionOrError === 'number') return errorResponse(partitionIndex, partitionOrError)
+  // Neither the followers nor the controller have confirmed this leader recently, so it may be
+  // stale.
   if (partitionOrError.isLeaseExpired)
     return errorResponse(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
   const activeProducers = partitionOrError.log

@@ -1,6 +1,6 @@
 /**
- * DescribeTopicPartitions (75): describes topics with pagination, with the eligible leader replicas
- * (KIP-966).
+ * DescribeTopicPartitions (75): a paginated description of topics, including the eligible leader
+ * replicas (KIP-966).
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
@@ -55,7 +55,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
       Math.max(1, request.responsePartitionLimit),
     )
     const topics: TopicResponse[] = []
-    for (const name of namesOf(image, request)) {
+    for (const name of topicNamesFromCursor(image, request)) {
       const authorizationError = authorizeTopic?.(name) ?? 0
       if (authorizationError !== 0) {
         // When listing all topics, skip an unauthorized topic, so that not even the cursor reveals
@@ -81,23 +81,26 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
   },
 })
 
-/** The topics asked for, or all, in order of their names, from the cursor on. */
-function namesOf(image: MetadataImage, { topics, cursor }: Request): readonly string[] {
+/** The sorted names of the requested topics, or of all topics, starting at the cursor. */
+function topicNamesFromCursor(
+  image: MetadataImage,
+  { topics, cursor }: Request,
+): readonly string[] {
   const names =
-    topics.length > 0 ? [...new Set(topics.map(({ name }) => name))].sort() : allNamesOf(image)
+    topics.length > 0 ? [...new Set(topics.map(({ name }) => name))].sort() : allTopicNames(image)
   return cursor === null ? names : names.filter((name) => name >= cursor.topicName)
 }
 
 /** Caches the sorted topic names per metadata image, because every page of a listing needs them. */
 const sortedNames = new WeakMap<MetadataImage['topics'], readonly string[]>()
 
-function allNamesOf({ topics }: MetadataImage): readonly string[] {
+function allTopicNames({ topics }: MetadataImage): readonly string[] {
   const names = sortedNames.get(topics) ?? Array.from(topics, ({ name }) => name).sort()
   sortedNames.set(topics, names)
   return names
 }
 
-/** A cursor must lie in one of the topics asked for. */
+/** Returns 0 if the cursor is absent or valid. It must point into one of the requested topics. */
 function validateCursor({ topics, cursor }: Request): number {
   if (cursor === null) return 0
   const isRequested = topics.length === 0 || topics.some(({ name }) => name === cursor.topicName)

@@ -18,7 +18,8 @@ import { defineHandler } from '../handler.ts'
 import { isBackupArchiver, topicAuthorizerFor } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
-const AS_CONSUMER = { replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 } }
+/** The request fields that make a Fetch a consumer's. */
+const CONSUMER_REPLICA_FIELDS = { replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 } }
 
 export const fetch = defineHandler(FetchApi, {
   longPollMaxWaitMs: ({ maxWaitMs }) => maxWaitMs,
@@ -26,6 +27,8 @@ export const fetch = defineHandler(FetchApi, {
   authorize(request, authContext) {
     const { access, apiVersion, serve } = authContext
     if (fetchingReplica(request, apiVersion) === null) {
+      // The backup archiver, which copies logs to the backup storage, needs no topic ACLs. Nor does
+      // a broker that only asks for log end offsets (see `logEndProbeStrategy`).
       if (isBackupArchiver(authContext)) return serve(request)
       if (isProbeOnlyFetch(request) && access.has('CLUSTER_ACTION', 'CLUSTER'))
         return serve(request)
@@ -36,7 +39,9 @@ export const fetch = defineHandler(FetchApi, {
     // Without CLUSTER_ACTION, treat the sender as a consumer, because a follower's fetch session
     // can evict other sessions from the cache.
     const isReplica = access.may('CLUSTER_ACTION', 'CLUSTER')
-    return serve(isReplica ? request : { ...request, ...AS_CONSUMER }, { authorizeTopic })
+    return serve(isReplica ? request : { ...request, ...CONSUMER_REPLICA_FIELDS }, {
+      authorizeTopic,
+    })
   },
   handle(broker: Broker, request, context) {
     const isThrottled = context.quotaBytesMax === 0
@@ -74,7 +79,7 @@ export const fetch = defineHandler(FetchApi, {
     const nonFollowerStrategy = requestedTargets.some(isLogEndProbe)
       ? logEndProbeStrategy
       : consumerStrategy
-    const state = {
+    const fetchState = {
       broker,
       request,
       context,
@@ -89,21 +94,21 @@ export const fetch = defineHandler(FetchApi, {
       hasWaited: false,
       confirmDeadlineMs: null,
     }
-    return readPartitionsFrom(state, 0)
+    return readPartitionsFrom(fetchState, 0)
   },
 })
 
 /**
- * Serves log end probes. A newly elected leader that may have lost records sends them to the other
- * replicas, to compare logs before it starts to lead. Any other partition in the request is read as
- * for a consumer.
+ * Serves log end probes: fetches at the maximum offset, which only ask where a replica's log ends.
+ * A newly elected leader that may have lost records sends them to the other replicas, to compare
+ * logs before it starts to lead. Any other partition in the request is read as for a consumer.
  */
 const logEndProbeStrategy: FetchStrategy = {
   ...consumerStrategy,
-  read: (state, read, partitionOrError) =>
+  read: (fetchState, read, partitionOrError) =>
     partitionOrError === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.target)
-      ? state.broker.partitions.answerLogEndProbe(read.target)
-      : consumerStrategy.read(state, read, partitionOrError),
+      ? fetchState.broker.partitions.answerLogEndProbe(read.target)
+      : consumerStrategy.read(fetchState, read, partitionOrError),
 }
 
 /**
@@ -127,8 +132,9 @@ function sessionInvalidationKey(
   follower: FetchingReplica | null,
 ): unknown[] {
   const { acls, cluster } = broker.image()
-  // Without the controller lease, which a recent heartbeat grants, this broker may be a stale
-  // leader at any moment. A fresh `{}` never compares equal, so every partition is then read again.
+  // The controller lease is a recent heartbeat response which says that this broker is not fenced.
+  // Without it this broker may be a stale leader at any moment. A fresh `{}` never compares equal,
+  // so every partition is then read again.
   const fetcherInputs =
     follower === null
       ? [request.rackId, request.isolationLevel, broker.partitions.hasControllerLease || {}]

@@ -76,6 +76,8 @@ async function lookUpCoordinator(
   const partition = image.topics.byName(topic)?.partitions[coordinator.partitionFor(key)]
   const node = partition === undefined ? undefined : image.cluster.broker(partition.leader)
   const endpoint = node === undefined || node.fenced ? undefined : endpointOf(node, listenerName)
+  // Do not send clients to a broker to which our connection has just broken, nor to this broker if
+  // it may have been replaced as the coordinator.
   if (
     node === undefined ||
     endpoint === undefined ||

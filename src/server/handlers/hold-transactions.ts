@@ -26,7 +26,7 @@ export const holdTransactions = defineHandler(HoldTransactionsApi, {
     const { hold } = broker.transactions.options
     if (request.holdMs > 0) {
       hold.begin(request.holdMs)
-      await awaitCommits(broker, request)
+      await awaitReplication(broker, request)
     }
     const partitions = await new Yielder(turns).map(request.partitions, (requested) =>
       highWatermarkOf(broker, requested),
@@ -37,26 +37,27 @@ export const holdTransactions = defineHandler(HoldTransactionsApi, {
 })
 
 /**
- * Waits until the records that were appended before the pause are committed, because they would
- * otherwise advance the high watermark during the pause.
+ * Waits until the records that were appended before the pause are replicated to the ISR, because
+ * they would otherwise advance the high watermark during the pause.
  */
-function awaitCommits(broker: Broker, { partitions, holdMs }: Request): Promise<void> {
-  const pending = new PendingAcks()
+function awaitReplication(broker: Broker, { partitions, holdMs }: Request): Promise<void> {
+  const pendingAcks = new PendingAcks()
   for (const { partitionIndex } of partitions) {
     const partition = findPartition(broker, TOPIC, partitionIndex)
     if (typeof partition === 'number' || partition instanceof Promise) continue
     const offsetEnd = partition.log.logEnd
     if (offsetEnd > partition.highWatermark) {
-      pending.add({ partition, acks: -1, offsetEnd, done() {} })
+      pendingAcks.add({ partition, acks: -1, offsetEnd, done() {} })
     }
   }
-  return pending.waitForAll(broker.io.clock, Math.min(holdMs, HOLD_MS_MAX))
+  return pendingAcks.waitForAll(broker.io.clock, Math.min(holdMs, HOLD_MS_MAX))
 }
 
 async function highWatermarkOf(broker: Broker, requested: Request['partitions'][number]) {
   const { partitionIndex, currentLeaderEpoch } = requested
   const partitionOrError = await findLeaderAfterRecovery(broker, TOPIC, partitionIndex, undefined)
   if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
+  // A new or possibly stale leader's high watermark may be too low, so the caller must retry.
   const errorCode =
     partitionOrError.checkLeaderEpoch(currentLeaderEpoch) ||
     (partitionOrError.isHighWatermarkUnconfirmed

@@ -1,4 +1,7 @@
-/** Which handlers each kind of listener serves. What is not listed is not advertised there. */
+/**
+ * The handlers for each kind of listener. ApiVersions advertises only the APIs in the listener's
+ * list.
+ */
 import type { Handler } from '../handler.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 import { alterConfigs, controllerConfigHandlers, incrementalAlterConfigs } from './alter-configs.ts'
@@ -78,7 +81,7 @@ export const handlers = brokerHandlerList([
 ])
 
 /** The APIs that brokers may forward to the controller in an Envelope. */
-const forwardable = [
+const forwardableHandlers = [
   ...controllerBoundHandlers,
   ...controllerConfigHandlers,
   ...quorumAdminHandlers,
@@ -86,13 +89,17 @@ const forwardable = [
 
 export const controllerHandlers = sortByApiKey<ControllerServices>([
   ...commonHandlers,
-  ...forwardable,
-  envelope(forwardable),
+  ...forwardableHandlers,
+  envelope(forwardableHandlers),
   ...interNodeHandlers,
   ...quorumHandlers,
   describeControllers,
 ])
 
+/**
+ * Sorts the handlers, and adds support for private APIs that older Highwater releases tunnel
+ * through Kafka APIs.
+ */
 function brokerHandlerList(list: readonly Handler[]): readonly Handler[] {
   return sortByApiKey(withLegacyEncodings(list))
 }

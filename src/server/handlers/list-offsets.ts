@@ -35,7 +35,7 @@ const EARLIEST_PENDING_UPLOAD = -6
 const { EXPIRED_END } = offsetTimestamps
 const READ_COMMITTED = 1
 /** The replica id that consumers send. */
-const CONSUMER = -1
+const CONSUMER_REPLICA_ID = -1
 
 /** The first version with OFFSET_NOT_AVAILABLE. Older clients get LEADER_NOT_AVAILABLE. */
 const NOT_AVAILABLE_SINCE = 5
@@ -54,12 +54,13 @@ const MIN_VERSION_BY_TIMESTAMP: ReadonlyMap<number, number> = new Map([
 export const listOffsets = defineHandler(ListOffsetsApi, {
   sharesResponses: true,
   authorize: authorizeEachTopic((authContext) =>
+    // The backup archiver, which copies logs to the backup storage, needs no topic ACLs.
     isBackupArchiver(authContext) ? () => 0 : topicAuthorizerFor(authContext, 'DESCRIBE'),
   ),
-  handle: listAll,
+  handle: handleListOffsets,
 })
 
-async function listAll(
+async function handleListOffsets(
   broker: Broker,
   request: Request,
   context: RequestContext,
@@ -73,14 +74,14 @@ async function listAll(
       // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
       if (!seen.add(name, partitionIndex))
         return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
-      return listPartition(broker, request, context, name, requested)
+      return listOffsetOfPartition(broker, request, context, name, requested)
     })
     topics.push({ name, partitions: responses })
   }
   return { topics }
 }
 
-function listPartition(
+function listOffsetOfPartition(
   broker: Broker,
   request: Request,
   context: RequestContext,
@@ -93,6 +94,8 @@ function listPartition(
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
   const visibility = visibilityOf(request)
+  // If the result depends on the high watermark, wait briefly for a new leader's high watermark to
+  // catch up. Only replicas may query a partition that is being restored from a backup.
   const findForClient = needsHighWatermark(visibility, timestamp)
     ? findLeaderAfterRecovery
     : findPartition
@@ -119,6 +122,8 @@ function lookUpOffset(
   if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
   const epochError = partitionOrError.checkLeaderEpoch(requested.currentLeaderEpoch)
   if (epochError !== 0) return { partitionIndex, errorCode: epochError }
+  // A new or possibly stale leader's high watermark may be too low, and offsets must not appear to
+  // go backwards (KIP-207).
   if (partitionOrError.isHighWatermarkUnconfirmed && needsHighWatermark(visibility, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
     const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
@@ -129,8 +134,8 @@ function lookUpOffset(
     return { partitionIndex, errorCode: errorCodes.KAFKA_STORAGE_ERROR }
   }
   try {
-    const special = specialOffset(partitionOrError, timestamp, visibility)
-    if (special !== null) return { partitionIndex, errorCode: 0, ...special }
+    const sentinelResult = resolveSentinelTimestamp(partitionOrError, timestamp, visibility)
+    if (sentinelResult !== null) return { partitionIndex, errorCode: 0, ...sentinelResult }
   } catch (error) {
     return toStorageError(error)
   }
@@ -147,7 +152,7 @@ function lookUpOffset(
 type Visibility = 'committed' | 'uncommitted' | 'replica'
 
 function visibilityOf({ replicaId, isolationLevel }: Request): Visibility {
-  if (replicaId !== CONSUMER) return 'replica'
+  if (replicaId !== CONSUMER_REPLICA_ID) return 'replica'
   return isolationLevel === READ_COMMITTED ? 'committed' : 'uncommitted'
 }
 
@@ -162,7 +167,7 @@ const NOT_FOUND: TimestampAndOffset = { offset: -1, timestamp: -1, leaderEpoch: 
 /**
  * Resolves the sentinel timestamps that need no log search. Returns null for all other timestamps.
  */
-function specialOffset(
+function resolveSentinelTimestamp(
   partition: Partition,
   timestamp: number,
   visibility: Visibility,
@@ -201,10 +206,10 @@ async function searchByTimestamp(
   visibility: Visibility,
 ): Promise<TimestampAndOffset> {
   const { log } = partition
-  const found =
+  const match =
     timestamp === MAX_TIMESTAMP
       ? await log.offsetOfMaxTimestamp()
       : await log.offsetForTimestamp(timestamp)
-  if (found === null || found.offset >= visibleEndOffset(partition, visibility)) return NOT_FOUND
-  return { offset: found.offset, timestamp: found.timestampMs, leaderEpoch: found.leaderEpoch }
+  if (match === null || match.offset >= visibleEndOffset(partition, visibility)) return NOT_FOUND
+  return { offset: match.offset, timestamp: match.timestampMs, leaderEpoch: match.leaderEpoch }
 }

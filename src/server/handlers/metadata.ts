@@ -81,7 +81,7 @@ export const metadata = defineHandler(MetadataApi, {
         request,
         hasUnsupportedTopicIds
           ? MetadataApi.refuse(request, errorCodes.INVALID_REQUEST).topics
-          : topicsOf(broker, request, context, creationResults),
+          : topicResponsesOf(broker, request, context, creationResults),
       ),
       ...(request.includeClusterAuthorizedOperations
         ? { clusterAuthorizedOperations: ALL_CLUSTER_OPERATIONS }
@@ -105,7 +105,10 @@ function estimateResponseElements(
   return requested.length + Math.min(requestedPartitionCount, allElements)
 }
 
-/** Adds each topic's authorized operations if the client asked for them. */
+/**
+ * If the client asked for authorized operations, reports all operations for each topic. With an
+ * authorizer, {@link withAuthorizedOperations} then narrows them.
+ */
 function withTopicOperations(
   request: Request,
   topics: readonly TopicResponse[],
@@ -130,15 +133,15 @@ function topicsToAutoCreate(broker: Broker, request: Request): Set<string> {
   return missing
 }
 
-function topicsOf(
+function topicResponsesOf(
   broker: Broker,
   { topics: requested }: Request,
   { apiVersion, authorizeTopic = () => 0 }: RequestContext,
   creationResults: ReadonlyMap<string, number>,
 ): TopicResponse[] {
   const image = broker.image()
-  const isAll = requested === null || (apiVersion === 0 && requested.length === 0)
-  if (isAll) {
+  const isAllTopics = requested === null || (apiVersion === 0 && requested.length === 0)
+  if (isAllTopics) {
     const visible = [...image.topics].filter(
       ({ name }) => !isRestoring(image.configs.ofTopic(name)) && authorizeTopic(name) === 0,
     )
@@ -151,8 +154,8 @@ function topicsOf(
     const key = byId ? topicId : `/${name}`
     if (responses.has(key)) continue
     const topic = byId ? image.topics.byId(topicId) : image.topics.byName(name ?? '')
-    const knownName = byId ? topic?.name : (name ?? '')
-    const authorizationError = knownName === undefined ? 0 : authorizeTopic(knownName)
+    const resolvedName = byId ? topic?.name : (name ?? '')
+    const authorizationError = resolvedName === undefined ? 0 : authorizeTopic(resolvedName)
     if (authorizationError !== 0)
       responses.set(key, topicError(authorizationError, byId ? null : name, topicId))
     else if (topic !== undefined) responses.set(key, topicResponse(broker, image, topic))
@@ -218,9 +221,9 @@ function partitionResponse(
  */
 export function describeAuthorizer(
   authContext: AuthorizationContext,
-  requestedPartitionCount: readonly unknown[],
+  requestedTopics: readonly unknown[],
 ): TopicAuthorizer {
-  if (requestedPartitionCount.length > 0) return topicAuthorizerFor(authContext, 'DESCRIBE')
+  if (requestedTopics.length > 0) return topicAuthorizerFor(authContext, 'DESCRIBE')
   return (name) =>
     authContext.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
 }

@@ -32,7 +32,10 @@ interface TopicWithPartitions extends TopicNameOrId {
 
 type GroupResponses = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
 
-/** OffsetFetch handles this many groups between two chances to yield to the event loop. */
+/**
+ * OffsetFetch handles groups in chunks of this size, and may yield to the event loop between
+ * chunks.
+ */
 const GROUPS_PER_CHUNK = 500
 /** From this version on, OffsetFetch asks for many groups. */
 const BATCHED_GROUPS_SINCE = 8
@@ -80,20 +83,20 @@ export const offsetHandlers: readonly Handler[] = [
       const { apiVersion } = context
       if (!Number.isSafeInteger(producerId))
         return TxnOffsetCommitApi.refuse(request, errorCodes.INVALID_PRODUCER_ID_MAPPING)
-      // Looking up the offsets in their partitions' logs may wait, so it must precede the
-      // verification of the transaction, which has to be current at the append.
+      // Look up the epochs of the offsets in their partitions' logs first, because that may wait.
+      // The transaction verification (KIP-890) must still be valid when the offsets are appended.
       const offsetEpochs = await lookUpTxnOffsetEpochs(broker.groups, request, context)
       const index = broker.groups.partitionFor(groupId)
       const partitionOrError = await findPartition(broker, { name: OFFSETS_TOPIC }, index)
       if (typeof partitionOrError === 'number')
         return TxnOffsetCommitApi.refuse(request, errorCodes.NOT_COORDINATOR)
-      const write = {
+      const transactionalWrite = {
         producer: { transactionalId, producerId, producerEpoch },
         partitions: [partitionOrError],
         addsPartitions: apiVersion >= ADDS_PARTITION_SINCE,
         retries: false,
       }
-      return broker.transactionVerifier.verify(write, async (verification) => {
+      return broker.transactionVerifier.verify(transactionalWrite, async (verification) => {
         const verificationError = verification.check(partitionOrError, request)
         if (verificationError !== 0)
           return TxnOffsetCommitApi.refuse(
@@ -219,9 +222,10 @@ export const offsetHandlers: readonly Handler[] = [
 ]
 
 /**
- * Maps a TxnOffsetCommit error to one that the client's API version handles. An unavailable
- * verification becomes COORDINATOR_LOAD_IN_PROGRESS, after which the client retries at the same
- * node (CoordinatorOperationExceptionHelper and KafkaApis in Apache Kafka).
+ * Maps a TxnOffsetCommit error to one that the client's API version handles. A transaction
+ * verification that got no response, or whose result is out of date, becomes
+ * COORDINATOR_LOAD_IN_PROGRESS, after which the client retries at the same node
+ * (CoordinatorOperationExceptionHelper and KafkaApis in Apache Kafka).
  */
 function downgradeErrorCode(errorCode: number, apiVersion: number): number {
   const { COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE } = errorCodes
@@ -234,8 +238,8 @@ function downgradeErrorCode(errorCode: number, apiVersion: number): number {
 }
 
 /**
- * Returns an authorization error for each topic without DESCRIBE if the request named the topics,
- * and otherwise omits such topics.
+ * Hides the offsets of topics on which the caller lacks DESCRIBE. Such a topic gets an
+ * authorization error if the request named it, and is otherwise omitted.
  */
 function filterAuthorizedOffsets<Topic extends TopicWithPartitions>(
   authContext: AuthorizationContext,
