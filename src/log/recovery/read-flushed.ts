@@ -1,6 +1,7 @@
 /**
  * Reads the batches below the recovery point, to rebuild the producer state, leader epochs and
- * indexes. Recovery uses it, and so does a truncation for the batches that it keeps.
+ * indexes. Recovery uses this module, and so does a truncation, for the batches that it keeps. The
+ * generator functions yield file reads (disk/steps.ts).
  *
  * Reading only the headers is enough if the offsets are contiguous, and if each producer's last
  * batch, which determines its next sequence number, has a valid CRC. Otherwise the segment has
@@ -23,7 +24,7 @@ const PRODUCERS_MAX = 1000
 
 export interface FlushedRange {
   readonly file: ReadableFile
-  /** The position of a batch below `offsetEnd`. */
+  /** The file position at which to start: the start of a batch below `offsetEnd`. */
   readonly from: number
   /** The size of the file, which may hold unflushed records after the flushed ones. */
   readonly end: number
@@ -31,9 +32,11 @@ export interface FlushedRange {
   readonly baseOffset: number
   /** All records below this offset were flushed, and a batch begins here. Infinity if unknown. */
   readonly offsetEnd: number
+  /** True if offsets may be missing between batches, as after compaction. */
   readonly mayHaveGaps: boolean
 }
 
+/** Where the flushed records of a segment end, and which of them are damaged. */
 export interface FlushedEnd {
   /**
    * The file position after the flushed records, at which the batch with `offsetEnd` begins if it
@@ -65,7 +68,7 @@ export function* scanFlushedBatches(
   if (range.offsetEnd <= baseOffset) {
     return { position: from, offsetEnd: baseOffset, damage: [], isEndMissing: false }
   }
-  if (!(yield* isRangeValid(range))) return yield* scanSkippingDamage(range, visit)
+  if (!(yield* isRangeUndamaged(range))) return yield* scanSkippingDamage(range, visit)
   const { position, offsetEnd } = yield* scanBatches(
     range,
     HEADERS_ONLY_ASYNC,
@@ -78,10 +81,10 @@ export function* scanFlushedBatches(
   return { position, offsetEnd, damage: [], isEndMissing: false }
 }
 
-function* isRangeValid(range: FlushedRange): ReadSteps<boolean> {
+function* isRangeUndamaged(range: FlushedRange): ReadSteps<boolean> {
   const lastBatches = new Map<number, BatchSpan>()
-  if (!(yield* isInOrder(range, lastBatches))) return false
-  if (lastBatches.size > PRODUCERS_MAX) return yield* areAllValid(range)
+  if (!(yield* areOffsetsInOrder(range, lastBatches))) return false
+  if (lastBatches.size > PRODUCERS_MAX) return yield* areAllCrcsValid(range)
   for (const span of lastBatches.values()) {
     if (!(yield* isBatchValid(range.file, span))) return false
   }
@@ -89,7 +92,7 @@ function* isRangeValid(range: FlushedRange): ReadSteps<boolean> {
 }
 
 /** Verifies the CRC of all flushed batches. Their offsets must already be known to be in order. */
-function* areAllValid({
+function* areAllCrcsValid({
   file,
   from,
   end,
@@ -112,37 +115,42 @@ function* isBatchValid(file: ReadableFile, span: BatchSpan): ReadSteps<boolean> 
  * producer's last batch in `lastBatches`, by producer id, for up to {@link PRODUCERS_MAX} + 1
  * producers.
  */
-function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchSpan>): ReadSteps<boolean> {
+function* areOffsetsInOrder(
+  range: FlushedRange,
+  lastBatches: Map<number, BatchSpan>,
+): ReadSteps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
   /** The offset where the next batch must begin; -1 allows any offset below `offsetEnd`. */
-  let expected = range.from === 0 ? baseOffset : -1
+  let expectedOffset = range.from === 0 ? baseOffset : -1
   let isOutOfOrder = false
-  let last = { position: 0, sizeBytes: 0 }
+  let lastBatch = { position: 0, sizeBytes: 0 }
   const { problem } = yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header, position) => {
     const isUnflushed = header.baseOffset >= offsetEnd
     // A gap that reaches past the flushed records may be a bit flip in a base offset. Leave that
     // decision to the full damage scan.
-    const isGap = mayHaveGaps && !isUnflushed
-    const follows = expected === -1 ? !isUnflushed : header.baseOffset === expected || isGap
-    isOutOfOrder = !follows && expected !== offsetEnd
+    const isGapAllowed = mayHaveGaps && !isUnflushed
+    const isExpectedOffset =
+      expectedOffset === -1 ? !isUnflushed : header.baseOffset === expectedOffset || isGapAllowed
+    isOutOfOrder = !isExpectedOffset && expectedOffset !== offsetEnd
     if (isOutOfOrder || isUnflushed) return false
-    expected = offsetEndOf(header)
-    last = { position, sizeBytes: header.sizeBytes }
-    const hasRoom = lastBatches.size <= PRODUCERS_MAX
+    expectedOffset = offsetEndOf(header)
+    lastBatch = { position, sizeBytes: header.sizeBytes }
+    const isWithinProducerLimit = lastBatches.size <= PRODUCERS_MAX
     // A bit flip that makes a producer id negative would hide that producer's batch, so track every
     // id except -1 (no producer).
-    if (header.producerId !== -1 && hasRoom) lastBatches.set(header.producerId, last)
+    if (header.producerId !== -1 && isWithinProducerLimit)
+      lastBatches.set(header.producerId, lastBatch)
     return true
   })
   if (isOutOfOrder) return false
-  if (expected === offsetEnd) {
-    if (problem === null || last.sizeBytes === 0) return true
+  if (expectedOffset === offsetEnd) {
+    if (problem === null || lastBatch.sizeBytes === 0) return true
     // The scan failed after the last flushed batch. Check that batch's CRC: if it is valid, only
     // the unflushed tail is torn; if not, its length field may be damaged.
-    return yield* isBatchValid(file, last)
+    return yield* isBatchValid(file, lastBatch)
   }
-  const mayEndHere = expected === -1 || offsetEnd === Infinity || mayHaveGaps
-  return problem === null && mayEndHere && expected < offsetEnd
+  const mayEndHere = expectedOffset === -1 || offsetEnd === Infinity || mayHaveGaps
+  return problem === null && mayEndHere && expectedOffset < offsetEnd
 }
 
 /**
@@ -151,43 +159,50 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchSpan>): R
 function* scanSkippingDamage(range: FlushedRange, visit: BatchCallback): ReadSteps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
-  let lastEnd = baseOffset
-  const whole = {
+  let lastOffsetEnd = baseOffset
+  const wholeSegment = {
     ...range,
-    // The damage scan treats this as the base offset of whatever follows the file. Give it no bound
-    // in a compacted log, where an unflushed last batch after a gap would look damaged.
+    // The damage scan takes this as the base offset of whatever follows the file, and so as an
+    // upper limit for its offsets. Pass no limit for a compacted log, where an unflushed last batch
+    // after an offset gap would look damaged.
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
   }
-  const found = yield* scanForDamage(whole, (header, at, buffer) => {
+  const allDamage = yield* scanForDamage(wholeSegment, (header, at, buffer) => {
     if (offsetEndOf(header) > offsetEnd) return
     position = at + header.sizeBytes
-    lastEnd = offsetEndOf(header)
+    lastOffsetEnd = offsetEndOf(header)
     if (at >= from) visit(header, at, buffer)
   })
-  const damage = found.filter((damaged) => damaged.offset < offsetEnd && damaged.position < end)
-  if (lastEnd === offsetEnd || position === end) {
-    return { position, offsetEnd: lastEnd, damage, isEndMissing: false }
+  const damage = allDamage.filter((damaged) => damaged.offset < offsetEnd && damaged.position < end)
+  if (lastOffsetEnd === offsetEnd || position === end) {
+    return { position, offsetEnd: lastOffsetEnd, damage, isEndMissing: false }
   }
-  const isGap = mayHaveGaps && damage.length === 0
-  const next = yield* findBatchAtOffset({ file, from: position, end, baseOffset }, offsetEnd, isGap)
-  if (next === null) return { position, offsetEnd: lastEnd, damage, isEndMissing: true }
-  return { position: next, offsetEnd, damage, isEndMissing: false }
+  const isGapAllowed = mayHaveGaps && damage.length === 0
+  const nextPosition = yield* findBatchAtOffset(
+    { file, from: position, end, baseOffset },
+    offsetEnd,
+    isGapAllowed,
+  )
+  if (nextPosition === null)
+    return { position, offsetEnd: lastOffsetEnd, damage, isEndMissing: true }
+  return { position: nextPosition, offsetEnd, damage, isEndMissing: false }
 }
 
 /**
- * Returns the position of the batch that begins at `offset`, or with `isGap`, of the first batch at
+ * Returns the position of the batch that begins at `offset`, or with `isGapAllowed`, of the first batch at
  * or after `offset`. Skips a preceding batch whose base offset is corrupt.
  */
 function* findBatchAtOffset(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,
   offset: number,
-  isGap: boolean,
+  isGapAllowed: boolean,
 ): ReadSteps<number | null> {
   for (let { from } = range; ;) {
     const position = yield* findNextBatch({ ...range, from, offsetMin: offset })
-    if (position === null || isGap) return position
+    if (position === null || isGapAllowed) return position
     const header = yield { file: range.file, position, sizeBytes: 8, inPageCache: false }
-    // A match right at the start is the damaged batch itself, with a flipped bit in its offset.
+    // Ignore a match at `range.from`: that is the damaged batch itself, with a flipped bit in its
+    // base offset.
     if (position > range.from && readInt64(header, 0) === offset) return position
     from = position + 1
   }

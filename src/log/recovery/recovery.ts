@@ -1,22 +1,6 @@
 /**
- * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
- *
- * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
- * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must
- * still do. Recovery fsyncs nothing.
- *
- * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
- * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
- * does. It differs from Kafka in two ways:
- *
- * - It trusts the batches below the recovery point, and reads only the necessary headers. It never
- *   truncates at "damage" (corrupt bytes below the recovery point): the log continues after the
- *   damage, and reading it returns `corrupt`. (Kafka deletes everything after it.)
- * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
- *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
- *   (Kafka reads the whole segment.)
- *
- * The files may hold anything, so the assertions here are only about what recovery does with them.
+ * Corrupt files are expected input. So the assertions here check only recovery's own invariants,
+ * never the contents of a file.
  */
 import { assert } from '../../base/index.ts'
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
@@ -47,9 +31,9 @@ import type { ReadSteps } from '../disk/steps.ts'
 const OFF_EVENT_LOOP = false
 
 /**
- * Recovery accepts a gap of this many offsets between two segments of a compacted log. An append
- * leaves such a gap when its offsets would overflow the segment's 32-bit relative offsets. A tail
- * that was lost in a crash is never this long.
+ * Recovery accepts a gap of at least this many offsets between two segments of a compacted log. An
+ * append leaves such a gap when its offsets would overflow the segment's 32-bit relative offsets. A
+ * tail that was lost in a crash is never this long.
  */
 const OFFSET_OVERFLOW_GAP = 2 ** 30
 
@@ -69,20 +53,20 @@ export interface RecoveryInput {
    */
   readonly isContiguous: boolean
   /**
-   * If set, the segments that recovery removes are moved to this `…-stray` directory instead of
-   * being deleted.
+   * If set, the segments that recovery removes are not deleted, but moved to this `…-stray`
+   * directory, where an operator can inspect them.
    */
   readonly strayDir: StrayDir | null
-  /** Called before any record is removed from the end. It may throw to prevent that. */
+  /** Called before any record is removed from the end. It may throw to prevent the truncation. */
   readonly beforeTruncate: (offset: number, reason: string) => void
   /** The checkpointed high watermark. */
   readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
   readonly producersFrom: number
   /**
-   * An fsync may have failed in the last process. The kernel then marks unwritten pages as clean,
-   * and no later fsync writes them ("fsyncgate"). So recovery must rewrite the batches that it
-   * keeps.
+   * An fsync may have failed in the previous process. The kernel then marks unwritten pages as
+   * clean, and no later fsync writes them ("fsyncgate"). So recovery must rewrite the batches that
+   * it keeps.
    */
   readonly mustRewriteBatches: boolean
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
@@ -93,7 +77,10 @@ export interface RecoveryInput {
 
 export interface Recovered {
   readonly outcome: RecoveryOutcome
-  /** Where the valid batches end. With wrong files, that may be below the log start. */
+  /**
+   * The offset after the last valid batch. The offset is below the log start offset if the segment
+   * files do not match the checkpoint.
+   */
   readonly logEnd: number
   /** Segments with damage in flushed records, which the caller must scan and reindex. */
   readonly damagedSegments: ReadonlySet<Segment>
@@ -125,12 +112,14 @@ class Recovery {
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
   /**
-   * The scan accepts a gap in any log if the next header confirms the offsets of the batch after
-   * the gap. After one such gap the log counts as compacted, whatever its policy is today.
+   * True once the scan has accepted an offset gap. It accepts one in any log if the batch after the
+   * gap ends where the next batch begins. From then on the log is treated as compacted, whatever
+   * its current `cleanup.policy` is.
    */
   #hasGaps = false
   /**
-   * The epoch of the last flushed batch, until the next batch confirms it: see `#trackLeaderEpoch`.
+   * A new leader epoch seen in the last flushed batch. It is held here until the next batch shows
+   * that it is no bit flip: see `#trackLeaderEpoch`.
    */
   #unconfirmedEpoch: EpochEntry | null = null
 
@@ -142,7 +131,7 @@ class Recovery {
 
   *run(): ReadSteps<RecoveryOutcome> {
     const log = this.#log
-    let first = this.#firstToVerify()
+    let first = this.#firstSegmentToVerify()
     yield* this.#replayOlderSegments(first)
     let offsetEnd = log.segments[first]?.baseOffset ?? log.ends.logStart
     for (let index = first; index < log.segments.length; index++) {
@@ -194,20 +183,23 @@ class Recovery {
 
   /**
    * The index of the segment that holds the last flushed record. Recovery starts there even if that
-   * segment has no unflushed records, because sealing it may have changed its indexes after the
+   * segment has no unflushed records, because the roll may have changed its indexes after the
    * flush.
    */
-  #firstToVerify(): number {
+  #firstSegmentToVerify(): number {
     const { recoveryPoint } = this.#input
-    const after = this.#log.segments.findIndex(({ baseOffset }) => baseOffset >= recoveryPoint)
-    if (after === -1) return this.#log.segments.length - 1
-    return Math.max(0, after - 1)
+    const firstUnflushed = this.#log.segments.findIndex(
+      ({ baseOffset }) => baseOffset >= recoveryPoint,
+    )
+    if (firstUnflushed === -1) return this.#log.segments.length - 1
+    return Math.max(0, firstUnflushed - 1)
   }
 
   /**
-   * True if the segment continues the previous one. A gap that compaction cannot have left means a
-   * lost tail, and recovery drops the later segments to avoid a hole. Without a checkpoint a gap is
-   * accepted: the topic may have been compacted in the past.
+   * True if the segment continues the previous one, which ends at `offsetEnd`. An offset gap that
+   * compaction cannot explain means that the previous segment lost its tail in a crash, and
+   * recovery then drops the later segments to avoid a hole. Without a checkpoint a gap is accepted:
+   * the topic may have been compacted in the past.
    */
   #continuesPrevious(segment: Segment, offsetEnd: number): boolean {
     const { hasCheckpoint, isContiguous, recoveryPoint } = this.#input
@@ -253,7 +245,10 @@ class Recovery {
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
-  /** Replays producers and epochs from flushed segments, as far as no snapshot covers them. */
+  /**
+   * Rebuilds the producer state and leader epochs from the flushed segments before index `first`.
+   * Skips the batches below `replayFrom`, which the snapshot and the epoch checkpoint cover.
+   */
   *#replayOlderSegments(first: number): ReadSteps<void> {
     const { fileSizes, replayFrom } = this.#input
     const log = this.#log
@@ -286,9 +281,9 @@ class Recovery {
     segment.sizeBytes = end
     let from = 0
     if (recoveryPoint > segment.baseOffset) {
-      const replayed = yield* positionOfOffset(this.#log, segment, replayFrom)
-      const indexed = yield* this.#truncateIndexesToRecoveryPoint(segment, end)
-      from = Math.min(replayed, indexed)
+      const replayPosition = yield* positionOfOffset(this.#log, segment, replayFrom)
+      const reindexPosition = yield* this.#truncateIndexesToRecoveryPoint(segment, end)
+      from = Math.min(replayPosition, reindexPosition)
     } else {
       segment.indexes.reset()
       yield* segment.truncateIndexesTo(segment.baseOffset, OFF_EVENT_LOOP)
@@ -303,6 +298,7 @@ class Recovery {
     assert(segment.sizeBytes <= end, 'a recovered segment claims only bytes that its file has')
     if (segment.sizeBytes === end) return scan.offsetEnd
     const isComplete = segmentAfter(this.#log, segment)?.baseOffset === scan.offsetEnd
+    // If the next segment begins where the valid batches end, no record is missing.
     if (isComplete) this.#trimTrailingBytes(segment, end)
     else this.#recordTornTail(segment, end, scan)
     return scan.offsetEnd
@@ -315,9 +311,9 @@ class Recovery {
   *#truncateIndexesToRecoveryPoint(segment: Segment, end: number): ReadSteps<number> {
     const offset = Math.min(this.#input.recoveryPoint, Number.MAX_SAFE_INTEGER)
     const position = yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
-    const ascends = yield* this.#indexesAscend(segment)
-    if (ascends && position === 0) return 0
-    if (ascends && position > 0 && position + BATCH_HEADER_SIZE <= end) {
+    const areIndexesAscending = yield* this.#areIndexesAscending(segment)
+    if (areIndexesAscending && position === 0) return 0
+    if (areIndexesAscending && position > 0 && position + BATCH_HEADER_SIZE <= end) {
       const bytes = yield {
         file: segment.log,
         position,
@@ -334,8 +330,11 @@ class Recovery {
     return yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
   }
 
-  /** A power loss may leave zeros or garbage in the unflushed part of an index. */
-  *#indexesAscend({ indexes }: Segment): ReadSteps<boolean> {
+  /**
+   * True if the entries of the offset and time indexes strictly ascend. A power loss may leave
+   * zeros or garbage in the unflushed part of an index.
+   */
+  *#areIndexesAscending({ indexes }: Segment): ReadSteps<boolean> {
     const { offsets: offsetIndex, times: timeIndex } = indexes
     const offsets = yield* offsetIndex.entries(OFF_EVENT_LOOP)
     const times = yield* timeIndex.entries(OFF_EVENT_LOOP)
@@ -352,31 +351,37 @@ class Recovery {
   /** Replays the batch headers up to the recovery point, and skips damaged ranges. */
   *#replayFlushedBatches(segment: Segment, from: number, end: number): ReadSteps<ScanResult> {
     const { recoveryPoint } = this.#input
-    const indexedFrom = segment.sizeBytes
+    const reindexPosition = segment.sizeBytes
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
-    const found = yield* scanFlushedBatches(range, (header, position, buffer) => {
+    const flushed = yield* scanFlushedBatches(range, (header, position, buffer) => {
       this.#applyBatch(header, buffer)
-      if (position >= indexedFrom) segment.indexBatch(header, position, this.#log.config)
+      if (position >= reindexPosition) segment.indexBatch(header, position, this.#log.config)
     })
-    this.#reportDamage(segment, found.damage)
-    const { position, offsetEnd } = found
+    this.#reportDamage(segment, flushed.damage)
+    const { position, offsetEnd } = flushed
     // If the last segment ends below the recovery point at a batch boundary, an older copy of the
-    // log was restored. If any other (sealed) segment does, it has lost records, unless compaction
-    // or retention has removed them.
-    const isSealed = segmentAfter(this.#log, segment) !== null
-    const isShort = offsetEnd < recoveryPoint && this.#log.ends.logStart < recoveryPoint
-    const isLost = found.isEndMissing || (isSealed && isShort && !range.mayHaveGaps)
+    // log was restored, which is not damage. If an inactive segment ends that early, it has lost
+    // records, unless compaction or retention has removed them.
+    const isInactive = segmentAfter(this.#log, segment) !== null
+    const endsBelowRecoveryPoint =
+      offsetEnd < recoveryPoint && this.#log.ends.logStart < recoveryPoint
+    const hasLostRecords =
+      flushed.isEndMissing || (isInactive && endsBelowRecoveryPoint && !range.mayHaveGaps)
     // Without a checkpoint there is no evidence that records are missing.
-    if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
+    if (!hasLostRecords || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
     // them, so that no new record gets their offsets. If the damage extends beyond the recovery
     // point, the valid batches after it are truncated like any other incomplete tail.
-    const tail = yield* findNextBatch({ ...range, from: position + 1, offsetMin: recoveryPoint })
-    segment.sizeBytes = tail ?? end
+    const tailPosition = yield* findNextBatch({
+      ...range,
+      from: position + 1,
+      offsetMin: recoveryPoint,
+    })
+    segment.sizeBytes = tailPosition ?? end
     this.damagedSegments.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
     this.endsInDamage = true
-    const problem = tail === null ? null : 'the batches before it are damaged'
+    const problem = tailPosition === null ? null : 'the batches before it are damaged'
     return { position: segment.sizeBytes, offsetEnd: recoveryPoint, problem }
   }
 
@@ -405,7 +410,7 @@ class Recovery {
     let previousEnd = offsetMin
     let staleReason: string | null = null
     const chunkBytes = Math.min(VERIFY_CHUNK_BYTES, end - from)
-    const rewriting = this.#input.mustRewriteBatches
+    const rewritingWindow = this.#input.mustRewriteBatches
       ? new RewritingWindow(file, end, chunkBytes)
       : undefined
     const scan = yield* scanBatches(
@@ -421,16 +426,18 @@ class Recovery {
         if (aborted !== null) segment.indexes.txns.add(aborted)
         return true
       },
-      rewriting,
+      rewritingWindow,
     )
-    rewriting?.rewriteUpTo(scan.position)
-    const isRewritten = rewriting === undefined || rewriting.rewrittenBytes === scan.position - from
+    rewritingWindow?.rewriteUpTo(scan.position)
+    const isRewritten =
+      rewritingWindow === undefined || rewritingWindow.rewrittenBytes === scan.position - from
     assert(isRewritten, 'recovery writes all batches again that a failed sync may have lost')
     const isIndexed = scan.position === from || segment.sizeBytes === scan.position
     assert(isIndexed, 'a recovered segment ends with its last verified batch')
     this.#verifiedBytes += scan.position - from
     if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
-      // The scan has shown that the log is compacted. Check the rejected batch again, knowing that.
+      // The scan has found an offset gap, so the log is compacted. Verify the rejected batch again,
+      // this time with gaps allowed.
       return yield* this.#verifyUnflushedBatches(segment, scan.position, end, scan.offsetEnd)
     }
     return { ...scan, problem: staleReason ?? scan.problem }
@@ -439,13 +446,16 @@ class Recovery {
   /**
    * Detects a truncated batch that a power loss brought back. Returns the reason, or null. Leader
    * epochs never decrease, so a batch is stale if its epoch is below that of the previous batch, or
-   * below an epoch that the checkpoint starts exactly at the recovery point.
+   * below an epoch whose start offset in the epoch checkpoint is exactly the recovery point.
    */
   #staleEpochReason({ leaderEpoch, baseOffset }: BatchHeader): string | null {
     const { recoveryPoint } = this.#input
     const { epochs } = this.#log
-    const hasBegun = epochs.endAt(recoveryPoint - 1) === recoveryPoint
-    const epochMin = Math.max(this.#epochMin, hasBegun ? epochs.epochAt(recoveryPoint) : -1)
+    const epochStartsAtRecoveryPoint = epochs.endAt(recoveryPoint - 1) === recoveryPoint
+    const epochMin = Math.max(
+      this.#epochMin,
+      epochStartsAtRecoveryPoint ? epochs.epochAt(recoveryPoint) : -1,
+    )
     if (leaderEpoch >= 0 && leaderEpoch < epochMin) {
       return `leader epoch ${leaderEpoch} at offset ${baseOffset}, behind epoch ${epochMin}`
     }
@@ -465,6 +475,7 @@ class Recovery {
     segment.cut()
   }
 
+  /** Records that the segment ends in an incomplete write, which the caller must truncate. */
   #recordTornTail(segment: Segment, end: number, scan: ScanResult): void {
     const reason = scan.problem ?? 'bytes behind the last batch'
     this.#input.beforeTruncate(scan.offsetEnd, reason)
@@ -520,8 +531,9 @@ class Recovery {
     const { name, producers } = this.#log
     const { producersFrom } = this.#input
     for (const { position, offset, offsetEnd, problem } of damage) {
-      const isUnknown = offsetEnd > producersFrom
-      if (isUnknown) producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
+      const affectsProducerState = offsetEnd > producersFrom
+      if (affectsProducerState)
+        producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
       const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
       this.#repairMessages.push(message)
       this.damagedSegments.add(segment)
@@ -531,7 +543,7 @@ class Recovery {
 
 function isStrictlyAscending<T>(entries: readonly T[], keyOf: (entry: T) => number): boolean {
   return entries.every((entry, index) => {
-    const before = entries[index - 1]
-    return before === undefined || keyOf(before) < keyOf(entry)
+    const previous = entries[index - 1]
+    return previous === undefined || keyOf(previous) < keyOf(entry)
   })
 }

@@ -5,13 +5,14 @@ import { findNextBatch } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runReadsAsync } from '../disk/steps.ts'
 
-const COPY_BYTES = 1024 * 1024
+const COPY_CHUNK_BYTES = 1024 * 1024
 
 /**
- * Preserves records that must leave a log although nobody asked to delete them: those that recovery
- * truncates from a log that may have been restored from a backup, and committed records that a
- * follower has to truncate. They go into a `…-stray` directory next to the partition's directory,
- * which the node never reads or deletes.
+ * Keeps a copy of records that are truncated although no user or retention policy deleted them:
+ * those that recovery truncates from a log that may have been restored from a backup, and committed
+ * records that a follower has to truncate. They go into a `…-stray` directory (Kafka's suffix for a
+ * directory that is no replica of the broker) next to the partition's directory. The node never
+ * reads or deletes that directory.
  */
 export class StrayDir {
   readonly #log: LogState
@@ -28,27 +29,27 @@ export class StrayDir {
   }
 
   /**
-   * Durably copies the bytes that are about to be truncated from a segment whose file ends at
-   * `end`, from the first batch with a matching CRC on. If there is no such batch, as after a torn
-   * write, copies nothing. Rejects with DiskError.
+   * Durably copies the tail of a segment that is about to be truncated: from the first batch with a
+   * valid CRC at or after `sizeBytes`, to the file's size `end`. If there is no such batch, as
+   * after a torn write, copies nothing. Rejects with DiskError.
    */
   async copyTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
     const position = await runReadsAsync(findNextBatch({ file, from, end, baseOffset }))
     if (position === null) return
     const { disk, writer, path: logDir } = this.#log.env
-    const buffer = Buffer.allocUnsafe(COPY_BYTES)
+    const buffer = Buffer.allocUnsafe(COPY_CHUNK_BYTES)
     await file.readAsync(buffer.subarray(0, BATCH_HEADER_SIZE), position)
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
     let directory = (this.#path ??= this.#createDirectory())
     await writer.whenWritten()
-    // A segment that was moved here may have the same name.
+    // A segment that was moved here may have the same name. In that case use a second directory.
     if (disk.exists(`${directory}/${name}`)) {
       directory = this.#createDirectory()
       await writer.whenWritten()
     }
     const copy = await disk.openAsync(`${directory}/${name}`, 'exclusive')
     try {
-      for (let at = position; at < end; at += COPY_BYTES) {
+      for (let at = position; at < end; at += COPY_CHUNK_BYTES) {
         const count = await file.readAsync(buffer, at)
         await copy.writeAsync([buffer.subarray(0, count)], at - position)
       }
@@ -60,7 +61,10 @@ export class StrayDir {
     await disk.syncDirectory(logDir)
   }
 
-  /** Durably copies batches into one segment, and returns its directory. Rejects with DiskError. */
+  /**
+   * Durably copies batches into one new segment file, and returns the stray directory's path.
+   * Rejects with DiskError.
+   */
   async copyBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
     const { disk, writer, path: logDir } = this.#log.env
     const directory = (this.#path ??= this.#createDirectory())
@@ -90,15 +94,15 @@ export class StrayDir {
   #createDirectory(): string {
     const { env, name } = this.#log
     const topicPartition = parsePartitionDirName(name) ?? { topic: name, partition: 0 }
-    const stray = suffixedDirName(
+    const dirName = suffixedDirName(
       topicPartition,
       env.entropy.randomBytes(16).toString('hex'),
       'stray',
     )
-    const path = `${env.path}/${stray}`
+    const path = `${env.path}/${dirName}`
     env.writer.makeDirectory(path)
     const message = `${name}: kept in ${path} what its log cannot hold: records that nobody has deleted`
-    env.addStray(stray, message)
+    env.addStray(dirName, message)
     return path
   }
 }

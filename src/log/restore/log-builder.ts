@@ -47,7 +47,7 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 export interface LogSpec {
   /** The name of its directory: `topic-partition`. */
   readonly name: string
-  /** Null writes no `partition.metadata`. */
+  /** If null, no `partition.metadata` file is written. */
   readonly topicId: Uuid | null
   readonly start: number
   readonly end: number
@@ -63,9 +63,11 @@ export interface LogSpec {
 const PENDING_ENTRIES_MAX = 64
 const NO_BYTES = Buffer.alloc(0)
 
-interface OpenSegment {
+/** The segment that is being written. */
+interface ActiveSegment {
   readonly baseOffset: number
   readonly index: IndexBuilder
+  /** The aborted transactions that are not yet written to the transaction index. */
   readonly aborted: AbortedTxn[]
   sizeBytes: number
   firstTimestampMs: number
@@ -85,7 +87,8 @@ export class LogBuilder {
   readonly #path: string
   readonly #epochs = new LeaderEpochs()
   readonly #producers = new Producers()
-  #segment: OpenSegment | null = null
+  #segment: ActiveSegment | null = null
+  /** The offset after the last batch added so far. */
   #offsetEnd: number
   #lastTimestampMs = -1
 
@@ -139,8 +142,8 @@ export class LogBuilder {
   }
 
   /**
-   * Adds whole batches whose checksums the caller has verified. Skips the batches below the log
-   * start offset, and those that {@link resume} found on disk.
+   * Appends complete batches whose checksums the caller has verified. Skips the batches below the
+   * log start offset, and those that {@link resume} found on disk.
    *
    * @throws LogError UNREADABLE if a batch overlaps the previous batch, or extends beyond
    *   `spec.end`
@@ -154,13 +157,13 @@ export class LogBuilder {
         from = to
         continue
       }
-      if (!this.#continuesLog(header)) {
+      if (!this.#hasValidOffsets(header)) {
         throw this.#unreadableError(
           `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, wanted one between ${this.#offsetEnd} and ${this.spec.end}`,
         )
       }
       if (this.#segment === null || !this.#fitsInSegment(this.#segment, header)) {
-        this.#write(bytes.subarray(from, header.position))
+        this.#writeBatches(bytes.subarray(from, header.position))
         from = header.position
         this.#segment = this.#roll(header)
       }
@@ -168,7 +171,7 @@ export class LogBuilder {
     }
     if (to < bytes.length)
       throw this.#unreadableError(`${bytes.length - to} bytes that are no batch`)
-    this.#write(bytes.subarray(from))
+    this.#writeBatches(bytes.subarray(from))
   }
 
   /**
@@ -178,7 +181,7 @@ export class LogBuilder {
   finish(): void {
     const { start, end, topicId } = this.spec
     if (this.#offsetEnd < end) this.append(this.#emptyFinalBatch())
-    this.#seal(this.#segment ?? this.#newSegment(start), end)
+    this.#finishSegment(this.#segment ?? this.#newSegment(start), end)
     this.#segment = null
     this.#producers.clear()
     this.#epochs.truncateFromStart(start)
@@ -214,25 +217,25 @@ export class LogBuilder {
    * bytes.
    */
   async #resumeSegment(file: DiskFile, baseOffset: number): Promise<number> {
-    let segment: OpenSegment | null = null
+    let segment: ActiveSegment | null = null
     for await (const bytes of validBatches(file)) {
       for (const header of wholeBatches(bytes)) {
-        const isInPlace =
+        const belongsInSegment =
           segment === null
             ? this.#startsSegment(baseOffset, header)
             : this.#fitsInSegment(segment, header)
-        if (!isInPlace || !this.#continuesLog(header)) return segment?.sizeBytes ?? 0
+        if (!belongsInSegment || !this.#hasValidOffsets(header)) return segment?.sizeBytes ?? 0
         segment ??= this.#segment = this.#roll(header)
         this.#applyBatch(segment, header, bytes)
       }
-      if (segment !== null) this.#writePending(segment)
+      if (segment !== null) this.#maybeWriteIndexes(segment)
     }
     return segment?.sizeBytes ?? 0
   }
 
   /**
-   * True if this builder would start a segment with this base offset for the batch. That proves
-   * that the previous segment lacks no batch.
+   * True if this builder would start a segment with this base offset for the batch. If so, no batch
+   * is missing at the end of the previous segment.
    */
   #startsSegment(baseOffset: number, header: BatchHeader): boolean {
     const needsNewSegment =
@@ -244,22 +247,23 @@ export class LogBuilder {
     )
   }
 
-  #continuesLog(header: BatchHeader): boolean {
+  /** True if the batch neither overlaps the previous batch nor extends beyond `spec.end`. */
+  #hasValidOffsets(header: BatchHeader): boolean {
     const { baseOffset } = header
     const offsetEnd = offsetEndOf(header)
     const overlaps = this.#segment !== null && baseOffset < this.#offsetEnd
     return !overlaps && offsetEnd > baseOffset && offsetEnd <= this.spec.end
   }
 
-  #unreadableError(found: string): LogError {
-    return new LogError('UNREADABLE', `Cannot restore ${this.#path}: found ${found}`)
+  #unreadableError(problem: string): LogError {
+    return new LogError('UNREADABLE', `Cannot restore ${this.#path}: found ${problem}`)
   }
 
   /**
    * Applies the roll rules of a normal append, so that retention later finds segments of the usual
    * size and age.
    */
-  #fitsInSegment(segment: OpenSegment, header: BatchHeader): boolean {
+  #fitsInSegment(segment: ActiveSegment, header: BatchHeader): boolean {
     const { segmentBytes, segmentMs } = this.spec.config
     const { baseOffset, sizeBytes, firstTimestampMs } = segment
     return (
@@ -278,18 +282,18 @@ export class LogBuilder {
     return fitsRelativeOffset ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
   }
 
-  #roll(header: BatchHeader): OpenSegment {
+  #roll(header: BatchHeader): ActiveSegment {
     const baseOffset = this.#baseOffsetFor(header)
-    if (this.#segment !== null) this.#seal(this.#segment, baseOffset)
+    if (this.#segment !== null) this.#finishSegment(this.#segment, baseOffset)
     return this.#newSegment(baseOffset)
   }
 
-  #newSegment(baseOffset: number): OpenSegment {
+  #newSegment(baseOffset: number): ActiveSegment {
     const index = new IndexBuilder(baseOffset, this.spec.config.indexIntervalBytes)
     return { baseOffset, index, aborted: [], sizeBytes: 0, firstTimestampMs: -1 }
   }
 
-  #applyBatch(segment: OpenSegment, header: BatchHeader, bytes: Buffer): void {
+  #applyBatch(segment: ActiveSegment, header: BatchHeader, bytes: Buffer): void {
     const { baseOffset, leaderEpoch, maxTimestamp } = header
     if (baseOffset > this.#offsetEnd) this.hasOffsetGaps = true
     if (leaderEpoch > this.#epochs.latest) this.#epochs.assign(leaderEpoch, baseOffset)
@@ -302,21 +306,22 @@ export class LogBuilder {
     this.#lastTimestampMs = maxTimestamp
   }
 
-  /** Writes batches that were applied already. */
-  #write(batches: Buffer): void {
+  /** Writes batches to the active segment's file. `#applyBatch` must have run for each. */
+  #writeBatches(batches: Buffer): void {
     const segment = this.#segment
     if (segment === null || batches.length === 0) return
     this.#appendToFile(offsetFileName(segment.baseOffset, LOG_SUFFIX), batches)
-    this.#writePending(segment)
+    this.#maybeWriteIndexes(segment)
   }
 
-  #writePending(segment: OpenSegment): void {
+  #maybeWriteIndexes(segment: ActiveSegment): void {
     this.#producers.onHighWatermark(this.#offsetEnd)
     const entries = segment.index.drainEntries(PENDING_ENTRIES_MAX)
     if (entries !== null) this.#writeIndexes(segment, entries)
   }
 
-  #seal(segment: OpenSegment, offsetEnd: number): void {
+  /** Writes the segment's remaining index entries, and a producer snapshot at `offsetEnd`. */
+  #finishSegment(segment: ActiveSegment, offsetEnd: number): void {
     if (segment.sizeBytes === 0)
       this.#appendToFile(offsetFileName(segment.baseOffset, LOG_SUFFIX), NO_BYTES)
     this.#writeIndexes(segment, segment.index.contents())
@@ -328,7 +333,7 @@ export class LogBuilder {
   }
 
   #writeIndexes(
-    { baseOffset, aborted }: OpenSegment,
+    { baseOffset, aborted }: ActiveSegment,
     { offsets, times }: Pick<IndexContents, 'offsets' | 'times'>,
   ): void {
     this.#appendToFile(
@@ -347,8 +352,8 @@ export class LogBuilder {
   }
 
   /**
-   * An empty batch at the last offset, such as compaction keeps. Without it, consumers and new
-   * replicas could not reach the log's end until the next record comes.
+   * Builds an empty batch at the log's last offset, like those that compaction retains. Without it,
+   * consumers and new replicas could not reach the log end offset until the next append.
    */
   #emptyFinalBatch(): Buffer {
     return buildEmptyBatch({
@@ -378,9 +383,9 @@ const CHUNK_BYTES = 4 * 1024 * 1024
 async function* validBatches(file: DiskFile): AsyncGenerator<Buffer> {
   const fileBytes = file.size()
   let position = 0
-  let wantedBytes = CHUNK_BYTES
+  let readSizeBytes = CHUNK_BYTES
   while (position < fileBytes) {
-    const buffer = Buffer.allocUnsafe(Math.min(wantedBytes, fileBytes - position))
+    const buffer = Buffer.allocUnsafe(Math.min(readSizeBytes, fileBytes - position))
     const chunk = buffer.subarray(0, await file.readAsync(buffer, position))
     let validBytes = 0
     let problem
@@ -388,9 +393,9 @@ async function* validBatches(file: DiskFile): AsyncGenerator<Buffer> {
       validBytes += readBatchHeader(chunk, validBytes).sizeBytes
     }
     if (validBytes > 0) yield chunk.subarray(0, validBytes)
-    if (problem.kind !== 'partial' || chunk.length < wantedBytes) return
+    if (problem.kind !== 'partial' || chunk.length < readSizeBytes) return
     position += validBytes
     // One batch may be larger than a chunk.
-    if (validBytes === 0) wantedBytes *= 2
+    if (validBytes === 0) readSizeBytes *= 2
   }
 }

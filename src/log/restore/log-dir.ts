@@ -33,8 +33,8 @@ export const BUILT_FILES: readonly string[] = [
 const CONCURRENT_SYNCS = 16
 
 /**
- * Finishes the logs, and writes the checkpoints and the marker of a clean shutdown. All is durable
- * when it resolves. Rejects with DiskError.
+ * Finishes the logs, and writes the checkpoints and the marker of a clean shutdown. Everything is
+ * durable when the promise resolves. Rejects with DiskError.
  */
 export async function finishLogDir(
   disk: Disk,
@@ -43,15 +43,22 @@ export async function finishLogDir(
 ): Promise<void> {
   // With all files written first, one commit of the file system's journal serves many fsyncs.
   for (const log of logs) log.finish()
-  const waiting = logs.values()
+  const unsyncedLogs = logs.values()
   const syncs = Array.from({ length: CONCURRENT_SYNCS }, async () => {
-    for (const log of waiting) await log.sync()
+    for (const log of unsyncedLogs) await log.sync()
   })
+  // Wait for all fsyncs to end before throwing the first error.
   await Promise.allSettled(syncs)
   await Promise.all(syncs)
 
-  const writeCheckpoint = (file: string, listed: readonly LogBuilder[], bound: 'start' | 'end') => {
-    const lines = listed.map(({ spec }) => `${spec.name.replace(/-(?=\d+$)/, ' ')} ${spec[bound]}`)
+  const writeCheckpoint = (
+    file: string,
+    includedLogs: readonly LogBuilder[],
+    bound: 'start' | 'end',
+  ) => {
+    const lines = includedLogs.map(
+      ({ spec }) => `${spec.name.replace(/-(?=\d+$)/, ' ')} ${spec[bound]}`,
+    )
     return writeDurably(disk, path, file, encodeCheckpoint(lines))
   }
   await writeCheckpoint(LOG_START_CHECKPOINT_FILE, logs, 'start')
@@ -64,7 +71,7 @@ export async function finishLogDir(
   await writeCleanShutdown(disk, path, -1)
 }
 
-/** @throws LogError UNREADABLE */
+/** @throws LogError UNREADABLE if the log dir has the marker file of a restore in progress */
 export function checkNoUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string): void {
   if (!disk.exists(`${path}/${RESTORING_MARKER_FILE}`)) return
   throw new LogError(

@@ -6,7 +6,7 @@ import type { TimestampOffset } from './time-index.ts'
 export interface IndexContents {
   readonly offsets: OffsetPosition[]
   readonly times: TimestampOffset[]
-  /** Where the batch of the last entry in `offsets` begins. */
+  /** The file position in the last entry of `offsets`; 0 if there is none. */
   readonly indexedPosition: number
 }
 
@@ -14,15 +14,15 @@ export class IndexBuilder {
   readonly #intervalBytes: number
   readonly #offsets: OffsetPosition[] = []
   readonly #times: TimestampOffset[] = []
-  #indexedPosition = 0
-  #positionEnd = 0
-  #largest: TimestampOffset
-  #indexedTimestampMs = -1
+  #lastIndexedPosition = 0
+  #lastBatchEndPosition = 0
+  #maxTimestampSoFar: TimestampOffset
+  #lastIndexedTimestampMs = -1
 
   /** @param intervalBytes `index.interval.bytes` */
   constructor(baseOffset: number, intervalBytes: number) {
     this.#intervalBytes = intervalBytes
-    this.#largest = { timestampMs: -1, offset: baseOffset }
+    this.#maxTimestampSoFar = { timestampMs: -1, offset: baseOffset }
   }
 
   /**
@@ -32,14 +32,15 @@ export class IndexBuilder {
   addBatch(header: BatchHeader, position: number): void {
     const offset = header.baseOffset + header.lastOffsetDelta
     const timestampMs = header.maxTimestamp
-    if (timestampMs > this.#largest.timestampMs) this.#largest = { timestampMs, offset }
-    const followsSkippedBytes = position > this.#positionEnd
-    if (followsSkippedBytes || position - this.#indexedPosition > this.#intervalBytes) {
+    if (timestampMs > this.#maxTimestampSoFar.timestampMs)
+      this.#maxTimestampSoFar = { timestampMs, offset }
+    const followsSkippedBytes = position > this.#lastBatchEndPosition
+    if (followsSkippedBytes || position - this.#lastIndexedPosition > this.#intervalBytes) {
       this.#offsets.push({ offset, position })
       this.#maybeAppendTimeEntry()
-      this.#indexedPosition = position
+      this.#lastIndexedPosition = position
     }
-    this.#positionEnd = position + header.sizeBytes
+    this.#lastBatchEndPosition = position + header.sizeBytes
   }
 
   /**
@@ -54,12 +55,16 @@ export class IndexBuilder {
   /** Adds the final time entry and returns the result. Call once. */
   contents(): IndexContents {
     this.#maybeAppendTimeEntry()
-    return { offsets: this.#offsets, times: this.#times, indexedPosition: this.#indexedPosition }
+    return {
+      offsets: this.#offsets,
+      times: this.#times,
+      indexedPosition: this.#lastIndexedPosition,
+    }
   }
 
   #maybeAppendTimeEntry(): void {
-    if (this.#largest.timestampMs <= this.#indexedTimestampMs) return
-    this.#times.push(this.#largest)
-    this.#indexedTimestampMs = this.#largest.timestampMs
+    if (this.#maxTimestampSoFar.timestampMs <= this.#lastIndexedTimestampMs) return
+    this.#times.push(this.#maxTimestampSoFar)
+    this.#lastIndexedTimestampMs = this.#maxTimestampSoFar.timestampMs
   }
 }

@@ -5,7 +5,8 @@
  * New entries are buffered in memory until {@link IndexFile.writePending}, so that an append to the
  * log costs one write and not three. Losing buffered entries is harmless: recovery rebuilds the
  * entries above the recovery point, and the recovery point advances only after they are written and
- * fsynced. The generator methods yield file reads (disk/steps.ts).
+ * fsynced. The generator methods yield file reads (disk/steps.ts), which may run on the event loop
+ * if `inPageCache` is true.
  */
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -17,22 +18,23 @@ import type { ReadStep, ReadSteps } from '../disk/steps.ts'
 const BLOCK_BYTES = 4096
 /** With this many entries buffered, {@link IndexFile.hasManyPending} becomes true. */
 const PENDING_MAX = 256
-const PENDING_MIN = 8
-const UNKNOWN = -1
+/** The initial capacity of the buffer, in entries. */
+const PENDING_CAPACITY_MIN = 8
+const UNKNOWN_COUNT = -1
 
 export class IndexFile {
   readonly #writer: DirWriter
   readonly #path: string
   readonly #entryBytes: number
   #lazyFile: LogFile | null = null
-  /** Entries in the file; {@link UNKNOWN} until the file is opened. */
-  #storedCount = UNKNOWN
+  /** Entries in the file; {@link UNKNOWN_COUNT} until the file is opened. */
+  #storedCount = UNKNOWN_COUNT
   #pending: Buffer | null = null
   #pendingCount = 0
-  #unsynced = false
+  #needsSync = false
   #lastSync: Promise<void> | null = null
   #isOnDisk = false
-  #isNew = false
+  #isNewlyCreated = false
   /** True if preallocated zeros, or the remains of a failed write, follow the last entry. */
   #hasTrailingBytes = false
 
@@ -42,13 +44,13 @@ export class IndexFile {
     this.#entryBytes = entryBytes
   }
 
-  /** Call {@link open} before anything that depends on what is in the file. */
+  /** The number of entries, in the file and pending. Valid only after {@link open}. */
   get count(): number {
     return this.#storedCount + this.#pendingCount
   }
 
   get isOpen(): boolean {
-    return this.#storedCount !== UNKNOWN
+    return this.#storedCount !== UNKNOWN_COUNT
   }
 
   /** True if the index is known to have neither entries nor a file. */
@@ -58,12 +60,12 @@ export class IndexFile {
 
   /** True if there is nothing to write or to fsync, and no fsync is running. */
   get isFullySynced(): boolean {
-    return this.#pendingCount === 0 && !this.#unsynced && this.#lastSync === null
+    return this.#pendingCount === 0 && !this.#needsSync && this.#lastSync === null
   }
 
-  /** See {@link getAndClearIsNew}. */
+  /** Like {@link getAndClearIsNew}, but does not clear the flag. */
   get isNew(): boolean {
-    return this.#isNew
+    return this.#isNewlyCreated
   }
 
   /** True if the caller should call {@link writePending}. */
@@ -73,18 +75,19 @@ export class IndexFile {
 
   /**
    * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
-   * segment: after an unclean shutdown a tail of zeros follows the last entry. The only valid entry
-   * of all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
+   * segment: after an unclean shutdown a tail of zeros follows the last entry. So trailing entries
+   * of all zeros are not counted. That can drop one valid entry (timestamp 0 at the base offset),
+   * which lookups by timestamp do not need.
    */
   *open(inPageCache: boolean): ReadSteps<void> {
     if (this.isOpen) return
     const sizeBytes = this.#file.size()
-    const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
-    let [low, high] = [0, wholeEntries]
-    if (wholeEntries > 0 && isZero(yield* this.#readStored(wholeEntries - 1, inPageCache))) {
+    const entrySlots = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
+    let [low, high] = [0, entrySlots]
+    if (entrySlots > 0 && isAllZeros(yield* this.#readStored(entrySlots - 1, inPageCache))) {
       while (low < high) {
         const middle = (low + high) >>> 1
-        if (isZero(yield* this.#readStored(middle, inPageCache))) high = middle
+        if (isAllZeros(yield* this.#readStored(middle, inPageCache))) high = middle
         else low = middle + 1
       }
     }
@@ -92,7 +95,7 @@ export class IndexFile {
     if (this.isOpen) return
     this.#storedCount = high
     this.#isOnDisk = sizeBytes !== null
-    this.#hasTrailingBytes = high < wholeEntries
+    this.#hasTrailingBytes = high < entrySlots
   }
 
   /** Declares that the index has no file yet, which saves {@link open} a `stat` call. */
@@ -112,19 +115,21 @@ export class IndexFile {
   }
 
   /**
-   * Marks the file for an fsync, or a power loss could bring removed entries back below the
-   * recovery point. This is needed even if there was nothing to remove: a killed process may have
-   * truncated the file without fsyncing it.
+   * Marks the file as needing an fsync. Otherwise a power loss could bring removed entries back
+   * below the recovery point. This is needed even if there was nothing to remove: a killed process
+   * may have truncated the file without fsyncing it.
    */
   #markUnsyncedAfterTruncation(): void {
-    this.#unsynced ||= this.#isOnDisk
+    this.#needsSync ||= this.#isOnDisk
   }
 
-  /** Reserves an entry and returns its bytes. The caller fills them at once. */
+  /** Reserves an entry and returns its bytes. The caller must fill them immediately. */
   add(): Buffer {
-    const needed = (this.#pendingCount + 1) * this.#entryBytes
-    if (this.#pending === null || this.#pending.length < needed) {
-      const larger = Buffer.alloc(Math.max(needed * 2, PENDING_MIN * this.#entryBytes))
+    const neededBytes = (this.#pendingCount + 1) * this.#entryBytes
+    if (this.#pending === null || this.#pending.length < neededBytes) {
+      const larger = Buffer.alloc(
+        Math.max(neededBytes * 2, PENDING_CAPACITY_MIN * this.#entryBytes),
+      )
       this.#pending?.copy(larger)
       this.#pending = larger
     }
@@ -147,7 +152,7 @@ export class IndexFile {
     this.#storedCount += this.#pendingCount
     this.#pending = null
     this.#pendingCount = 0
-    this.#unsynced = true
+    this.#needsSync = true
   }
 
   /**
@@ -158,14 +163,14 @@ export class IndexFile {
     this.writePending()
     this.#createIfMissing()
     this.#file.truncate(this.#storedCount * this.#entryBytes)
-    this.#unsynced ||= this.#hasTrailingBytes
+    this.#needsSync ||= this.#hasTrailingBytes
     this.#hasTrailingBytes = false
   }
 
   /** True if the file was created since the last call, so that the directory needs an fsync. */
   getAndClearIsNew(): boolean {
-    const isNew = this.#isNew
-    this.#isNew = false
+    const isNew = this.#isNewlyCreated
+    this.#isNewlyCreated = false
     return isNew
   }
 
@@ -173,14 +178,14 @@ export class IndexFile {
    * Makes the entries in the file durable. If nothing has changed, only waits for a running fsync.
    */
   async sync(): Promise<void> {
-    if (this.#unsynced) {
-      this.#unsynced = false
+    if (this.#needsSync) {
+      this.#needsSync = false
       const sync: Promise<void> = this.#file.sync().then(
         () => {
           if (this.#lastSync === sync) this.#lastSync = null
         },
         (error: unknown) => {
-          this.#unsynced = true
+          this.#needsSync = true
           throw error
         },
       )
@@ -205,7 +210,7 @@ export class IndexFile {
   *readAll(inPageCache: boolean): ReadSteps<Buffer> {
     yield* this.open(inPageCache)
     if (this.#storedCount === 0) return Buffer.alloc(0)
-    const bytes = yield this.#read(0, this.#storedCount, inPageCache)
+    const bytes = yield this.#readRequest(0, this.#storedCount, inPageCache)
     return bytes.subarray(0, bytes.length - (bytes.length % this.#entryBytes))
   }
 
@@ -239,7 +244,7 @@ export class IndexFile {
       else high = middle
     }
     if (low === high) return low
-    const block = yield this.#read(low, high - low, inPageCache)
+    const block = yield this.#readRequest(low, high - low, inPageCache)
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
@@ -251,9 +256,9 @@ export class IndexFile {
     this.#storedCount = other.#storedCount
     this.#pending = other.#pending === null ? null : Buffer.from(other.#pending)
     this.#pendingCount = other.#pendingCount
-    this.#unsynced = other.#unsynced
+    this.#needsSync = other.#needsSync
     this.#isOnDisk = other.#isOnDisk
-    this.#isNew = other.#isNew
+    this.#isNewlyCreated = other.#isNewlyCreated
     this.#hasTrailingBytes = other.#hasTrailingBytes
   }
 
@@ -275,16 +280,17 @@ export class IndexFile {
     if (this.#isOnDisk) return
     this.#file.create()
     this.#isOnDisk = true
-    this.#isNew = true
+    this.#isNewlyCreated = true
   }
 
   *#readStored(index: number, inPageCache: boolean): ReadSteps<Buffer> {
-    const bytes = yield this.#read(index, 1, inPageCache)
-    // If another program has shortened the file, return zeros. The caller's check rejects them.
+    const bytes = yield this.#readRequest(index, 1, inPageCache)
+    // If another program has shortened the file, return zeros. Callers verify an entry against the
+    // log, and so reject it.
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
   }
 
-  #read(index: number, count: number, inPageCache: boolean): ReadStep {
+  #readRequest(index: number, count: number, inPageCache: boolean): ReadStep {
     const position = index * this.#entryBytes
     return { file: this.#file, position, sizeBytes: count * this.#entryBytes, inPageCache }
   }
@@ -306,7 +312,7 @@ function countUpTo(
   return low
 }
 
-function isZero(bytes: Buffer): boolean {
+function isAllZeros(bytes: Buffer): boolean {
   return bytes.every((byte) => byte === 0)
 }
 

@@ -2,8 +2,11 @@
  * `N.index`: the sparse offset index of the segment with base offset N, which maps offsets to file
  * positions. Entries of 8 bytes: offset relative to N, position in the `.log` file, both int32
  * (org.apache.kafka.storage.internals.log.OffsetIndex). An entry holds the last offset of an append
- * and the position where that append begins. Highwater indexes single batches; an append of a Kafka
- * follower may span several.
+ * and the position where that append begins. In Highwater an entry refers to one batch; in an index
+ * written by a Kafka follower it may cover several.
+ *
+ * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * `inPageCache` is true.
  */
 import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
@@ -11,8 +14,8 @@ import type { ReadSteps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 8
 /**
- * An index with entries further apart than this is treated as corrupt. A few megabytes are normal,
- * because Kafka's followers add one entry per fetch.
+ * An index whose entries are more than this many log bytes apart is treated as corrupt. A few
+ * megabytes are normal, because Kafka's followers add one entry per fetch.
  */
 export const ENTRY_DISTANCE_BYTES_MAX = 16 * 1024 * 1024
 

@@ -23,19 +23,21 @@ export interface ScanRange extends Partial<WalkContext> {
   readonly file: ReadableFile
   readonly from: number
   readonly end: number
-  /** Base offset of the segment, and the default of `offsetMin`. */
+  /**
+   * The segment's base offset. Also the default of `offsetMin`, the first batch's lowest offset.
+   */
   readonly baseOffset: number
 }
 
 export interface ScanOptions {
   /**
-   * True runs all checks of the walker, including the CRC. False checks only headers, and skips
-   * large bodies.
+   * If true, each batch is fully validated, including its CRC. If false, only the headers are
+   * checked, and the records of large batches are not read.
    */
   readonly verify: boolean
   /** True if the bytes are known to be cached, so that they may be read on the event loop. */
   readonly inPageCache: boolean
-  /** Size of one read. A short search sets a small one. */
+  /** The size of one read. A caller that expects to scan only a few batches passes a small size. */
   readonly chunkBytes?: number
 }
 
@@ -73,26 +75,26 @@ export function* scanBatches(
   for (;;) {
     const { offsetEnd } = walker
     const position = range.from + walker.sizeBytes
-    const available = range.end - position
-    if (available <= 0) return { position, offsetEnd, problem: null }
+    const remainingBytes = range.end - position
+    if (remainingBytes <= 0) return { position, offsetEnd, problem: null }
 
     if (!window.has(position, BATCH_HEADER_SIZE)) yield* window.load(position, BATCH_HEADER_SIZE)
     const at = position - window.start
     let problem = verify
-      ? walker.peek(window.bytes, at, available)
-      : walker.skip(window.bytes, at, available)
+      ? walker.peek(window.bytes, at, remainingBytes)
+      : walker.skip(window.bytes, at, remainingBytes)
     if (problem !== null) return { position, offsetEnd, problem: problem.message }
 
     let header = readBatchHeader(window.bytes, at)
-    const withNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
-    if ((verify || isControl(header)) && !window.has(position, withNextHeader)) {
-      yield* window.load(position, withNextHeader)
+    const sizeWithNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
+    if ((verify || isControl(header)) && !window.has(position, sizeWithNextHeader)) {
+      yield* window.load(position, sizeWithNextHeader)
       if (window.bytes.length < header.sizeBytes) {
         return { position, offsetEnd, problem: `only ${window.bytes.length} bytes of a batch` }
       }
       header = readBatchHeader(window.bytes, 0)
     }
-    if (verify) problem = walker.verify(window.bytes, header.position, available)
+    if (verify) problem = walker.verify(window.bytes, header.position, remainingBytes)
     if (problem !== null) return { position, offsetEnd, problem: problem.message }
     if (!visit(header, position, window.bytes)) return { position, offsetEnd, problem: null }
   }
@@ -111,7 +113,7 @@ export function createScanWindow({ file, from, end }: ScanRange, options: ScanOp
   return new FileWindow(file, end, Math.min(chunkBytes, Math.max(end - from, 0)), inPageCache)
 }
 
-const CHUNK_BYTES = 1024 * 1024
+const SEARCH_CHUNK_BYTES = 1024 * 1024
 
 /**
  * Searches byte by byte for the next batch with a plausible header and a matching CRC, so that a
@@ -124,11 +126,11 @@ export function* findNextBatch(range: ScanRange): ReadSteps<number | null> {
   const walker = new BatchWalker({ baseOffset, offsetMin: range.offsetMin ?? baseOffset })
   let chunkStart = range.from
   while (chunkStart + BATCH_HEADER_SIZE <= end) {
-    const sizeBytes = Math.min(CHUNK_BYTES, end - chunkStart)
+    const sizeBytes = Math.min(SEARCH_CHUNK_BYTES, end - chunkStart)
     const chunk = yield { file, position: chunkStart, sizeBytes, inPageCache: false }
-    const last = chunk.length - BATCH_HEADER_SIZE
-    if (last < 0) return null
-    for (let at = 0; at <= last; at++) {
+    const lastHeaderStart = chunk.length - BATCH_HEADER_SIZE
+    if (lastHeaderStart < 0) return null
+    for (let at = 0; at <= lastHeaderStart; at++) {
       if (baseOffsetAt(chunk, at) < 0) continue
       const position = chunkStart + at
       if (walker.peek(chunk, at, end - position) !== null) continue
@@ -136,7 +138,7 @@ export function* findNextBatch(range: ScanRange): ReadSteps<number | null> {
       const batch = yield { file, position, sizeBytes: header.sizeBytes, inPageCache: false }
       if (verifyBatch(batch, 0, batch.length) === null) return position
     }
-    chunkStart += last + 1
+    chunkStart += lastHeaderStart + 1
   }
   return null
 }

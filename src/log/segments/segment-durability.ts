@@ -8,7 +8,7 @@ interface SegmentFile {
 
 /** Tracks how much of a segment's `.log` file survives a power loss, and fsyncs the file. */
 export class SegmentDurability {
-  /** A completed fsync covers the file up to here. */
+  /** The bytes below this file position have been fsynced. */
   syncedBytes = 0
   /**
    * The commit journal (the log dir's shared write-ahead file) durably holds the bytes from
@@ -17,13 +17,13 @@ export class SegmentDurability {
   journaledBytes = 0
   /**
    * True if the file was fsynced since it was created, opened or truncated, so that its length is
-   * durable. Until then a power loss can bring back old bytes after the last batch, so the log must
-   * not use the journal.
+   * durable. Until then a power loss can bring back old bytes after the last batch, so appends must
+   * be made durable by an fsync of this file, not by the journal.
    */
   isLengthSynced = false
   readonly #segment: SegmentFile
-  #syncs: CoalescingTask | null = null
-  #truncations = 0
+  #syncTask: CoalescingTask | null = null
+  #truncationCount = 0
 
   constructor(segment: SegmentFile) {
     this.#segment = segment
@@ -39,11 +39,11 @@ export class SegmentDurability {
    * DiskError.
    */
   sync(): Promise<void> {
-    this.#syncs ??= new CoalescingTask(
+    this.#syncTask ??= new CoalescingTask(
       () => this.#sync(),
-      () => (this.#syncs = null),
+      () => (this.#syncTask = null),
     )
-    return this.#syncs.request()
+    return this.#syncTask.request()
   }
 
   /**
@@ -59,15 +59,16 @@ export class SegmentDurability {
     this.syncedBytes = Math.min(this.syncedBytes, sizeBytes)
     this.journaledBytes = Math.min(this.journaledBytes, sizeBytes)
     this.isLengthSynced = false
-    this.#truncations += 1
+    this.#truncationCount += 1
   }
 
   async #sync(): Promise<void> {
     const { log, sizeBytes } = this.#segment
-    const truncations = this.#truncations
+    const truncationCountBefore = this.#truncationCount
     await log.sync()
-    // After a truncation, the same positions hold other bytes.
-    if (this.#truncations !== truncations) return
+    // If the file was truncated during the fsync, positions below `sizeBytes` may now hold new,
+    // unsynced bytes.
+    if (this.#truncationCount !== truncationCountBefore) return
     this.isLengthSynced = true
     this.syncedBytes = Math.max(this.syncedBytes, sizeBytes)
   }

@@ -20,7 +20,8 @@ export interface IndexTruncation {
 
 /**
  * The offset, time and transaction index of one segment. Each is created lazily, so that old
- * segments take little memory. The generator methods yield file reads (disk/steps.ts).
+ * segments take little memory. The generator methods yield file reads (disk/steps.ts), which may
+ * run on the event loop if `inPageCache` is true.
  */
 export class SegmentIndexes {
   /**
@@ -28,7 +29,7 @@ export class SegmentIndexes {
    * the `.log` file, the `.log` file is corrupt.
    */
   isOffsetIndexVerified = false
-  /** This process checked the last entry of the time index. */
+  /** True once this process has verified the last entry of the time index. */
   isTimeIndexVerified = false
   /** The largest timestamp and the last offset of its batch; null while empty or not yet read. */
   maxTimestampSoFar: TimestampOffset | null = null
@@ -81,7 +82,10 @@ export class SegmentIndexes {
     return !this.#txns.file.isOpen || this.#txns.file.count > 0
   }
 
-  /** The largest timestamp, or -Infinity for none; null until it is read and checked. */
+  /**
+   * The largest timestamp, or -Infinity if there is none; null until the time index has been read
+   * and verified.
+   */
   get verifiedMaxTimestampMs(): number | null {
     if (!this.isTimeIndexVerified) return null
     if (this.maxTimestampSoFar !== null) return this.maxTimestampSoFar.timestampMs
@@ -132,7 +136,7 @@ export class SegmentIndexes {
   *readMaxTimestamp(inPageCache: boolean): ReadSteps<TimestampOffset | null> {
     if (this.maxTimestampSoFar !== null) return this.maxTimestampSoFar
     const last = yield* this.times.last(inPageCache)
-    // A rebuild may have set it during the read.
+    // An index rebuild may have set the field during the read.
     this.maxTimestampSoFar ??= last
     return this.maxTimestampSoFar
   }
@@ -206,10 +210,13 @@ export class SegmentIndexes {
 
   /** Writes the entries that are buffered in memory to their files. */
   writePending(): void {
-    for (const file of this.#usedFiles()) file.writePending()
+    for (const file of this.#instantiatedFiles()) file.writePending()
   }
 
-  /** See {@link IndexFile.getAndClearIsNew}. */
+  /**
+   * True if the transaction index file was created since the last call, so that the directory needs
+   * an fsync.
+   */
   getAndClearIsTxnFileNew(): boolean {
     return this.#txns?.file.getAndClearIsNew() ?? false
   }
@@ -231,7 +238,7 @@ export class SegmentIndexes {
 
   /** Fsyncs the files that changed. Call {@link writePending} first. */
   sync(): Promise<void>[] {
-    return this.#usedFiles().map((file) => file.sync())
+    return this.#instantiatedFiles().map((file) => file.sync())
   }
 
   /** The files of all three indexes, whether or not they exist on disk. */
@@ -239,7 +246,7 @@ export class SegmentIndexes {
     return [this.offsets, this.times, this.txns].map(({ file }) => file.logFile)
   }
 
-  /** See {@link IndexFile.copyStateFrom}. */
+  /** Copies the in-memory state of `other`, whose files were copied here from another log dir. */
   copyStateFrom(other: SegmentIndexes): void {
     this.isOffsetIndexVerified = other.isOffsetIndexVerified
     this.isTimeIndexVerified = other.isTimeIndexVerified
@@ -262,7 +269,7 @@ export class SegmentIndexes {
     this.#isTxnIndexKnownAbsent = true
   }
 
-  #usedFiles(): IndexFile[] {
+  #instantiatedFiles(): IndexFile[] {
     return [this.#offsets, this.#times, this.#txns].flatMap((index) => index?.file ?? [])
   }
 }

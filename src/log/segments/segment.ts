@@ -4,7 +4,8 @@
  *
  * A segment is "sealed" once it takes no more appends. "Damage" is a range of flushed bytes that
  * fail validation. The "journal" is the log dir's shared write-ahead file, which makes small
- * appends durable without an fsync of the segment.
+ * appends durable without an fsync of the segment. The generator methods yield file reads
+ * (disk/steps.ts), which may run on the event loop if `inPageCache` is true.
  */
 import { INT32_MAX, NO_ITEMS } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -30,7 +31,7 @@ export interface RollParams {
 export class Segment {
   readonly baseOffset: number
   readonly durability: SegmentDurability = new SegmentDurability(this)
-  /** Bytes of whole batches. Readers see no more than these. */
+  /** The size of the complete batches in the file. Readers see nothing beyond it. */
   sizeBytes = 0
   /**
    * False until the `.log` file is created. The first segment of an empty log gets it only at the
@@ -62,14 +63,14 @@ export class Segment {
   #indexes: SegmentIndexes | null = null
   readonly #createdMs: number
   #jitterMs = 0
-  /** The max timestamp of the first batch, from which the segment ages; null while unknown. */
-  #firstTimestamp: number | null = null
-  #recent: RecentBytes | null = null
+  /** The max timestamp of the first batch, from which `segment.ms` counts; null while unknown. */
+  #rollingBasedTimestamp: number | null = null
+  #recentBytes: RecentBytes | null = null
   /**
    * The last event loop iteration that had an append which could be coalesced, and whether that
    * iteration had several such appends.
    */
-  #lastAppendTurn = 0
+  #lastAppendIteration = 0
   #hadSeveralAppends = false
 
   constructor(writer: DirWriter, dirPath: string, baseOffset: number) {
@@ -120,7 +121,7 @@ export class Segment {
    */
   *loadAppendState(inPageCache: boolean): ReadSteps<void> {
     yield* this.indexes.open(inPageCache)
-    if (this.#firstTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
+    if (this.#rollingBasedTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
     const first = yield {
       file: this.log,
       position: 0,
@@ -128,7 +129,7 @@ export class Segment {
       inPageCache,
     }
     if (first.length === BATCH_HEADER_SIZE) {
-      this.#firstTimestamp = readBatchHeader(first, 0).maxTimestamp
+      this.#rollingBasedTimestamp = readBatchHeader(first, 0).maxTimestamp
     }
   }
 
@@ -139,7 +140,7 @@ export class Segment {
    */
   append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayCoalesce: boolean): void {
     this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayCoalesce && this.#expectsMoreAppends())
-    if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
+    if (isForJournal) (this.#recentBytes ??= new RecentBytes()).add(bytes, this.sizeBytes)
   }
 
   /**
@@ -147,7 +148,7 @@ export class Segment {
    * there is none.
    */
   takeRecentBytes(start: number): readonly Buffer[] | null {
-    return this.#recent?.take(start, this.sizeBytes) ?? null
+    return this.#recentBytes?.take(start, this.sizeBytes) ?? null
   }
 
   /**
@@ -161,7 +162,7 @@ export class Segment {
     config: LogConfig,
     lastOffset = header.baseOffset + header.lastOffsetDelta,
   ): void {
-    if (position === 0) this.#firstTimestamp = header.maxTimestamp
+    if (position === 0) this.#rollingBasedTimestamp = header.maxTimestamp
     this.indexes.indexBatch(position, lastOffset, header.maxTimestamp, config.indexIntervalBytes)
     this.sizeBytes = position + header.sizeBytes
   }
@@ -171,7 +172,7 @@ export class Segment {
     const { sizeBytes, maxTimestamp, lastOffset } = params
     if (lastOffset - this.baseOffset > INT32_MAX) return true
     if (this.sizeBytes === 0) return false
-    const first = this.#firstTimestamp
+    const first = this.#rollingBasedTimestamp
     const ageMs =
       first !== null && first >= 0
         ? maxTimestamp - first
@@ -188,7 +189,10 @@ export class Segment {
     return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
   }
 
-  /** Leaves the files as Kafka does when it stops appending to a segment. Fsyncs nothing. */
+  /**
+   * Adds the final time index entry and trims the files to their valid size, as Kafka's
+   * `LogSegment.onBecomeInactiveSegment` does. Fsyncs nothing.
+   */
   seal(): void {
     if (!this.onDisk) return
     this.indexes.seal()
@@ -213,12 +217,15 @@ export class Segment {
     const { sizeBytes } = this
     this.log.truncate(sizeBytes)
     this.durability.onTruncated(sizeBytes)
-    this.#recent = null
-    if (sizeBytes === 0) this.#firstTimestamp = null
+    this.#recentBytes = null
+    if (sizeBytes === 0) this.#rollingBasedTimestamp = null
     this.damage = this.damage.filter(({ positionEnd }) => positionEnd <= sizeBytes)
   }
 
-  /** Writes over damaged bytes. A sealed segment whose end was lost grows again. */
+  /**
+   * Overwrites damaged bytes with repaired ones. This extends a sealed segment that had lost its
+   * tail.
+   */
   overwriteDamage(bytes: Buffer, position: number): void {
     this.repairWriteCount += 1
     this.log.overwrite(bytes, position)
@@ -241,9 +248,9 @@ export class Segment {
 
   /** Fsyncs the `.log` file unconditionally, as is needed after a truncation or a repair. */
   sync(): Promise<void> {
-    // Drop the copy: the journal will not need these bytes, and a small Buffer pins a whole slab of
-    // Node's pool.
-    this.#recent = null
+    // Drop the in-memory copy of the latest appends: the journal will not need these bytes, and a
+    // small Buffer keeps a whole slab of Node's Buffer pool from being garbage collected.
+    this.#recentBytes = null
     return this.#ignoreErrorIfRemoved(this.durability.sync())
   }
 
@@ -290,21 +297,21 @@ export class Segment {
    * log dirs.
    */
   cloneForDir(writer: DirWriter, dirPath: string): Segment {
-    const next = new Segment(writer, dirPath, this.baseOffset)
-    next.sizeBytes = this.sizeBytes
-    next.onDisk = this.onDisk
-    next.wasScannedForDamage = this.wasScannedForDamage
-    next.damage = this.damage
-    next.appendedMs = this.appendedMs
-    next.durability.syncedBytes = this.durability.syncedBytes
-    next.durability.isLengthSynced = this.durability.isLengthSynced
-    next.#jitterMs = this.#jitterMs
-    next.#firstTimestamp = this.#firstTimestamp
-    next.indexes.copyStateFrom(this.indexes)
-    return next
+    const clone = new Segment(writer, dirPath, this.baseOffset)
+    clone.sizeBytes = this.sizeBytes
+    clone.onDisk = this.onDisk
+    clone.wasScannedForDamage = this.wasScannedForDamage
+    clone.damage = this.damage
+    clone.appendedMs = this.appendedMs
+    clone.durability.syncedBytes = this.durability.syncedBytes
+    clone.durability.isLengthSynced = this.durability.isLengthSynced
+    clone.#jitterMs = this.#jitterMs
+    clone.#rollingBasedTimestamp = this.#rollingBasedTimestamp
+    clone.indexes.copyStateFrom(this.indexes)
+    return clone
   }
 
-  /** Closes the files for good. Readers that still use them get LogError CLOSED. */
+  /** Closes the files permanently. Readers that still use them get LogError CLOSED. */
   close(): void {
     this.log.close()
     this.indexes.close()
@@ -321,10 +328,10 @@ export class Segment {
    * this iteration already had an append, or if the last iteration with appends had several.
    */
   #expectsMoreAppends(): boolean {
-    const turn = this.#writer.currentTurn()
+    const iteration = this.#writer.currentTurn()
     const hadSeveralAppends = this.#hadSeveralAppends
-    this.#hadSeveralAppends = turn === this.#lastAppendTurn
-    this.#lastAppendTurn = turn
+    this.#hadSeveralAppends = iteration === this.#lastAppendIteration
+    this.#lastAppendIteration = iteration
     return this.#hadSeveralAppends || hadSeveralAppends
   }
 
@@ -345,7 +352,7 @@ export class Segment {
   }
 }
 
-/** Above this size, reading the bytes back is cheaper than copying them. */
+/** Above this size, reading the bytes back from the file is cheaper than keeping a copy. */
 const RECENT_BYTES_MAX = 2 * 1024
 
 /** A copy of a segment's latest appends, so that the journal need not read them back. */

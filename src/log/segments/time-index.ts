@@ -1,8 +1,11 @@
 /**
  * `N.timeindex`: the time index of the segment with base offset N, which maps a timestamp to the
  * offset at which to start searching. Entries of 12 bytes: the largest timestamp so far (int64,
- * ms), and relative to N the last offset of the batch that has it (int32). Both ascend
+ * ms), and the last offset of the batch with that timestamp, relative to N (int32). Both ascend
  * (org.apache.kafka.storage.internals.log.TimeIndex).
+ *
+ * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * `inPageCache` is true.
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
@@ -42,7 +45,7 @@ export class TimeIndex {
     this.#lastTimestamp ??= last?.timestampMs ?? -1
   }
 
-  /** See {@link IndexFile.copyStateFrom}. */
+  /** Copies the in-memory state of `other`, whose file was copied here from another log dir. */
   copyStateFrom(other: TimeIndex): void {
     this.file.copyStateFrom(other.file)
     this.#lastTimestamp = other.#lastTimestamp
@@ -58,7 +61,7 @@ export class TimeIndex {
     return this.file.count >= Math.floor(sizeMaxBytes / ENTRY_BYTES) - 1
   }
 
-  /** Adds an entry unless the last one has this timestamp already. */
+  /** Adds an entry, unless its timestamp is not above that of the last entry. */
   add(timestampMs: number, offset: number): void {
     assert(this.#lastTimestamp !== null, 'The time index is not open')
     if (timestampMs <= this.#lastTimestamp) return
@@ -113,13 +116,13 @@ export class TimeIndex {
 /** Decodes an index file, up to its preallocated tail of zeros. */
 export function decodeTimeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[] {
   const entries: TimestampOffset[] = []
-  const hasSecond = bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES).some((byte) => byte !== 0)
+  const hasSecondEntry = bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES).some((byte) => byte !== 0)
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
     const timestampMs = readInt64(bytes, at)
     const relative = relativeOffsetAt(bytes, at)
-    // Zeros are preallocation, unless they are the first of several entries: timestamp 0 at the
-    // base offset.
-    if (timestampMs === 0 && relative === 0 && (at > 0 || !hasSecond)) break
+    // An entry of all zeros begins the preallocated tail. The exception is the first of several
+    // entries, which then means timestamp 0 at the base offset.
+    if (timestampMs === 0 && relative === 0 && (at > 0 || !hasSecondEntry)) break
     entries.push({ timestampMs, offset: baseOffset + relative })
   }
   return entries

@@ -3,6 +3,9 @@
  * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset at the
  * time of the abort (int64 each). The file does not exist until the segment has an aborted
  * transaction (org.apache.kafka.storage.internals.log.AbortedTxn).
+ *
+ * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * `inPageCache` is true.
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
@@ -34,16 +37,16 @@ export class TxnIndex {
   }
 
   /**
-   * Replaces the contents with `wanted`. Leading entries that are already correct are not
+   * Replaces the contents with `expected`. Leading entries that are already correct are not
    * rewritten, so that a crash cannot lose them. Pending entries in memory are dropped.
    *
    * @param stored the result of {@link entries}
    */
-  replace(stored: readonly AbortedTxn[], wanted: readonly AbortedTxn[]): void {
-    const firstWrong = stored.findIndex((txn, index) => !isSame(txn, wanted[index]))
-    const kept = firstWrong === -1 ? stored.length : firstWrong
-    this.file.truncateToEntries(kept)
-    for (const txn of wanted.slice(kept)) this.add(txn)
+  replace(stored: readonly AbortedTxn[], expected: readonly AbortedTxn[]): void {
+    const firstMismatch = stored.findIndex((txn, index) => !isSameTxn(txn, expected[index]))
+    const keptCount = firstMismatch === -1 ? stored.length : firstMismatch
+    this.file.truncateToEntries(keptCount)
+    for (const txn of expected.slice(keptCount)) this.add(txn)
     this.file.writePending()
   }
 
@@ -53,20 +56,20 @@ export class TxnIndex {
   }
 
   /**
-   * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. Returns true if an entry's
+   * Adds to `abortedTxns` the transactions that overlap `[offset, offsetEnd)`. Returns true if an entry's
    * last stable offset has reached `offsetEnd`, so that later segments need no search.
    */
   *collectAbortedTxns(
     offset: number,
     offsetEnd: number,
-    found: { producerId: number; firstOffset: number }[],
+    abortedTxns: { producerId: number; firstOffset: number }[],
     inPageCache: boolean,
   ): ReadSteps<boolean> {
     const first = yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
     for (let index = first; index < this.file.count; index++) {
       const txn = parse(yield* this.file.readEntry(index, inPageCache))
       if (txn.firstOffset < offsetEnd) {
-        found.push({ producerId: txn.producerId, firstOffset: txn.firstOffset })
+        abortedTxns.push({ producerId: txn.producerId, firstOffset: txn.firstOffset })
       }
       if (txn.lastStableOffset >= offsetEnd) return true
     }
@@ -76,7 +79,8 @@ export class TxnIndex {
   /** How many transactions have their marker below `offset`. */
   *countBelow(offset: number, inPageCache: boolean): ReadSteps<number> {
     const stored = yield* this.entries(inPageCache)
-    // Only a segment that is new or recovered has pending entries, so its file has no garbage.
+    // Only a new or recovered segment has pending entries. Its file holds no garbage, so a binary
+    // search is safe.
     const hasPending = this.file.count > stored.length
     if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
     // A power loss can leave zeros or garbage at the end, which would mislead a binary search.
@@ -109,7 +113,7 @@ function writeEntry(bytes: Buffer, at: number, txn: AbortedTxn): void {
   writeInt64(bytes, txn.lastStableOffset, at + 26)
 }
 
-function isSame(a: AbortedTxn, b: AbortedTxn | undefined): boolean {
+function isSameTxn(a: AbortedTxn, b: AbortedTxn | undefined): boolean {
   return b !== undefined && encodeAbortedTxns([a]).equals(encodeAbortedTxns([b]))
 }
 

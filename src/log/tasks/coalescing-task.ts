@@ -1,15 +1,16 @@
 /**
- * Runs one task for many callers, like group commit. A run serves all callers that asked before it
- * began, and those that ask while it runs share the next run.
+ * Runs one task for many callers, like group commit. A run serves all requests made before it
+ * began. Requests made during a run share the next run.
  */
 export class CoalescingTask {
   readonly #work: () => Promise<void>
   readonly #onIdle: (() => void) | undefined
-  #running: Promise<void> | null = null
-  #next: Promise<void> | null = null
+  #currentRun: Promise<void> | null = null
+  #nextRun: Promise<void> | null = null
 
   /**
-   * @param onIdle is called when a run ends and nobody waits, so that the owner can drop the task
+   * @param onIdle is called when a run ends and no other is queued, so that the owner can drop the
+   *   task
    */
   constructor(work: () => Promise<void>, onIdle?: () => void) {
     this.#work = work
@@ -18,30 +19,34 @@ export class CoalescingTask {
 
   /** Requests a run. The promise settles with the outcome of a run that begins after this call. */
   request(): Promise<void> {
-    if (this.#next !== null) return this.#next
-    if (this.#running === null) return this.#start()
-    this.#next = this.#running.then(
+    if (this.#nextRun !== null) return this.#nextRun
+    if (this.#currentRun === null) return this.#start()
+    this.#nextRun = this.#currentRun.then(
       () => this.#start(),
       () => this.#start(),
     )
-    return this.#next
+    return this.#nextRun
   }
 
-  /** Resolves when nothing runs and nobody waits. */
+  /** Resolves when no run is in progress or queued. */
   async idle(): Promise<void> {
-    for (let run = this.#next ?? this.#running; run !== null; run = this.#next ?? this.#running) {
+    for (
+      let run = this.#nextRun ?? this.#currentRun;
+      run !== null;
+      run = this.#nextRun ?? this.#currentRun
+    ) {
       await run.catch(() => undefined)
     }
   }
 
   #start(): Promise<void> {
-    this.#next = null
+    this.#nextRun = null
     const run = this.#work().finally(() => {
-      if (this.#running !== run) return
-      this.#running = null
-      if (this.#next === null) this.#onIdle?.()
+      if (this.#currentRun !== run) return
+      this.#currentRun = null
+      if (this.#nextRun === null) this.#onIdle?.()
     })
-    this.#running = run
+    this.#currentRun = run
     return run
   }
 }

@@ -3,25 +3,27 @@
  * with different keys run concurrently.
  */
 export class KeyedQueue {
-  /** For each busy key, a promise that resolves when its newest work has ended. */
-  readonly #last = new Map<string, Promise<void>>()
+  /**
+   * For each key with a running or queued task, a promise that resolves when its last task ends.
+   */
+  readonly #lastTaskByKey = new Map<string, Promise<void>>()
 
   /** Starts `work` synchronously if the key is not busy. */
   async run<T>(key: string, work: () => Promise<T>): Promise<T> {
-    const previous = this.#last.get(key)
+    const previous = this.#lastTaskByKey.get(key)
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#last.set(key, promise)
+    this.#lastTaskByKey.set(key, promise)
     try {
       if (previous !== undefined) await previous
       return await work()
     } finally {
-      if (this.#last.get(key) === promise) this.#last.delete(key)
+      if (this.#lastTaskByKey.get(key) === promise) this.#lastTaskByKey.delete(key)
       resolve()
     }
   }
 
   /** Resolves when no key is busy. */
   async idle(): Promise<void> {
-    while (this.#last.size > 0) await Promise.all(this.#last.values())
+    while (this.#lastTaskByKey.size > 0) await Promise.all(this.#lastTaskByKey.values())
   }
 }

@@ -14,7 +14,10 @@ export class Throttler {
     this.#bytesPerSecond = bytesPerSecond
   }
 
-  /** Waits until `sizeBytes` may be processed. False after {@link stop}. One caller at a time. */
+  /**
+   * Waits until `sizeBytes` may be processed. Resolves with false after {@link stop}. Calls must
+   * not overlap.
+   */
   async acquire(sizeBytes: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
     const waitMs = this.#nextAllowedAtMs - nowMs

@@ -25,8 +25,9 @@ import type { Finding, VerifyTotals } from './verify-segment.ts'
 import { verifyPartition } from './verify-partition.ts'
 
 /**
- * Yields a finding for each problem, and adds what it has read to `totals`. Throws DiskError if a
- * file cannot be read at all.
+ * Yields a finding for each problem, and adds what it has read to `totals`. A finding's severity is
+ * `damage` (corrupt records or essential file), `derived` (a wrong index, snapshot or checkpoint,
+ * which loses no record) or `note`. Throws DiskError if a file cannot be read at all.
  */
 export async function* verifyLogDir(
   disk: Disk,
@@ -35,15 +36,16 @@ export async function* verifyLogDir(
 ): AsyncGenerator<Finding> {
   const entries = disk.list(dir)
   const hasSegments = entries.some(({ name }) => offsetOfFileName(name, LOG_SUFFIX) !== null)
+  // `dir` is one partition's directory, not a log dir, so there are no checkpoint files.
   if (hasSegments || parseSuffixedDirName(basename(dir)) !== null) {
-    const unknown = {
+    const unknownOffsets = {
       recoveryPoint: null,
       logStart: null,
       highWatermark: null,
       cleanEnd: null,
       clean: false,
     }
-    yield* verifyPartition(disk, dir, unknown, totals)
+    yield* verifyPartition(disk, dir, unknownOffsets, totals)
     return
   }
   yield* verifyMetaProperties(disk, dir)
@@ -67,7 +69,8 @@ export async function* verifyLogDir(
     return kind === 'directory' && parsePartitionDirName(name) !== null
   })
   for (const { name } of partitions.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    const offsetIn = (map: string): number | null => checkpoints.get(map)?.get(name) ?? null
+    const offsetIn = (fileName: string): number | null =>
+      checkpoints.get(fileName)?.get(name) ?? null
     const offsets = {
       recoveryPoint: offsetIn(RECOVERY_POINT_CHECKPOINT_FILE),
       logStart: offsetIn(LOG_START_CHECKPOINT_FILE),
@@ -79,8 +82,8 @@ export async function* verifyLogDir(
     yield* ignoringDeletedPartition(disk, path, verifyPartition(disk, path, offsets, totals))
   }
   for (const { name } of entries) {
-    const fate = parseSuffixedDirName(name)?.suffix
-    if (fate === undefined || fate === 'delete') continue
+    const dirSuffix = parseSuffixedDirName(name)?.suffix
+    if (dirSuffix === undefined || dirSuffix === 'delete') continue
     const message = 'it is no replica of this node, and is not verified with the others'
     yield { severity: 'note', file: `${dir}/${name}`, message }
   }
@@ -95,13 +98,13 @@ async function* ignoringDeletedPartition(
   path: string,
   findings: AsyncGenerator<Finding>,
 ): AsyncGenerator<Finding> {
-  const isGone = (): boolean => disk.stat(path) === null
+  const isDeleted = (): boolean => disk.stat(path) === null
   try {
-    for await (const finding of findings) if (!isGone()) yield finding
+    for await (const finding of findings) if (!isDeleted()) yield finding
   } catch (error) {
-    if (!(error instanceof DiskError) || !isGone()) throw error
+    if (!(error instanceof DiskError) || !isDeleted()) throw error
   }
-  if (isGone()) yield { severity: 'note', file: path, message: 'it was removed during this run' }
+  if (isDeleted()) yield { severity: 'note', file: path, message: 'it was removed during this run' }
 }
 
 function* verifyMetaProperties(disk: Disk, dir: string): Generator<Finding> {

@@ -1,4 +1,8 @@
-/** Verifies one partition's directory without changing it. */
+/**
+ * Verifies one partition's directory without changing it. A finding's severity is `damage` (corrupt
+ * or missing records), `derived` (a wrong index, snapshot or checkpoint, which loses no record) or
+ * `note`.
+ */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { decodeEpochs, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
@@ -66,7 +70,7 @@ export async function* verifyPartition(
   }
   yield* reportCompactionLeftovers(dir, names)
   const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
-  const exists = (offset: number): boolean =>
+  const segmentExists = (offset: number): boolean =>
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
   for (const [index, baseOffset] of baseOffsets.entries()) {
@@ -74,7 +78,7 @@ export async function* verifyPartition(
       disk,
       dir,
       baseOffset,
-      nextOffset: baseOffsets.slice(index + 1).find(exists) ?? null,
+      nextOffset: baseOffsets.slice(index + 1).find(segmentExists) ?? null,
       logEnd: offsets.clean ? offsets.recoveryPoint : null,
       recoveryPoint: offsets.clean ? Infinity : (offsets.recoveryPoint ?? 0),
       epochs: epochs ?? new LeaderEpochs(),
@@ -112,7 +116,7 @@ function* reportCompactionLeftovers(dir: string, names: readonly string[]): Gene
 function* verifyCheckpointedOffsets(
   dir: string,
   { recoveryPoint, logStart, highWatermark, cleanEnd }: PartitionOffsets,
-  first: number,
+  firstBaseOffset: number,
   logEnd: number,
 ): Generator<Finding> {
   if (recoveryPoint !== null && recoveryPoint > logEnd) {
@@ -127,8 +131,8 @@ function* verifyCheckpointedOffsets(
     const message = `the log ends at ${logEnd}, below its high watermark ${highWatermark}`
     yield { severity: 'note', file: dir, message }
   }
-  if (logStart !== null && (logStart > logEnd || logStart < first)) {
-    const message = `the log has the offsets ${first} to ${logEnd} (exclusive), its checkpointed start is ${logStart}`
+  if (logStart !== null && (logStart > logEnd || logStart < firstBaseOffset)) {
+    const message = `the log has the offsets ${firstBaseOffset} to ${logEnd} (exclusive), its checkpointed start is ${logStart}`
     yield { severity: 'note', file: dir, message }
   }
 }

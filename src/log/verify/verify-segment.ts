@@ -58,7 +58,7 @@ export interface SegmentToVerify {
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
   readonly isCompacted: boolean
-  /** The open transactions at the start of the segment; null if unknown. */
+  /** The producers with open transactions at the start of the segment; null if unknown. */
   readonly producers: readonly ProducerEntry[] | null
 }
 
@@ -75,12 +75,16 @@ export async function verifySegment(
   const { disk, dir, baseOffset, nextOffset, epochs } = segment
   const path = (suffix: string): string => `${dir}/${offsetFileName(baseOffset, suffix)}`
   // Read the indexes first, so that they cannot be ahead of the log while a node appends.
-  const read = (suffix: string): Buffer | null =>
+  const readIfExists = (suffix: string): Buffer | null =>
     disk.exists(path(suffix)) ? disk.readFile(path(suffix)) : null
-  const [index, times, txns] = [read(INDEX_SUFFIX), read(TIME_INDEX_SUFFIX), read(TXN_INDEX_SUFFIX)]
-  const check = new IndexCheck(
-    decodeOffsetEntries(index ?? NO_BYTES, baseOffset),
-    decodeTimeEntries(times ?? NO_BYTES, baseOffset),
+  const [offsetIndexBytes, timeIndexBytes, txnIndexBytes] = [
+    readIfExists(INDEX_SUFFIX),
+    readIfExists(TIME_INDEX_SUFFIX),
+    readIfExists(TXN_INDEX_SUFFIX),
+  ]
+  const indexCheck = new IndexCheck(
+    decodeOffsetEntries(offsetIndexBytes ?? NO_BYTES, baseOffset),
+    decodeTimeEntries(timeIndexBytes ?? NO_BYTES, baseOffset),
   )
   const txnCheck = TxnIndexCheck.of(segment.producers, segment.isCompacted)
   const file = disk.open(path(LOG_SUFFIX), 'read')
@@ -99,7 +103,7 @@ export async function verifySegment(
     }
     const damage = await runReadsAsync(
       scanForDamage(range, (header, position, buffer) => {
-        check.addBatch(header, position)
+        indexCheck.addBatch(header, position)
         txnCheck?.addBatch(header, buffer)
         offsetEnd = offsetEndOf(header)
         positionEnd = position + header.sizeBytes
@@ -109,16 +113,18 @@ export async function verifySegment(
     totals.segments += 1
     totals.bytes += sizeBytes
     const findings: Finding[] = []
-    for (const found of damage) {
-      const isTail = nextOffset === null && found.positionEnd === sizeBytes
+    for (const damagedRange of damage) {
+      const isTail = nextOffset === null && damagedRange.positionEnd === sizeBytes
       const severity =
-        isTail && found.offset >= segment.recoveryPoint ? ('note' as const) : ('damage' as const)
-      if (isTail && isZero(file, found.position, sizeBytes)) continue
+        isTail && damagedRange.offset >= segment.recoveryPoint
+          ? ('note' as const)
+          : ('damage' as const)
+      if (isTail && isAllZeros(file, damagedRange.position, sizeBytes)) continue
       const message =
         severity === 'note'
-          ? `a tail that may never have been flushed: ${found.problem}`
-          : `records are damaged: ${found.problem}`
-      findings.push({ severity, file: file.path, ...found, message })
+          ? `a tail that may never have been flushed: ${damagedRange.problem}`
+          : `records are damaged: ${damagedRange.problem}`
+      findings.push({ severity, file: file.path, ...damagedRange, message })
     }
     // Indexes can be compared only if all damage lies after the last valid batch.
     const isValidBeforeTail = damage.every(({ position }) => position === positionEnd)
@@ -127,16 +133,17 @@ export async function verifySegment(
       void findings.push({ severity: 'derived', file: path(suffix), message })
     // A node keeps the newest index entries of the last segment in memory, and creates the files at
     // their first write. So these may lag or be missing; recovery rebuilds them.
-    const problems = check.problems(nextOffset !== null)
+    const problems = indexCheck.problems(nextOffset !== null)
     for (const [suffix, bytes, problem] of [
-      [INDEX_SUFFIX, index, problems.offsetIndex],
-      [TIME_INDEX_SUFFIX, times, problems.timeIndex],
+      [INDEX_SUFFIX, offsetIndexBytes, problems.offsetIndex],
+      [TIME_INDEX_SUFFIX, timeIndexBytes, problems.timeIndex],
     ] as const) {
       if (bytes === null && nextOffset !== null) reportIndexProblem(suffix, 'it is missing')
       else if (problem !== null) reportIndexProblem(suffix, problem)
     }
-    const aborted = txnCheck?.findMismatch(decodeAbortedTxns(txns ?? NO_BYTES)) ?? null
-    if (aborted !== null && nextOffset !== null) reportIndexProblem(TXN_INDEX_SUFFIX, aborted)
+    const txnMismatch = txnCheck?.findMismatch(decodeAbortedTxns(txnIndexBytes ?? NO_BYTES)) ?? null
+    if (txnMismatch !== null && nextOffset !== null)
+      reportIndexProblem(TXN_INDEX_SUFFIX, txnMismatch)
     return { findings, offsetEnd }
   } finally {
     file.close()
@@ -146,7 +153,7 @@ export async function verifySegment(
 const NO_BYTES = Buffer.alloc(0)
 
 /** True if the range holds only zeros, as the unused part of a preallocated file does. */
-function isZero(file: DiskFile, from: number, end: number): boolean {
+function isAllZeros(file: DiskFile, from: number, end: number): boolean {
   const bytes = Buffer.alloc(end - from)
   file.read(bytes, from)
   return bytes.every((byte) => byte === 0)

@@ -31,8 +31,7 @@ export interface AppendOptions {
   readonly origin?: 'client' | 'coordinator'
   /**
    * If true, the write may be deferred to the end of this event loop iteration, and combined with
-   * other appends. The batch cannot be acknowledged until then: the log's ackable offset stays
-   * below it.
+   * other appends. The batch cannot be acknowledged until it is written.
    */
   readonly mayCoalesce?: boolean
 }
@@ -73,7 +72,7 @@ export function appendLeader(
   return { kind: 'appended', baseOffset, lastOffset }
 }
 
-/** Returns the result for a duplicate or refused batch; null if it may be appended. */
+/** Returns the result for a duplicate or rejected batch; null if the batch may be appended. */
 function checkProducer(
   log: LogState,
   batch: CheckedBatch,
@@ -104,15 +103,19 @@ function checkEvictedProducer(
   if (evicted === null || evicted.unsearchedRangeOf(producerId) === null) return null
   // A batch in the in-memory state is newer than all evicted batches. So a batch that validly
   // follows it cannot be a retry of an evicted batch.
-  const hasBatch = (log.producers.find(producerId)?.batches.length ?? 0) > 0
-  const isCertain = refusal === null ? hasBatch : refusal.reason !== 'outOfOrderSequence'
-  if (isCertain) return null
+  const hasBatchInMemory = (log.producers.find(producerId)?.batches.length ?? 0) > 0
+  const isCheckConclusive =
+    refusal === null ? hasBatchInMemory : refusal.reason !== 'outOfOrderSequence'
+  if (isCheckConclusive) return null
   searchForEvictedProducer(log, evicted, producerId)
   const message = `Cannot append to ${log.name} yet: it is being searched for earlier batches of producer ${producerId}`
   return { kind: 'refused', reason: 'searchingProducer', message }
 }
 
-/** Asserts the result of the sequence check, because an append out of sequence cannot be undone. */
+/**
+ * Checks the producer's epoch and sequence a second time, as an assertion, because an append out of
+ * sequence cannot be undone.
+ */
 function assertInSequence(
   log: LogState,
   header: BatchHeader,
@@ -121,9 +124,10 @@ function assertInSequence(
   const { producerId, producerEpoch, baseSequence } = header
   const entry = log.producers.find(producerId)
   if (entry === undefined || producerEpoch > entry.epoch) return
-  const isNext = baseSequence === (lastSequence(entry) + 1) % (INT32_MAX + 1)
+  const isNextSequence = baseSequence === (lastSequence(entry) + 1) % (INT32_MAX + 1)
   const hasSequence = origin === 'client' && !isControl(header)
-  const isSequenceAllowed = isNext || !hasSequence || !log.producers.knowsNextSequence(producerId)
+  const isSequenceAllowed =
+    isNextSequence || !hasSequence || !log.producers.knowsNextSequence(producerId)
   if (producerEpoch === entry.epoch && isSequenceAllowed) return
   throw log.ends.failAssertion(
     `append sequence ${baseSequence} in epoch ${producerEpoch} of producer ${producerId} after ${lastSequence(entry)} in epoch ${entry.epoch}`,
@@ -168,7 +172,7 @@ function concatBatches(batches: readonly Buffer[], pool: BufferPool): Buffer {
 
 /**
  * Checks all fetched batches, then writes them unchanged. An Apache Kafka leader may end a full
- * fetch response with a partial batch (LogSegment.read). If a whole batch precedes it, such a
+ * fetch response with a partial batch (LogSegment.read). If a complete batch precedes it, such a
  * partial batch is dropped and fetched again.
  *
  * @param catchUpEnd the follower is catching up below this offset, so those batches may be old, and
@@ -199,16 +203,16 @@ function appendToOneSegment(
   buffer: Buffer,
   catchUpEnd: number,
 ): number {
-  const start = headers[first] as BatchHeader
+  const firstHeader = headers[first] as BatchHeader
   const segment = prepareSegmentFor(log, {
-    baseOffset: start.baseOffset,
-    lastOffset: start.baseOffset + start.lastOffsetDelta,
-    sizeBytes: start.sizeBytes,
-    maxTimestamp: start.maxTimestamp,
-    leaderEpoch: start.leaderEpoch,
+    baseOffset: firstHeader.baseOffset,
+    lastOffset: firstHeader.baseOffset + firstHeader.lastOffsetDelta,
+    sizeBytes: firstHeader.sizeBytes,
+    maxTimestamp: firstHeader.maxTimestamp,
+    leaderEpoch: firstHeader.leaderEpoch,
   })
   let next = first + 1
-  let sizeBytes = start.sizeBytes
+  let sizeBytes = firstHeader.sizeBytes
   for (; next < headers.length; next++) {
     const header = headers[next] as BatchHeader
     const candidate = {
@@ -216,29 +220,36 @@ function appendToOneSegment(
       maxTimestamp: header.maxTimestamp,
       lastOffset: header.baseOffset + header.lastOffsetDelta,
     }
-    if (header.leaderEpoch !== start.leaderEpoch) break
+    if (header.leaderEpoch !== firstHeader.leaderEpoch) break
     // `mustRoll` lets an empty segment take any size, so check the combined size of the batches
     // here.
     if (segment.sizeBytes + candidate.sizeBytes > log.config.segmentBytes) break
     if (segment.mustRoll(candidate, log.config)) break
     sizeBytes = candidate.sizeBytes
   }
-  if (sizeBytes > start.sizeBytes) checkDiskSpace(log, sizeBytes)
+  if (sizeBytes > firstHeader.sizeBytes) checkDiskSpace(log, sizeBytes)
   const nowMs = log.env.clock.monotonicMs()
-  const bytes = buffer.subarray(start.position, start.position + sizeBytes)
+  const bytes = buffer.subarray(firstHeader.position, firstHeader.position + sizeBytes)
   writeBatches(log, segment, bytes, nowMs)
-  const now = start.baseOffset < catchUpEnd ? producerTimeOf(log) : null
+  const expiryContext = firstHeader.baseOffset < catchUpEnd ? producerTimeOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
-    applyBatch(log, segment, header, baseOffset, buffer, baseOffset < catchUpEnd ? now : null)
+    applyBatch(
+      log,
+      segment,
+      header,
+      baseOffset,
+      buffer,
+      baseOffset < catchUpEnd ? expiryContext : null,
+    )
   }
-  recordAppend(log, start.baseOffset, bytes, nowMs)
+  recordAppend(log, firstHeader.baseOffset, bytes, nowMs)
   return next
 }
 
 /**
- * Throws if the append would need the disk space that is reserved for a full disk. Only the
- * metadata log may use that reserve, because deleting data begins with a metadata record.
+ * Throws if the append would need the disk space that is set aside for recovering from a full disk.
+ * Only the metadata log may use that space, because deleting data begins with a metadata record.
  */
 function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
@@ -310,8 +321,8 @@ function writeBatches(
     if (failure.code === 'NO_SPACE') {
       try {
         segment.cut()
-      } catch (second) {
-        throw env.health.handleError(second)
+      } catch (truncationError) {
+        throw env.health.handleError(truncationError)
       }
     }
     throw failure
@@ -321,8 +332,8 @@ function writeBatches(
 /**
  * Updates the indexes, producers and other derived state for a batch that was just written.
  *
- * @param replayedAt the current time and expiry limits if the batch may be old; null if it is known
- *   to be new
+ * @param replayedAt the current time and the producer expiration limits, if the batch may be old
+ *   enough for its producer to have expired; null if the batch is known to be new
  */
 function applyBatch(
   log: LogState,
@@ -330,26 +341,28 @@ function applyBatch(
   header: BatchHeader,
   baseOffset: number,
   buffer: Buffer,
-  replayedAt: ProducerExpiryContext | null,
+  expiryContext: ProducerExpiryContext | null,
 ): void {
   const lastOffset = baseOffset + header.lastOffsetDelta
   segment.indexBatch(header, segment.sizeBytes, log.config, lastOffset)
   if (header.producerId >= 0) {
     const aborted =
-      replayedAt === null
+      expiryContext === null
         ? log.producers.apply(header, baseOffset, buffer, log.env.clock.monotonicMs())
-        : log.producers.replay(header, buffer, replayedAt)
+        : log.producers.replay(header, buffer, expiryContext)
     if (aborted !== null) segment.indexes.txns.add(aborted)
   }
   advanceLogEnd(log, baseOffset, lastOffset + 1)
 }
 
 /**
- * Moves the log end past the offsets from `baseOffset` up to `offsetEnd`, and past a gap before.
+ * Moves the log end past the offsets from `baseOffset` up to `offsetEnd`, and past any offset gap
+ * before `baseOffset`.
  */
 function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
-  // This is the first offset gap that the log copies from a compacted leader. A first dirty offset
-  // of 0 instead of null tells reads and recovery to accept gaps.
+  // This is the first offset gap that this follower replicates from a compacted leader. Setting the
+  // first dirty offset from null to 0 marks the log as compacted, so that reads and recovery accept
+  // gaps.
   if (baseOffset > log.ends.logEnd && log.isDataLog && log.compaction.firstDirtyOffset === null) {
     log.compaction.firstDirtyOffset = 0
     log.flushState.hasUncheckpointedGap = true
@@ -359,8 +372,9 @@ function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): vo
 }
 
 /**
- * Updates the read cache, the page cache range and the flush state for the batches that were
- * appended from `baseOffset` on.
+ * Does the bookkeeping for the batches that were appended from `baseOffset` on: updates the cache
+ * for tail reads, the range that is assumed to be in the page cache, and the flush state. Also
+ * queues a "full flush" (one that advances the recovery point) when needed.
  */
 function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
   const { env, flushState } = log
@@ -379,20 +393,20 @@ function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
 }
 
 /**
- * Validates fetched batches. Returns the headers of the whole batches, or the error if they must
+ * Validates fetched batches. Returns the headers of the complete batches, or the error if they must
  * not be appended.
  */
 export function validateFetchedBatches(
   buffer: Buffer,
   logEnd: number,
-  listed: boolean,
+  isDataLog: boolean,
 ): BatchHeader[] | FollowerAppendResult {
   const headers: BatchHeader[] = []
   // The leader's log may have been compacted, whatever the topic's policy is today.
   const context = { offsetMin: logEnd, mayHaveGaps: true }
   // In the metadata log, an offset gap that overflows a segment's relative offsets can only be
   // corruption.
-  const walker = new BatchWalker(listed ? context : { ...context, baseOffset: logEnd })
+  const walker = new BatchWalker(isDataLog ? context : { ...context, baseOffset: logEnd })
   while (walker.sizeBytes < buffer.length) {
     const position = walker.sizeBytes
     const problem = walker.verify(buffer, position)

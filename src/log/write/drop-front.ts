@@ -26,8 +26,8 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
 }
 
 /**
- * Like {@link deleteBefore}, for a DeleteRecords request. Also records the deleted range for
- * {@link expiredEndOf}.
+ * Like {@link deleteBefore}, for a DeleteRecords request. Also records the deleted range, so that
+ * {@link expiredEndOf} can tell it from what retention has deleted.
  */
 export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
@@ -59,7 +59,8 @@ function deleteRecordsRangeStart({ deleteRecordsRange, ends: { logStart } }: Log
  * with LogError.
  */
 export async function deleteOldestSegments(log: LogState, count: number): Promise<number> {
-  // A roll writes a producer snapshot, but a truncation may have reloaded only part of that state.
+  // Do not roll during an unfinished truncation, and so keep the last segment. A roll writes a
+  // producer snapshot, and the truncation may have reloaded only part of the producer state.
   if (log.flushState.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
   if (count === 0) return 0
   try {
@@ -78,7 +79,7 @@ export async function deleteOldestSegments(log: LogState, count: number): Promis
   return count
 }
 
-/** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
+/** Writes `offset` to the checkpoint as the log start offset. Rejects with LogError. */
 export function checkpointLogStart(log: LogState, offset: number): Promise<void> {
   log.ends.setCheckpointLogStart(offset)
   return log.env.checkpoints.writeIfChanged(log.name, 'logStart')
@@ -118,40 +119,41 @@ function persistLogStart(log: LogState): Promise<boolean> {
   const work = async (): Promise<boolean> => {
     checkUsable(log)
     const { logStart } = log.ends
-    const expired = segmentsBelow(log, logStart)
+    const deletableSegments = segmentsBelow(log, logStart)
     await writer.whenWritten()
     await syncUpToLogStart(log, logStart)
-    if (expired.length > 0) {
+    if (deletableSegments.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.awaitOrFailDir(log.snapshots.sync())
       await health.awaitOrFailDir(log.directorySync.sync())
     }
-    let isCommitted = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
+    let isCheckpointed = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     // The checkpoint write may fail on a full disk, and the metadata log has no checkpoint entry.
     // In those cases, fsync the directory after each deletion, so that a power loss leaves no gap
     // between segments.
-    while (!(isCommitted && log.isDataLog) && expired.length > 0) {
-      expired.shift()?.deleteFiles()
+    while (!(isCheckpointed && log.isDataLog) && deletableSegments.length > 0) {
+      deletableSegments.shift()?.deleteFiles()
       log.segments = log.segments.slice(1)
       await health.awaitOrFailDir(writer.syncDirectory(log.path))
-      isCommitted = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
+      isCheckpointed = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     }
-    deleteSegments(log, expired)
+    deleteSegments(log, deletableSegments)
     const firstOffset = log.segments[0]?.baseOffset ?? 0
     log.snapshots.remove((offset) => offset < firstOffset)
     // Any flush may write `leader-epoch-checkpoint`, so remove epochs only when no power loss can
     // bring their records back. The file need not be written now: opening the log removes the
     // epochs below the log start offset.
-    log.epochs.truncateFromStart(isCommitted ? logStart : firstOffset)
+    log.epochs.truncateFromStart(isCheckpointed ? logStart : firstOffset)
     log.flushState.needsFlushOnClose ||= log.epochFile.isStale
-    return isCommitted
+    return isCheckpointed
   }
   return log.lock.run('start', () => health.withErrorHandling(work))
 }
 
 /**
- * Makes sure that the log still reaches `logStart` after a power loss. Otherwise recovery would
- * mistake it for an older copy that somebody has restored, and keep the deleted records for good.
+ * Fsyncs the records below `logStart`, so that a power loss cannot leave the log end offset below
+ * the log start offset. Recovery would mistake such a log for an older copy that an operator has
+ * restored, and keep the deleted records permanently.
  */
 async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)

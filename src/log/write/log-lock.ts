@@ -3,10 +3,10 @@ import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
 /**
  * The kind of operation that holds the lock:
  *
- * - `flush` (an fsync of the records) is compatible with every mode except `end`.
- * - `fullFlush` (a flush that also advances the recovery point) and `start` (advancing the log
- *   start offset) are too, but neither is compatible with itself.
- * - `end` (changing the log's end by truncating, or closing the log) is exclusive.
+ * - `flush`: fsyncs the records. Conflicts only with `end`.
+ * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and `end`.
+ * - `start`: advances the log start offset. Conflicts with itself and `end`.
+ * - `end`: truncates the log's end, or closes the log. Conflicts with every mode.
  */
 export type LockMode = 'flush' | 'fullFlush' | 'start' | 'end'
 
@@ -45,12 +45,12 @@ export class LogLock {
 
   /** Runs `work` after all earlier work that conflicts with it; synchronously if there is none. */
   async run<T>(mode: LockMode, work: () => Promise<T>): Promise<T> {
-    const earlier = this.#requests
+    const conflictingReleases = this.#requests
       .filter((other) => conflicts(mode, other.mode))
       .map((other) => (other.released ??= Promise.withResolvers()).promise)
     const release = this.#enqueue(mode)
     try {
-      for (const released of earlier) await released
+      for (const released of conflictingReleases) await released
       return await work()
     } finally {
       release()

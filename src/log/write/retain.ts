@@ -22,8 +22,10 @@ export async function deleteExpiredSegments(log: LogState, now: WallTime): Promi
   for (let windowSize = 4; ; windowSize *= 2) {
     const oldestSegments = log.segments.slice(0, windowSize)
     for (const segment of oldestSegments) await loadLargestTimestamp(log, segment)
-    // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
+    // Delete nothing while compaction swaps in cleaned segments, whose largest timestamps may not
+    // be loaded yet.
     if (log.phase !== 'open' || log.compaction.runningSwap !== null) return 0
+    // Start over if the segments changed while their timestamps were loaded.
     if (!isSameList(oldestSegments, log.segments.slice(0, oldestSegments.length))) continue
     const { logStart, highWatermark } = log.ends
     const hasMore = oldestSegments.length < log.segments.length
@@ -36,34 +38,35 @@ export async function deleteExpiredSegments(log: LogState, now: WallTime): Promi
       { ...now, logStart, highWatermark, restBytes },
       log.config,
     )
-    const next = oldestSegments[count]
-    if (next === undefined && hasMore) continue
-    if (next !== undefined) warnOfFutureTimestamp(log, next, segmentInfos[count]?.timestampMs ?? -1)
+    const firstRetained = oldestSegments[count]
+    if (firstRetained === undefined && hasMore) continue
+    if (firstRetained !== undefined)
+      warnOfFutureTimestamp(log, firstRetained, segmentInfos[count]?.timestampMs ?? -1)
     return deleteOldestSegments(log, count)
   }
 }
 
 /** Allowed clock skew: a timestamp may be this far ahead of the local clock. */
 const CLOCK_SKEW_MS_MAX = 60_000
-const warnedOfFuture = new WeakSet<Segment>()
+const segmentsWarnedAbout = new WeakSet<Segment>()
 
 /**
  * Warns once per segment that a future timestamp blocks retention by time, so that the log grows.
- * Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`). `next` is the first
- * segment that stays.
+ * Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`). `firstRetained` is
+ * the oldest segment that is not deleted.
  */
 function warnOfFutureTimestamp(
   { env, name, config }: LogState,
-  next: Segment,
+  firstRetained: Segment,
   timestampMs: number,
 ): void {
   const { cleanupDelete, retentionMs } = config
-  if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
+  if (segmentsWarnedAbout.has(firstRetained) || !cleanupDelete || retentionMs < 0) return
   if (timestampMs <= env.clock.wallMs() + CLOCK_SKEW_MS_MAX) return
-  warnedOfFuture.add(next)
+  segmentsWarnedAbout.add(firstRetained)
   const date = new Date(timestampMs)
   const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
-  const message = `${name}: retention.ms keeps the segment at offset ${next.baseOffset}, and all behind it: it holds a record from the future (${time})`
+  const message = `${name}: retention.ms keeps the segment at offset ${firstRetained.baseOffset}, and all behind it: it holds a record from the future (${time})`
   env.telemetry.log('warn', 'log.retention.future', message)
 }
 
@@ -86,9 +89,9 @@ async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<vo
 /** Uses the file's modification time if the segment has no readable timestamps. */
 function retentionInfoOf(log: LogState, segment: Segment): SegmentRetentionInfo {
   const { sizeBytes, indexes, msSinceLastAppend } = segment
-  const known = indexes.maxTimestampSoFar?.timestampMs ?? -1
+  const maxTimestampMs = indexes.maxTimestampSoFar?.timestampMs ?? -1
   try {
-    const timestampMs = known >= 0 ? known : segment.modifiedMs()
+    const timestampMs = maxTimestampMs >= 0 ? maxTimestampMs : segment.modifiedMs()
     return {
       sizeBytes,
       offsetEnd: offsetEndOfSegment(log, segment),
@@ -144,10 +147,10 @@ export function countExpired(
     const isLast = restBytes === undefined && count === segments.length - 1
     if (segment.offsetEnd > log.highWatermark || (isLast && segment.sizeBytes === 0)) break
     const ageMs = ageOf(segment.timestampMs, segment.msSinceLastAppend ?? 0, log)
-    const isOld = cleanupDelete && retentionMs >= 0 && ageMs > retentionMs
-    const isExcess = excessBytes >= segment.sizeBytes
-    const isBeforeStart = !isLast && segment.offsetEnd <= log.logStart
-    if (!isOld && !isExcess && !isBeforeStart) break
+    const isRetentionMsBreached = cleanupDelete && retentionMs >= 0 && ageMs > retentionMs
+    const isRetentionSizeBreached = excessBytes >= segment.sizeBytes
+    const isBelowLogStart = !isLast && segment.offsetEnd <= log.logStart
+    if (!isRetentionMsBreached && !isRetentionSizeBreached && !isBelowLogStart) break
     excessBytes -= segment.sizeBytes
     count += 1
   }

@@ -36,8 +36,8 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   }
   log.segments = log.segments.concat(segment)
   flushState.bytesSinceSnapshot = 0
-  // The cleaner compacts only below the recovery point, so for a compacted log schedule a flush
-  // that advances it.
+  // The cleaner compacts only below the recovery point, so for a compacted log schedule a "full
+  // flush", which advances the recovery point.
   if (log.config.cleanupCompact) scheduleFullFlush(log)
   else if (flushState.bytesSinceFullFlush > 0) log.env.enqueueFullFlush(log)
   return segment
@@ -60,8 +60,8 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 }
 
 export function createSegment(log: LogState, segment: Segment): void {
-  // Even a creation that fails may have made a file, whose removal a flush or a shutdown must
-  // fsync.
+  // Mark the directory dirty first. Even a failed creation may create a file, and the next flush or
+  // shutdown must then make the removal of that file durable.
   log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true
   segment.create(log.config, log.env.entropy.random())
@@ -85,7 +85,10 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
   log.segments = shrinkToFit(log.segments.filter(({ isRemoved }) => !isRemoved))
 }
 
-/** The segments that hold only records below `offset`, oldest first. Never the active one. */
+/**
+ * The segments that hold only records below `offset`, oldest first. Never includes the active
+ * segment.
+ */
 export function segmentsBelow(log: LogState, offset: number): Segment[] {
   return log.segments.slice(0, Math.max(countSegmentsUpTo(log, offset) - 1, 0))
 }

@@ -1,7 +1,7 @@
 /**
  * Plans and applies the truncation of one segment. All reads come before the first change, so that
  * a failed read leaves the segment unchanged and the truncation can be retried. "Damage" is a range
- * of flushed bytes that fail validation.
+ * of flushed bytes that fail validation. The generator functions yield file reads (disk/steps.ts).
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'
@@ -36,19 +36,24 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
-  const found = yield* locateFirstRemovedBatch(log, segment, offset, false)
-  const entry = yield* indexes.offsets.floor(offset - 1, false)
+  const firstRemoved = yield* locateFirstRemovedBatch(log, segment, offset, false)
+  const indexEntry = yield* indexes.offsets.floor(offset - 1, false)
   yield* indexes.times.entries(false)
   yield* indexes.txns.entries(false)
-  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
+  const range = {
+    file,
+    from: indexEntry?.position ?? 0,
+    end: firstRemoved?.position ?? sizeBytes,
+    baseOffset,
+  }
   const scan = yield* scanBatches(range, HEADERS_ONLY_ASYNC, () => true)
   // Record any damage before the truncation point, so that the plan skips it. Otherwise the plan's
   // scan would stop at the damage, and the truncation would remove the valid batches after it.
   if (scan.problem !== null) yield* checkAndReindex(log, segment)
   // In a compacted log a gap may precede the truncation point, so the log ends where the last kept
   // batch ends.
-  const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
-  const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
+  const isScanOffsetEndValid = scan.problem === null && (range.from < range.end || range.end === 0)
+  const end = isScanOffsetEndValid && mayHaveGapsIn(log) ? scan.offsetEnd : firstRemoved?.baseOffset
   return Math.min(end ?? offset, offset)
 }
 
@@ -97,8 +102,9 @@ export function* planSegmentTruncation(
 }
 
 /**
- * Finds the first batch to remove. A damaged range that also holds lower offsets stays whole: those
- * records may be committed, so they must keep their offsets until they are repaired.
+ * Finds the first batch to remove. A damaged range that also holds offsets below `offset` is kept
+ * entirely: those records may be committed, so they must keep their offsets until they are
+ * repaired.
  */
 function* locateFirstRemovedBatch(
   log: LogState,

@@ -1,6 +1,6 @@
 /**
- * Truncates a log to an offset, or fully. Nothing may be appended meanwhile. All exported functions
- * reject with LogError.
+ * Truncates a log, like Kafka's `UnifiedLog.truncateTo` and `truncateFullyAndStartAt`. Nothing may
+ * be appended meanwhile. All exported functions reject with LogError.
  *
  * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery
  * verifies whatever a crash leaves above it and keeps a valid prefix of the old log.
@@ -62,8 +62,8 @@ export async function truncateFullyAndStartAt(log: LogState, offset: number): Pr
   if (!log.isDataLog) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
-  const change = { recoveryPointMax: 0, apply: () => truncateFullyAt(log, offset) }
-  return runExclusively(log, () => runTruncation(log, () => change))
+  const truncation = { recoveryPointMax: 0, apply: () => truncateFullyAt(log, offset) }
+  return runExclusively(log, () => runTruncation(log, () => truncation))
 }
 
 /**
@@ -101,25 +101,27 @@ function runExclusively(log: LogState, work: () => Promise<void>): Promise<void>
 async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise<void> {
   const { flushState, env } = log
   flushState.needsFlushOnClose = true
-  let change = plan()
+  let truncation = plan()
   // Plan again after waiting, because retention may have moved the log start meanwhile.
-  for (let loweredTo = Infinity; change.recoveryPointMax < loweredTo; change = plan()) {
-    loweredTo = change.recoveryPointMax
+  for (let loweredTo = Infinity; truncation.recoveryPointMax < loweredTo; truncation = plan()) {
+    loweredTo = truncation.recoveryPointMax
     await lowerCleanerCheckpoint(log, loweredTo)
     await lowerRecoveryPoint(log, loweredTo)
+    // Make sure that a replay of the commit journal (the log dir's shared write-ahead file) after a
+    // crash cannot bring the truncated records back.
     await env.journal?.release(log)
     checkUsable(log)
   }
 
   const { recoveryPoint } = log.ends
   flushState.isTruncationIncomplete = true
-  change.apply()
+  truncation.apply()
   const { logStart, logEnd } = log.ends
   // With a recovery point above the new log end offset, recovery would trust the unflushed records
   // that get those offsets next.
   if (recoveryPoint > logEnd)
     throw log.ends.failAssertion(`cut below the recovery point ${recoveryPoint}`)
-  const target = log.ends.flushTarget()
+  const flushTarget = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
   await runReadsAsync(reloadProducers(log, logEnd))
   log.producers.onHighWatermark(log.ends.highWatermark)
@@ -133,7 +135,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   if (isEmpty) {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
     // a power loss could bring them back, and recovery would trust their unflushed records.
-    log.ends.advanceDurableEnd(target)
+    log.ends.advanceDurableEnd(flushTarget)
     log.ends.advanceRecoveryPoint(logEnd)
     await checkpointLogStart(log, logStart)
   }
@@ -170,23 +172,23 @@ function truncateFullyAt(log: LogState, offset: number): void {
   createSegment(log, activeSegment(log))
 }
 
-/** `foundEnd` is the result of {@link findLogEndAfterTruncation}. Changes nothing. */
-function planTruncation(log: LogState, offset: number, foundEnd: number): TruncationPlan {
+/** `newLogEnd` is the result of {@link findLogEndAfterTruncation}. Changes nothing. */
+function planTruncation(log: LogState, offset: number, newLogEnd: number): TruncationPlan {
   const { logStart } = log.ends
-  const empty = (): void => truncateFullyAt(log, Math.min(offset, logStart))
-  if (foundEnd < logStart) return { recoveryPointMax: foundEnd, apply: empty }
+  const truncateFully = (): void => truncateFullyAt(log, Math.min(offset, logStart))
+  if (newLogEnd < logStart) return { recoveryPointMax: newLogEnd, apply: truncateFully }
   // The segment with the log start stays even if it becomes empty. Without it, later segments that
   // a power loss brings back would look like the start of the log.
   const removed = log.segments.filter(
     ({ baseOffset }) => baseOffset >= offset && baseOffset > logStart,
   )
-  const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
-  const plan = runReadsSync(planSegmentTruncation(log, last, offset))
-  // A corrupt range or an unknown offset gap before the truncation point may end the log earlier,
-  // even below its start.
+  const lastKeptSegment = present(log.segments.at(-1 - removed.length), 'the first segment stays')
+  const plan = runReadsSync(planSegmentTruncation(log, lastKeptSegment, offset))
+  // The plan may end the log below `newLogEnd`, and even below the log start offset, if a corrupt
+  // range or an unexpected offset gap precedes the truncation point.
   return {
-    recoveryPointMax: Math.min(foundEnd, plan.offsetEnd),
-    apply: plan.offsetEnd < logStart ? empty : () => applyTruncation(log, removed, plan),
+    recoveryPointMax: Math.min(newLogEnd, plan.offsetEnd),
+    apply: plan.offsetEnd < logStart ? truncateFully : () => applyTruncation(log, removed, plan),
   }
 }
 
@@ -200,8 +202,8 @@ function applyTruncation(
   try {
     plan.apply()
   } catch (error) {
-    // Segments and index entries are gone, but the log still claims their records. Only recovery
-    // can make the two agree again.
+    // Segments and index entries have been deleted, but the log end offset still includes their
+    // records. Only recovery can make the log consistent again, so take the log dir offline.
     const { health } = log.env
     throw health.takeOffline(health.handleError(error))
   }
@@ -209,7 +211,10 @@ function applyTruncation(
   truncateDerivedState(log, plan.offsetEnd)
 }
 
-/** Drops what derives from the removed records, except for the producers. */
+/**
+ * Truncates the caches, leader epochs, snapshots and flush counters to `offset`. The caller
+ * rebuilds the producer state.
+ */
 function truncateDerivedState(log: LogState, offset: number): void {
   log.flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
   log.pageCacheRange = null
