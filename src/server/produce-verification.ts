@@ -62,8 +62,13 @@ export async function verifyProduce(
     })
   }
   const addsPartitions = apiVersion >= ADDS_PARTITIONS_SINCE
-  const write = { producer, partitions: [...partitions], addsPartitions, retries: addsPartitions }
-  return broker.transactionVerifier.verify(write, (verification) =>
+  const transactionalWrite = {
+    producer,
+    partitions: [...partitions],
+    addsPartitions,
+    retries: addsPartitions,
+  }
+  return broker.transactionVerifier.verify(transactionalWrite, (verification) =>
     append((partition, header) => {
       const verificationError = verification.check(partition, header)
       if (verificationError === 0)
@@ -86,9 +91,9 @@ export async function verifyProduce(
 function toProduceError(verificationError: number, apiVersion: number): number {
   if (!RETRIABLE_VERIFICATION_ERRORS.has(verificationError))
     return downgradeTransactionAbortable(11, apiVersion, verificationError)
-  const isUnderstood =
+  const canClientHandleError =
     verificationError === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
-  return isUnderstood ? verificationError : errorCodes.NOT_ENOUGH_REPLICAS
+  return canClientHandleError ? verificationError : errorCodes.NOT_ENOUGH_REPLICAS
 }
 
 /**

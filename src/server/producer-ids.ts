@@ -10,30 +10,30 @@ export interface ProducerIdBlock {
  */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock | null>
-  #next = 0
-  #end = 0
+  #nextId = 0
+  #blockEnd = 0
   #refill: Promise<boolean> | null = null
 
-  /** @param allocate asks the controller for a block; null when it cannot give one now */
+  /** @param allocate requests a block from the controller; resolves with null if that fails */
   constructor(allocate: () => Promise<ProducerIdBlock | null>) {
     this.#allocate = allocate
   }
 
   /** Returns an unused id, or null if no block is available now. The client may then retry. */
   async next(): Promise<number | null> {
-    while (this.#next >= this.#end) {
+    while (this.#nextId >= this.#blockEnd) {
       this.#refill ??= this.#fetchBlock()
       if (!(await this.#refill)) return null
     }
-    return this.#next++
+    return this.#nextId++
   }
 
   async #fetchBlock(): Promise<boolean> {
     try {
       const block = await this.#allocate()
       if (block === null) return false
-      this.#next = block.firstId
-      this.#end = block.firstId + block.count
+      this.#nextId = block.firstId
+      this.#blockEnd = block.firstId + block.count
       return true
     } finally {
       this.#refill = null

@@ -27,9 +27,9 @@ const LOADING_ELEMENTS = 10_000
 const GROUP_SAMPLE_SIZE = 100
 
 /**
- * Opts out of the memory reservation for long lists. Use it for an API that must not queue behind
- * large responses, such as a heartbeat, or that would keep them waiting, such as a long poll. Its
- * response must be small, or reserve its memory in another pool.
+ * An estimate of 0, with which an API opts out of reserving memory for its response. Use it for an
+ * API that must not queue behind large responses, such as a heartbeat, or that would keep them
+ * waiting, such as a long poll. Its response must be small, or reserve its memory in another pool.
  */
 export function skipMemoryReservation(): number {
   return 0
@@ -54,7 +54,7 @@ export function estimateAllTransactions({ transactions }: Broker): number {
   return sumOf(transactions.states(), ({ stored }) => stored.size)
 }
 
-/** The named groups with their members. */
+/** Estimates the elements for describing the given groups and their members. */
 export function estimateDescribedGroups({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) => {
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
@@ -62,16 +62,18 @@ export function estimateDescribedGroups({ groups }: Broker, groupIds: readonly s
   })
 }
 
-/** All committed offsets of the named groups. */
+/** Estimates the elements for all committed offsets of the given groups. */
 export function estimateCommittedOffsets({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) => {
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
+    // A shard is the state of one `__consumer_offsets` partition. It counts as empty here unless
+    // this broker is sure to be its coordinator.
     const topics = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)
     return sumOf(topics?.values() ?? [], ({ size }) => 1 + size)
   })
 }
 
-/** All partitions in which the named share groups have a start offset. */
+/** Estimates the number of partitions in which the given share groups have a start offset. */
 export function estimateShareOffsets({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) =>
     groups.isLoading(groupId)

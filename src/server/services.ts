@@ -81,7 +81,7 @@ export interface NodeServices {
   brokerSettings(): BrokerSettings
   /** The current values of the configs that the network server uses. */
   readonly settings: ServerSettings
-  /** The newest committed metadata. Take it once per request. */
+  /** The latest committed metadata image. Call it once per request, for a consistent view. */
   image(): MetadataImage
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null
@@ -89,8 +89,8 @@ export interface NodeServices {
   readonly controller: ClusterController
   readonly quorum: Quorum
   /**
-   * Only on a broker with TLS or SASL. Validates changes of dynamic configs, in which null deletes
-   * a key. Resolves with an error message, or with null if they are valid.
+   * Only on a broker with TLS or SASL. Validates changes to dynamic configs; a null value deletes
+   * the key. Resolves with an error message, or with null if they are valid.
    */
   readonly checkSecurity?:
     | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
@@ -128,6 +128,7 @@ export interface Broker extends NodeServices {
   readonly summaryPool: JobPool | null
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions
+  /** Remembers the idempotent producers' batches that this broker has recently rejected. */
   readonly refusedBatches: RefusedBatches
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
@@ -136,13 +137,15 @@ export interface Broker extends NodeServices {
   /** All coordinators, including the ones above. */
   readonly coordinators: readonly AnyCoordinator[]
   readonly transactionVerifier: Verifier
+  /** Appends transaction markers to the partitions that this broker leads. */
   readonly markerWriter: MarkerWriter
+  /** Manages the share-partitions (KIP-932) that this broker leads. */
   readonly shares: ShareLeader
   /** The client of the share coordinator, which may run on any broker. */
   readonly shareStates: ShareStateCalls
   /**
-   * True if our connection to the broker has just broken. Clients are not sent there, even if the
-   * metadata still lists it as alive.
+   * True if our connection to the broker has just broken. Metadata and FindCoordinator responses
+   * then do not direct clients to it, even if the metadata still lists it as alive.
    */
   isUnreachable(brokerId: number): boolean
   /**

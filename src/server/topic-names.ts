@@ -16,7 +16,7 @@ export function isInternalTopic(name: string): boolean {
 export class TopicPartitionSet {
   readonly #byTopic = new Map<string, Set<number>>()
 
-  /** Returns false if the partition was named before. */
+  /** Adds the partition. Returns false if it was already in the set. */
   add(topic: string, index: number): boolean {
     const indexes = this.#byTopic.get(topic) ?? new Set()
     if (indexes.has(index)) return false
