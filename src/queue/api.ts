@@ -6,22 +6,32 @@ export type { SaslOptions, TlsOptions } from '../client/options/index.ts'
 
 export interface QueueOptions<T = unknown> extends ConnectionOptions {
   /**
-   * An existing topic whose records are jobs too. The queue only reads it. A record that is too large
-   * for the queue's own topics is a dead letter at its first failure or interruption.
+   * An existing topic whose records are jobs too. The queue only reads it. A record that is too
+   * large for the queue's own topics becomes a dead letter at its first failure, or the first time
+   * that its worker stalls or crashes.
    */
   readonly topic?: string | undefined
-  /** Accepts that retention or compaction of `topic` may delete records before they have run. */
+  /**
+   * Set to true to accept that retention or compaction of `topic` may delete records before they
+   * have run.
+   */
   readonly allowRetention?: boolean | undefined
   /** How many partitions a new queue gets. Default: 1. */
   readonly partitions?: number | undefined
-  /** Default: JSON, which refuses what it would destroy, such as a Map. `richJson` keeps more. */
+  /**
+   * Default: JSON, which rejects a value that would lose data, such as a Map. `richJson` supports
+   * more types.
+   */
   readonly codec?: Codec<T> | undefined
   /**
-   * Is told of failed jobs, and of trouble with the cluster that lasts over 5 s. Default: a warning
-   * of the process, at most one a minute for each code.
+   * Called for failed jobs, and for cluster errors that last over 5 s. Default:
+   * `process.emitWarning`, at most once a minute for each error code.
    */
   readonly onError?: ((error: QueueError) => void) | undefined
-  /** The clock by which delays and pauses end, for tests. Default: the brokers' clocks. */
+  /**
+   * The clock that decides when delays and retry backoffs end, for tests. Default: the brokers'
+   * clocks.
+   */
   readonly now?: (() => number) | undefined
 }
 
@@ -34,23 +44,26 @@ export interface Codec<T> {
 export interface Queue<T = unknown> {
   readonly name: string
   /**
-   * Resolves with the job's id when the cluster has acknowledged it. It tries for at least two
-   * minutes. After the errors `UNAVAILABLE` and `REFUSED` the job may run all the same.
+   * Resolves with the job's id when the cluster has acknowledged it. It retries for at least two
+   * minutes. After the errors `UNAVAILABLE` and `REFUSED` the job may have been stored, and so may
+   * still run.
    */
   add(value: T, options?: AddOptions): Promise<string>
   /**
-   * Runs jobs until {@link close}. A job is done when the handler returns, and retried if it throws.
-   * The worker takes no job while the queue's topics cannot be written, and creates them again if
-   * the broker comes back empty.
+   * Runs jobs until {@link close}. A job is done when the handler returns, and retried if it
+   * throws. The worker takes no job while the queue's topics cannot be written, and recreates them
+   * if the broker restarts without its data.
    *
    * A handler that blocks the event loop for over 30 s loses its lock, so other workers may run the
-   * job too. If it returns within a minute, the job is done and becomes no dead letter.
+   * job too. If it returns within a minute, the job counts as done and does not become a dead
+   * letter.
    */
   work(handler: Handler<T>, options?: WorkOptions): void
   /**
-   * Adds a job with this value at each due time, while the queue has workers. Every copy of a program
-   * may call it at its start; the last call for a name counts. Missed times make one job, for the
-   * latest. A job's id is the name, '@' and its due time, as `toISOString` writes it.
+   * Adds a job with this value at each due time, while the queue has workers. Every instance of a
+   * program may call it at startup; the last call for a name wins. If several due times were
+   * missed, one job is added, for the latest. A job's id is the name, '@' and its due time, as
+   * `toISOString` writes it.
    */
   schedule(name: string, timing: Timing, value: T): Promise<void>
   /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
@@ -59,32 +72,39 @@ export interface Queue<T = unknown> {
   schedules(): Promise<Array<Schedule<T>>>
   counts(): Promise<JobCounts>
   /**
-   * The jobs that wait for a worker, oldest first, or those that wait for their time. The first list
-   * can include jobs that workers have just taken.
+   * Lists the jobs that wait for a worker (`waiting`), oldest first, or those that are not due yet
+   * (`delayed`). The `waiting` list can include jobs that workers have just received.
    */
   jobs(state: 'waiting' | 'delayed'): AsyncIterable<ListedJob<T>>
   /**
-   * Resolves with true if the job was waiting or delayed: it will not start, and its own id is free
-   * again, unless it has been a dead letter. Otherwise it runs, is done, dead or unknown, and nothing has changed.
+   * Resolves with true if the job was waiting or delayed. It then will not start, and an `id` that
+   * was passed to `add` can be used again, unless the job has been a dead letter. Resolves with
+   * false, and changes nothing, if the job is running, done, a dead letter or unknown.
    */
   cancel(id: string): Promise<boolean>
-  /** Resolves when no worker, in any process, takes another job. Running jobs go on. */
+  /**
+   * Pauses the queue. Once it resolves, no worker in any process starts another job. Running jobs
+   * continue.
+   */
   pause(): Promise<void>
   resume(): Promise<void>
   isPaused(): Promise<boolean>
-  /** The jobs that have failed for good, oldest first. Taking out some moves older ones to the end. */
+  /**
+   * The jobs that have failed permanently, oldest first. Retrying or deleting some of them moves
+   * the older ones that remain to the end of the list.
+   */
   deadLetters(): AsyncIterable<DeadLetter<T>>
   /**
    * Runs the dead letters with these ids again, or all. Resolves with their number. Calls from
-   * several processes take turns, so each dead letter runs once. If a caller crashes, the next one
-   * waits 15 s.
+   * several processes are serialized by a lock, so each dead letter runs once. If a caller crashes,
+   * the next one waits 15 s.
    */
   retryDeadLetters(ids?: readonly string[]): Promise<number>
   /** Deletes the dead letters with these ids, or all. Resolves with their number. */
   deleteDeadLetters(ids?: readonly string[]): Promise<number>
   /**
-   * Starts no more jobs, lets the running ones finish, gives the cluster 30 s to answer open
-   * requests, and disconnects. No handler may await it.
+   * Starts no more jobs, lets the running ones finish, gives the cluster 30 s to answer the
+   * requests in flight, and disconnects. No handler may await it.
    */
   close(options?: CloseOptions): Promise<void>
 }
@@ -92,20 +112,25 @@ export interface Queue<T = unknown> {
 export interface CloseOptions {
   /**
    * After this time the signals of the running jobs are aborted, and the jobs go back to the queue
-   * without a failed attempt. The cluster then gets five more seconds.
+   * without counting as a failed attempt. `close` then waits up to five more seconds for the
+   * cluster.
    */
   readonly timeoutMs?: number | undefined
 }
 
 export interface AddOptions {
   /**
-   * Up to 500 characters. Of the calls with one id within `uniqueForMs`, from any processes, only the
-   * first makes a job. So a call that has failed is safe to repeat.
+   * The job's id, which also deduplicates; up to 500 characters. Of all calls with the same id
+   * within `uniqueForMs`, from any process, only the first adds a job. So a failed call is safe to
+   * retry.
    */
   readonly id?: string | undefined
-  /** Counts from the first call, whatever becomes of its job. Default: a day. */
+  /**
+   * The deduplication window of `id`. It starts at the first call, whether that job later succeeds
+   * or fails. Default: a day.
+   */
   readonly uniqueForMs?: number | undefined
-  /** The job starts no earlier than this. */
+  /** The job starts no earlier than this many milliseconds from now. */
   readonly delayMs?: number | undefined
   /** Makes `add` reject with the signal's reason. A job that was sent already may still run. */
   readonly signal?: AbortSignal | undefined
@@ -139,9 +164,9 @@ export interface Schedule<T = unknown> {
 }
 
 export interface JobCounts {
-  /** Those that wait for a worker, or run. */
+  /** The number of jobs that are waiting for a worker or running. */
   readonly waiting: number
-  /** Those that wait for their time, or for their next attempt. */
+  /** The number of jobs that are not due yet, including those in backoff before a retry. */
   readonly delayed: number
   readonly dead: number
 }
@@ -164,9 +189,12 @@ export interface WorkOptions {
   readonly concurrency?: number | undefined
   /** How often a job may fail before it is a dead letter. Default: 10. */
   readonly attempts?: number | undefined
-  /** The pause after the first failure. It doubles with each, up to an hour. Default: 1,000. */
+  /**
+   * The backoff after the first failure. It doubles with each further failure, up to an hour.
+   * Default: 1,000.
+   */
   readonly pauseMs?: number | undefined
-  /** An attempt that takes longer has failed. Default: five minutes. */
+  /** An attempt that takes longer than this counts as failed. Default: five minutes. */
   readonly timeoutMs?: number | undefined
   /** Default: none. Other workers have their own limits. */
   readonly rateLimit?: RateLimit | undefined
@@ -182,7 +210,7 @@ export interface Job<T = unknown> {
   /** The same in every attempt. */
   readonly id: string
   readonly value: T
-  /** 1, and one more after each failure. */
+  /** The attempt number: 1 at first, and one more after each failure. */
   readonly attempt: number
   /** Aborted at the time limit, at the deadline of `close`, and when the job's lock is lost. */
   readonly signal: AbortSignal
@@ -195,16 +223,16 @@ export interface DeadLetter<T = unknown> {
   readonly id: string
   /** Undefined if `bytes` cannot be decoded. */
   readonly value: T | undefined
-  /** A dead letter lacks a value above 8 MB, or one from a damaged batch. */
+  /** The encoded value. Null if it was larger than 8 MB, or was in a corrupt record batch. */
   readonly bytes: Buffer | null
   /**
-   * Why the job was given up, with all causes. A thrown object appears as JSON, without the values
-   * of keys such as `password`.
+   * The error that made the job a dead letter, with its chain of causes. A thrown object appears as
+   * JSON, without the values of keys such as `password`.
    */
   readonly error: string
   readonly stack: string | null
   /** How often its handler has failed. */
   readonly attempts: number
-  /** When it was given up, in milliseconds since 1970. */
+  /** When the job became a dead letter, in milliseconds since 1970. */
   readonly timestampMs: number
 }

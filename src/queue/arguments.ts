@@ -26,16 +26,16 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   now: ofType('function'),
 }
 
-export const JOB_ID = text(ID_LENGTH_MAX)
+export const JOB_ID = textRule(ID_LENGTH_MAX)
 export const JOB_STATE: Rule = {
   wanted: "'waiting' or 'delayed'",
   allows: (value) => value === 'waiting' || value === 'delayed',
 }
-export const SCHEDULE_NAME = text(200)
+export const SCHEDULE_NAME = textRule(200)
 
 export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
-  cron: text(1_000),
-  timeZone: text(100),
+  cron: textRule(1_000),
+  timeZone: textRule(100),
   everyMs: whole(1_000, 10 * YEAR_MS),
 }
 
@@ -62,39 +62,46 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   rateLimit: {
     wanted: 'an object with the whole numbers jobs, from 1 to 1000000, and perMs, from 1',
     allows: (value) => {
-      const { jobs, perMs, ...rest } = Object(value) as Record<string, unknown>
+      const { jobs, perMs, ...unknownOptions } = Object(value) as Record<string, unknown>
       const isValid = whole(1, 1_000_000).allows(jobs) && whole(1, YEAR_MS).allows(perMs)
-      return isValid && Object.keys(rest).length === 0
+      return isValid && Object.keys(unknownOptions).length === 0
     },
   },
 }
 
 export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: whole(0, YEAR_MS) }
 
-/** Throws QueueError. The message quotes only numbers, because another value may be a secret. */
-export function checkOptions(call: string, options: unknown, rules: Rules<object>): void {
+/**
+ * Throws QueueError for an unknown or invalid option. The message begins with "Cannot <action>",
+ * and quotes a value only if it is a number, because any other value may be a secret.
+ */
+export function checkOptions(action: string, options: unknown, rules: Rules<object>): void {
   if (typeof options !== 'object' || options === null) {
-    throw invalid(`Cannot ${call}: its options must be an object`)
+    throw invalid(`Cannot ${action}: its options must be an object`)
   }
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(rules, key)) {
-      const known = Object.keys(rules).join(', ')
-      throw invalid(`Cannot ${call} with the option '${key}': allowed are ${known}`)
+      const allowedKeys = Object.keys(rules).join(', ')
+      throw invalid(`Cannot ${action} with the option '${key}': allowed are ${allowedKeys}`)
     }
     const rule = (rules as Record<string, Rule>)[key]
     if (value === undefined || rule?.allows(value)) continue
-    const found = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`
-    throw invalid(`Cannot ${call} with ${found}: wanted ${rule?.wanted}`)
+    const description = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`
+    throw invalid(`Cannot ${action} with ${description}: wanted ${rule?.wanted}`)
   }
 }
 
 /** Throws QueueError. */
-export function checkArgument(call: string, name: string, value: unknown, rule: Rule): void {
-  if (!rule.allows(value)) throw invalid(`Cannot ${call} with this ${name}: wanted ${rule.wanted}`)
+export function checkArgument(action: string, name: string, value: unknown, rule: Rule): void {
+  if (!rule.allows(value))
+    throw invalid(`Cannot ${action} with this ${name}: wanted ${rule.wanted}`)
 }
 
-/** Rejects a lone surrogate, which would not survive the round trip through UTF-8. */
-function text(lengthMax: number): Rule {
+/**
+ * A rule for a non-empty string. It rejects a lone surrogate, which would not survive the round
+ * trip through UTF-8.
+ */
+function textRule(lengthMax: number): Rule {
   return {
     wanted: `a text of 1 to ${lengthMax} characters`,
     allows: (value) =>

@@ -1,4 +1,4 @@
-/** The default codec, and one that keeps more types than JSON has. */
+/** The codecs for job values: the default JSON codec, and `richJson`, which supports more types. */
 import { types } from 'node:util'
 import type { Codec } from './api.ts'
 
@@ -55,15 +55,15 @@ function findLossyValue(value: unknown, options: StringifyOptions): string[] | n
   }
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length; index++) {
-      const found = findLossyValue(value[index], options)
-      if (found !== null) return [...found, String(index)]
+      const lossy = findLossyValue(value[index], options)
+      if (lossy !== null) return [...lossy, String(index)]
     }
     return null
   }
-  if (hasInternalData(value)) return [tagOf(value)]
+  if (hasInternalData(value)) return [builtinTypeOf(value)]
   for (const key of Object.keys(value)) {
-    const found = findLossyValue((value as Record<string, unknown>)[key], options)
-    if (found !== null) return [...found, key]
+    const lossy = findLossyValue((value as Record<string, unknown>)[key], options)
+    if (lossy !== null) return [...lossy, key]
   }
   return null
 }
@@ -81,16 +81,19 @@ function hasInternalData(value: object): boolean {
   if (types.isNativeError(value) || types.isMap(value) || types.isSet(value)) return true
   if (ArrayBuffer.isView(value)) return true
   if (types.isBoxedPrimitive(value)) return false
-  return tagOf(value) !== 'Object' && Object.keys(value).length === 0
+  return builtinTypeOf(value) !== 'Object' && Object.keys(value).length === 0
 }
 
-/** Unlike `instanceof`, this works across the realms of a test runner. */
-function tagOf(value: object): string {
+/**
+ * The built-in type's name, such as 'Map'. Unlike `instanceof`, this works across realms, such as
+ * the `vm` contexts of a test runner.
+ */
+function builtinTypeOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
 /** `richJson` encodes a type that JSON lacks as a tagged object: `{ "$hw": [type, contents] }`. */
-const MARK = '$hw'
+const TAG_KEY = '$hw'
 
 const REVIVERS: Readonly<Record<string, (contents: never) => unknown>> = {
   Date: (text: string | null) => new Date(text ?? NaN),
@@ -106,15 +109,15 @@ const REVIVERS: Readonly<Record<string, (contents: never) => unknown>> = {
 const RICH_OPTIONS: StringifyOptions = { advice: '. Convert it', onConverted: () => {} }
 
 /**
- * A codec that keeps Date, Buffer, Uint8Array, Map, Set, BigInt, NaN and Infinity. All else is plain
- * JSON, so it also reads the jobs that the default codec has written.
+ * A codec that preserves Date, Buffer, Uint8Array, Map, Set, BigInt, NaN and Infinity. All else is
+ * plain JSON, so it also reads the jobs that the default codec has written.
  */
 // oxlint-disable-next-line no-explicit-any -- so that it fits a queue of any type
 export const richJson: Codec<any> = {
-  encode: (value) => stringify(marked(value, []), RICH_OPTIONS),
+  encode: (value) => stringify(toTagged(value, []), RICH_OPTIONS),
   decode(bytes) {
     const text = bytes.toString()
-    return JSON.parse(text, text.includes(`"${MARK}"`) ? revive : undefined) as unknown
+    return JSON.parse(text, text.includes(`"${TAG_KEY}"`) ? revive : undefined) as unknown
   },
 }
 
@@ -123,40 +126,41 @@ export const richJson: Codec<any> = {
  *
  * @param parents the ancestors of `value`, to detect a cycle
  */
-function marked(value: unknown, parents: object[]): unknown {
-  if (typeof value === 'bigint') return mark('BigInt', String(value))
-  if (typeof value === 'number') return Number.isFinite(value) ? value : mark('Number', `${value}`)
+function toTagged(value: unknown, parents: object[]): unknown {
+  if (typeof value === 'bigint') return tagged('BigInt', String(value))
+  if (typeof value === 'number')
+    return Number.isFinite(value) ? value : tagged('Number', `${value}`)
   if (typeof value !== 'object' || value === null) return value
   if (parents.includes(value)) throw new TypeError('JSON cannot hold a value that contains itself')
   parents.push(value)
-  const result = markedObject(value, (part) => marked(part, parents))
+  const result = objectToTagged(value, (child) => toTagged(child, parents))
   parents.pop()
   return result
 }
 
-function markedObject(value: object, markPart: (part: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(markPart)
-  if (types.isDate(value)) return mark('Date', value.toJSON())
+function objectToTagged(value: object, convertChild: (child: unknown) => unknown): unknown {
+  if (Array.isArray(value)) return value.map(convertChild)
+  if (types.isDate(value)) return tagged('Date', value.toJSON())
   if (types.isUint8Array(value)) {
     const base64 = Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
-    return mark(Buffer.isBuffer(value) ? 'Buffer' : 'Uint8Array', base64)
+    return tagged(Buffer.isBuffer(value) ? 'Buffer' : 'Uint8Array', base64)
   }
   if (types.isMap(value) || types.isSet(value)) {
-    return mark(types.isMap(value) ? 'Map' : 'Set', [...value].map(markPart))
+    return tagged(types.isMap(value) ? 'Map' : 'Set', [...value].map(convertChild))
   }
   if (hasToJson(value) || hasInternalData(value) || types.isBoxedPrimitive(value)) return value
-  const entries = Object.entries(value).map(([key, part]) => [key, markPart(part)])
+  const entries = Object.entries(value).map(([key, child]) => [key, convertChild(child)])
   // Escape an object that has its own `$hw` property, so that it is not decoded as a tag.
-  return Object.hasOwn(value, MARK) ? mark('Object', entries) : Object.fromEntries(entries)
+  return Object.hasOwn(value, TAG_KEY) ? tagged('Object', entries) : Object.fromEntries(entries)
 }
 
-function mark(type: string, contents: unknown): object {
-  return { [MARK]: [type, contents] }
+function tagged(type: string, contents: unknown): object {
+  return { [TAG_KEY]: [type, contents] }
 }
 
 function revive(_key: string, value: unknown): unknown {
-  const found = (value as Record<string, unknown> | null)?.[MARK]
-  if (!Array.isArray(found)) return value
-  const [type, contents] = found as [string, never]
+  const tag = (value as Record<string, unknown> | null)?.[TAG_KEY]
+  if (!Array.isArray(tag)) return value
+  const [type, contents] = tag as [string, never]
   return Object.hasOwn(REVIVERS, type) ? REVIVERS[type]?.(contents) : value
 }

@@ -1,13 +1,15 @@
-/** The errors that a queue throws or reports, and the one that a handler may throw. */
+/** The errors that a queue throws or reports, and those that a handler may throw. */
 
 /**
  * - `INVALID_ARGUMENT`, `TOO_LARGE`, `CLOSED`: the call has changed nothing.
  * - `NOT_ALLOWED`: a login has failed, or an ACL denies the operation.
- * - `UNSUITABLE`: a setting or the version of the cluster could lose jobs.
- * - `UNAVAILABLE`: the cluster does not answer, or cannot serve for now.
- * - `REFUSED`: the cluster has refused for another reason.
- * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. The first will be tried again.
- * - `HELD_UP`: only for `onError`. On Apache Kafka, one long job keeps others from running.
+ * - `UNSUITABLE`: the cluster's configuration or version could cause jobs to be lost.
+ * - `UNAVAILABLE`: the cluster does not respond, or is temporarily unable to serve the request.
+ * - `REFUSED`: the cluster has rejected the request for another reason.
+ * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. A job has failed and will be retried, or has
+ *   become a dead letter, respectively.
+ * - `HELD_UP`: only for `onError`. On Apache Kafka, one long job blocks the delivery of later jobs
+ *   (head-of-line blocking by `share.partition.max.record.locks`).
  * - `TIMED_OUT`, `LOCK_LOST`: the abort reasons of a job's signal, as is `CLOSED`.
  */
 export type QueueErrorCode =
@@ -27,7 +29,7 @@ export type QueueErrorCode =
 export class QueueError extends Error {
   override readonly name = 'QueueError'
   readonly code: QueueErrorCode
-  /** Null if the error is about no single job. */
+  /** Null if the error does not concern one particular job. */
   readonly jobId: string | null
 
   constructor(

@@ -15,20 +15,24 @@ export function asQueueError(cause: unknown, action: string, layout: Layout): Qu
   if (cause instanceof QueueError) return cause
   // Use the underlying errors: the client's own message has advice meant for the CLI.
   const reasons = errorsPerAddress(cause).map(({ message }) => message)
-  const advice = isDenied(cause) ? `. ${describeRequiredAcls(layout)}` : ''
+  const advice = isAuthorizationError(cause) ? `. ${describeRequiredAcls(layout)}` : ''
   return new QueueError(codeOf(cause), `Cannot ${action}: ${reasons.join('; ')}${advice}`, {
     cause,
   })
 }
 
 function codeOf(error: unknown): QueueErrorCode {
-  if (isDenied(error) || error instanceof AuthenticationError || isAuthenticationFailure(error)) {
+  if (
+    isAuthorizationError(error) ||
+    error instanceof AuthenticationError ||
+    isAuthenticationFailure(error)
+  ) {
     return 'NOT_ALLOWED'
   }
   return isRetriable(error) ? 'UNAVAILABLE' : 'REFUSED'
 }
 
-function isDenied(error: unknown): boolean {
+function isAuthorizationError(error: unknown): boolean {
   return error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 

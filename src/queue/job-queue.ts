@@ -45,44 +45,49 @@ import { describeFailure } from './worker/failure.ts'
 import { Worker } from './worker/worker.ts'
 
 export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 'codec' | 'now'> {
-  /** Must not throw. */
+  /** Receives the errors for the application's `onError`. Must not throw. */
   readonly report: (error: QueueError) => void
 }
 
 /** How long a close waits for the cluster, after the handlers have ended. */
-const CLOSING_MS = 30_000
+const CLOSE_TIMEOUT_MS = 30_000
 /** How long a close waits for the running jobs to be requeued, after its timeout. */
-const HANDING_BACK_MS = 5_000
+const REQUEUE_TIMEOUT_MS = 5_000
 
 export class JobQueue<T> implements Queue<T> {
   readonly name: string
   readonly #store: JobStore
-  readonly #shared: SharedState
+  /**
+   * The replicated state machine with the queue's pause flag, schedules, cancellations and
+   * deduplication keys.
+   */
+  readonly #sharedState: SharedState
   readonly #admin: QueueAdmin
   readonly #options: JobQueueOptions<T>
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
   readonly #closed = Promise.withResolvers<void>()
-  /** Resolves when a close with a deadline waits no longer. */
-  readonly #overdue = Promise.withResolvers<void>()
+  /** Resolves when a `close` with `timeoutMs` gives up waiting. */
+  readonly #closeTimedOut = Promise.withResolvers<void>()
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
   /** The calls in flight that take several requests. A close waits for them. */
-  readonly #calls = new Set<Promise<unknown>>()
+  readonly #callsInFlight = new Set<Promise<unknown>>()
   /** Resolves when the retries and deletions of dead letters so far have ended. */
-  #removed: Promise<unknown> = Promise.resolve()
+  #lastDeadLetterRemoval: Promise<unknown> = Promise.resolve()
   #isClosing = false
   /** Stays true during a close until the last handler has ended, because handlers may add jobs. */
-  #isOpen = true
+  #acceptsCalls = true
 
   private constructor(store: JobStore, options: JobQueueOptions<T>) {
     this.name = store.layout.name
     this.#store = store
     this.#options = options
-    this.#shared = new SharedState(store.client, store.layout, options.report)
-    this.#admin = new QueueAdmin(store.client, store.layout, this.#shared)
-    this.#codec = options.codec ?? (plainJson((type) => warnOf(type, this.name)) as Codec<T>)
+    this.#sharedState = new SharedState(store.client, store.layout, options.report)
+    this.#admin = new QueueAdmin(store.client, store.layout, this.#sharedState)
+    this.#codec =
+      options.codec ?? (plainJson((type) => warnOfJsonConversion(type, this.name)) as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
 
@@ -114,7 +119,7 @@ export class JobQueue<T> implements Queue<T> {
 
   async add(value: T, options?: AddOptions): Promise<string> {
     const action = `add a job to queue '${this.name}'`
-    if (!this.#isOpen) throw closed(action)
+    if (!this.#acceptsCalls) throw closed(action)
     if (options !== undefined) checkOptions(action, options, ADD_OPTIONS)
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
@@ -125,7 +130,8 @@ export class JobQueue<T> implements Queue<T> {
     try {
       const job = newJob(id, this.#encode(value, action), dueMs)
       if (options?.id === undefined) await this.#store.add(job, options?.signal)
-      else await unlessAborted(options.signal, () => this.#track(this.#addOnce(job, options)))
+      else
+        await unlessAborted(options.signal, () => this.#track(this.#addDeduplicated(job, options)))
     } catch (error) {
       if (options?.signal?.aborted && error === options.signal.reason) throw error
       throw asQueueError(error, action, this.#store.layout)
@@ -143,7 +149,7 @@ export class JobQueue<T> implements Queue<T> {
     const rateLimit = options.rateLimit && { ...options.rateLimit }
     const limits = { concurrency, attempts, pauseMs, timeoutMs, rateLimit }
     this.#workers.push(
-      new Worker(this.#store, this.#shared, queue.report, {
+      new Worker(this.#store, this.#sharedState, queue.report, {
         handler,
         codec: this.#codec,
         queue,
@@ -178,7 +184,7 @@ export class JobQueue<T> implements Queue<T> {
 
   async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {
     const action = `list the jobs of queue '${this.name}'`
-    if (!this.#isOpen) throw closed(action)
+    if (!this.#acceptsCalls) throw closed(action)
     checkArgument(action, 'state', state, JOB_STATE)
     try {
       for await (const { job } of this.#admin.jobs(state)) {
@@ -212,7 +218,7 @@ export class JobQueue<T> implements Queue<T> {
 
   async *deadLetters(): AsyncGenerator<DeadLetter<T>> {
     const action = `read the dead letters of queue '${this.name}'`
-    if (!this.#isOpen) throw closed(action)
+    if (!this.#acceptsCalls) throw closed(action)
     try {
       for await (const letter of readDeadLetters(this.#store.client, this.#store.layout)) {
         const { job, error, stack, timestampMs } = letter
@@ -234,10 +240,11 @@ export class JobQueue<T> implements Queue<T> {
 
   async close(options?: CloseOptions): Promise<void> {
     // Ignore a non-object: as a listener for SIGTERM, this method gets the name of the signal.
-    const given = typeof options === 'object' && options !== null ? options : {}
-    checkOptions(`close queue '${this.name}'`, given, CLOSE_OPTIONS)
-    if (!this.#isClosing) this.#closed.resolve(Promise.race([this.#close(), this.#overdue.promise]))
-    if (given.timeoutMs !== undefined) void this.#closeWithin(given.timeoutMs)
+    const closeOptions = typeof options === 'object' && options !== null ? options : {}
+    checkOptions(`close queue '${this.name}'`, closeOptions, CLOSE_OPTIONS)
+    if (!this.#isClosing)
+      this.#closed.resolve(Promise.race([this.#close(), this.#closeTimedOut.promise]))
+    if (closeOptions.timeoutMs !== undefined) void this.#closeWithin(closeOptions.timeoutMs)
     return this.closed
   }
 
@@ -246,57 +253,60 @@ export class JobQueue<T> implements Queue<T> {
     const isClosed = this.closed.then(() => true)
     if (await within(client.io.clock, timeoutMs, isClosed)) return
     for (const worker of this.#workers) worker.handBack()
-    if (await within(client.io.clock, HANDING_BACK_MS, isClosed)) return
-    void this.#shared.close(0)
+    if (await within(client.io.clock, REQUEUE_TIMEOUT_MS, isClosed)) return
+    void this.#sharedState.close(0)
     void client.end()
-    this.#overdue.resolve()
+    this.#closeTimedOut.resolve()
   }
 
   async #close(): Promise<void> {
     const { client } = this.#store
     this.#isClosing = true
     await Promise.all(this.#workers.map((worker) => worker.stop()))
-    this.#isOpen = false
+    this.#acceptsCalls = false
     const stopped = this.#workers.map((worker) => worker.stopped)
-    const finished = Promise.all([...stopped, this.#store.settled(), ...this.#calls])
-    // What is not acknowledged by then runs again, and an `add` that still waits is rejected.
-    const isFinished = (await within(client.io.clock, CLOSING_MS, finished)) !== null
-    await this.#shared.close(isFinished ? undefined : 0)
+    const finished = Promise.all([...stopped, this.#store.settled(), ...this.#callsInFlight])
+    // After this timeout, a job that is still unacknowledged is redelivered, and a pending `add` is
+    // rejected.
+    const isFinished = (await within(client.io.clock, CLOSE_TIMEOUT_MS, finished)) !== null
+    await this.#sharedState.close(isFinished ? undefined : 0)
     await client.end()
     await finished
   }
 
   /**
-   * Adds a job with a caller-chosen id. The deduplication claim is recorded after the job is
-   * stored: a claim without its job would make the caller's retry count as a duplicate.
+   * Adds a job with a caller-chosen id. Its "claim" reserves that id for the deduplication window,
+   * and is recorded in the shared state only after the job is stored. Otherwise, if storing failed,
+   * the caller's retry would be dropped as a duplicate of a job that does not exist.
    */
-  async #addOnce(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
+  async #addDeduplicated(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
     const { entropy, clock } = this.#store.client.io
     const claimed = { ...job, claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
-    await this.#shared.prepareClaims()
+    await this.#sharedState.prepareClaims()
     await this.#store.add(claimed, signal)
-    await this.#shared.claim(claimed)
+    await this.#sharedState.claim(claimed)
   }
 
-  #removeDeadLetters(purpose: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
-    return this.#call(`${purpose} dead letters of`, async (action) => {
+  #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
+    return this.#call(`${operation} dead letters of`, async (action) => {
       if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
         throw invalid(`Cannot ${action}: wanted an array of ids, or nothing for all`)
       }
-      const choice = { ids: ids === undefined ? null : [...ids] }
-      // Serialize the calls here too, because ACLs may deny the lock in the shared state.
-      const removing = this.#removed.then(() =>
-        removeUnderLock(this.#store, this.#shared, purpose, choice),
+      const selection = { ids: ids === undefined ? null : [...ids] }
+      // Serialize the calls here too, because ACLs may deny access to the distributed lock in the
+      // shared state.
+      const removal = this.#lastDeadLetterRemoval.then(() =>
+        removeUnderLock(this.#store, this.#sharedState, operation, selection),
       )
-      this.#removed = removing.catch(() => {})
-      return (await removing).count
+      this.#lastDeadLetterRemoval = removal.catch(() => {})
+      return (await removal).count
     })
   }
 
   /** @param verb for error messages: "Cannot <verb> queue 'NAME'" */
   async #call<R>(verb: string, work: (action: string) => Promise<R>): Promise<R> {
     const action = `${verb} queue '${this.name}'`
-    if (!this.#isOpen) throw closed(action)
+    if (!this.#acceptsCalls) throw closed(action)
     try {
       return await this.#track(work(action))
     } catch (error) {
@@ -305,13 +315,13 @@ export class JobQueue<T> implements Queue<T> {
   }
 
   #track<R>(call: Promise<R>): Promise<R> {
-    const forget = (): boolean => this.#calls.delete(ended)
-    const ended = call.then(forget, forget)
-    this.#calls.add(ended)
+    const untrack = (): boolean => this.#callsInFlight.delete(settled)
+    const settled = call.then(untrack, untrack)
+    this.#callsInFlight.add(settled)
     return call
   }
 
-  /** Returns a copy, so that the caller may reuse its bytes. */
+  /** Encodes a job's value into a new Buffer, so that the caller may reuse its bytes. */
   #encode(value: T, action: string): Buffer {
     let encoded: unknown
     try {
@@ -332,7 +342,7 @@ export class JobQueue<T> implements Queue<T> {
     try {
       return bytes === null ? undefined : this.#codec.decode(bytes)
     } catch {
-      // A listing shows the bytes instead.
+      // The listed job still has its raw `bytes`.
       return undefined
     }
   }
@@ -343,7 +353,7 @@ function closed(action: string): QueueError {
 }
 
 /** Uses a process warning, because an application may treat a call of `onError` as a failure. */
-function warnOf(type: string, name: string): void {
+function warnOfJsonConversion(type: string, name: string): void {
   const message = `A job of queue '${name}' holds a ${type}, which its handler gets in the form that JSON gives it. To keep the type, open the queue with the codec richJson`
   process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })
 }

@@ -1,6 +1,11 @@
 /**
  * Inspects and administers one queue, for the library, the CLI and the console. Reading creates no
- * topic. Every method throws QueueError and the client's errors.
+ * topic. Every method may throw QueueError or an error of the Kafka client.
+ *
+ * The queue's "shared state" is a replicated state machine on a topic (state/machine.ts). It holds
+ * the pause flag, the schedules, the cancellations and the deduplication keys. A job has several
+ * "copies" (records) if it was written again, for example when it was moved from the topic of
+ * delayed jobs to the main topic.
  */
 import { findGroup } from '../../client/admin/index.ts'
 import { orMissing } from '../../client/index.ts'
@@ -24,11 +29,11 @@ import { countDeadLetters } from '../storage/dead-letters.ts'
 import type { Layout } from '../storage/layout.ts'
 import { checkQueueExists } from './queues.ts'
 
-/** A null value is unknown. Cancelled jobs and duplicates are not counted. */
+/** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
 export interface QueueStatus {
-  /** Those that wait for a worker, or run. */
+  /** The number of jobs that are waiting for a worker or running. */
   readonly waiting: number | null
-  /** Those that wait for their time, or for their next attempt. */
+  /** The number of jobs that are not due yet, including those in backoff before a retry. */
   readonly delayed: number | null
   readonly dead: number | null
   readonly isPaused: boolean | null
@@ -42,20 +47,30 @@ export type ScheduleEntry = Timing & {
   readonly lastDueMs: number | null
 }
 
-/** Every worker keeps all schedules in memory. */
+/**
+ * The size limit of a schedule's job value. It is low because every worker keeps all schedules in
+ * memory.
+ */
 const SCHEDULE_BYTES_MAX = 16 * 1024
-/** How long to wait for all workers to enrol (state/gate.ts). Longer than the session timeout. */
-const ENROLLING_MS = 60_000
-const ENROLLING_POLL_MS = 250
+/**
+ * How long to wait until every worker has registered that it checks the shared state before each
+ * job (state/gate.ts). Longer than the session timeout, so that a dead worker leaves the group
+ * first.
+ */
+const WORKER_REGISTRATION_TIMEOUT_MS = 60_000
+const WORKER_REGISTRATION_POLL_MS = 250
 /** How long a worker may take to commit a delayed job's offset after it has moved the job. */
-const MOVING_MS = 1_000
+const MOVE_COMMIT_DELAY_MS = 1_000
 
 export class QueueAdmin {
   readonly #client: ClusterClient
   readonly #layout: Layout
   readonly #shared: SharedState
 
-  /** Sends nothing. Once it has loaded the queue's shared state, it follows that until {@link close}. */
+  /**
+   * Sends no request. Once a method has loaded the shared state, that state is kept up to date
+   * until {@link close}.
+   */
   constructor(client: ClusterClient, layout: Layout, shared = new SharedState(client, layout)) {
     this.#client = client
     this.#layout = layout
@@ -63,12 +78,12 @@ export class QueueAdmin {
   }
 
   /**
-   * @param onMissing called with the reason why a value is unknown. Without it, that error is
-   * thrown
+   * @param onMissing called with the error if a field cannot be read, which is then null. Without
+   *   this callback, the error is thrown
    */
   async status(onMissing?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
-    const [waiting, delayed, dead, isKnown] = await Promise.all([
+    const [waiting, delayed, dead, isStateReadable] = await Promise.all([
       orMissing(countBacklog(client, layout, 'waiting'), onMissing),
       orMissing(countBacklog(client, layout, 'delayed'), onMissing),
       orMissing(countDeadLetters(client, layout), onMissing),
@@ -80,14 +95,17 @@ export class QueueAdmin {
     ])
     const state = this.#shared.current
     return {
-      ...withoutDiscards(state, waiting, delayed, client.io.clock.wallMs()),
+      ...subtractDiscardedJobs(state, waiting, delayed, client.io.clock.wallMs()),
       dead: dead?.count ?? null,
-      isPaused: isKnown ? (state?.isPaused ?? false) : null,
-      scheduleCount: isKnown ? (state?.schedules.size ?? 0) : null,
+      isPaused: isStateReadable ? (state?.isPaused ?? false) : null,
+      scheduleCount: isStateReadable ? (state?.schedules.size ?? 0) : null,
     }
   }
 
-  /** Waiting jobs come oldest first in each partition, and delayed ones roughly by their time. */
+  /**
+   * Waiting jobs come oldest first in each partition, and delayed ones roughly in order of their
+   * due time.
+   */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
     await this.#shared.refresh()
     for await (const page of readJobs(this.#client, await this.#backlogs(jobState, false))) {
@@ -97,25 +115,26 @@ export class QueueAdmin {
 
   /** Resolves with true if the job was waiting or delayed, and will not start. */
   async cancel(id: string): Promise<boolean> {
-    await this.#read()
-    const found = await this.#findWaiting(id)
-    const copies = found.filter(({ job }) => !this.#isDiscarded(job))
+    await this.#readSharedState()
+    const allCopies = await this.#findUnstartedCopies(id)
+    const copies = allCopies.filter(({ job }) => !this.#isDiscarded(job))
     if (copies.length === 0) return false
     const jobs = copies.map(({ job }) => refOf(job))
-    const duplicates = found.filter((it) => !copies.includes(it)).map(({ job }) => refOf(job))
+    const duplicates = allCopies.filter((it) => !copies.includes(it)).map(({ job }) => refOf(job))
+    // Make the workers check the shared state before every job, so that they see the cancellation.
     if (!this.#shared.current?.asksForAll) await this.#shared.commit('askForAll', undefined)
-    await this.#awaitWorkers(`cancel a job of queue '${this.#layout.name}'`)
+    await this.#awaitWorkerRegistration(`cancel a job of queue '${this.#layout.name}'`)
     await this.#shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
-    // No copy can start any more. What is left to find out is whether one has started meanwhile.
+    // From now on no worker starts a copy. Check whether one was started before that commit.
     const isWaiting = await this.#isStillWaiting(id, copies)
     return this.#shared.commit('endCancel', { jobs, duplicates, isWaiting })
   }
 
-  /** When it resolves, no worker takes another job. */
+  /** Pauses the queue. Once the promise resolves, no worker starts another job. */
   async pause(): Promise<void> {
     await checkQueueExists(this.#client, this.#layout)
     await this.#shared.commit('setPaused', { isPaused: true })
-    await this.#awaitWorkers(`pause all workers of queue '${this.#layout.name}'`)
+    await this.#awaitWorkerRegistration(`pause all workers of queue '${this.#layout.name}'`)
   }
 
   async resume(): Promise<void> {
@@ -123,16 +142,19 @@ export class QueueAdmin {
   }
 
   async isPaused(): Promise<boolean> {
-    return (await this.#read())?.isPaused ?? false
+    return (await this.#readSharedState())?.isPaused ?? false
   }
 
   /** Sorted by name. */
   async schedules(): Promise<ScheduleEntry[]> {
-    const all = Array.from((await this.#read())?.schedules ?? [], ([name, schedule]) => {
-      const { timing, value, nextDueMs, lastDueMs } = schedule
-      return { name, ...timing, value: Buffer.from(value, 'base64'), nextDueMs, lastDueMs }
-    })
-    return all.sort((one, other) => (one.name < other.name ? -1 : 1))
+    const schedules = Array.from(
+      (await this.#readSharedState())?.schedules ?? [],
+      ([name, schedule]) => {
+        const { timing, value, nextDueMs, lastDueMs } = schedule
+        return { name, ...timing, value: Buffer.from(value, 'base64'), nextDueMs, lastDueMs }
+      },
+    )
+    return schedules.sort((one, other) => (one.name < other.name ? -1 : 1))
   }
 
   /** Creates the schedule, or changes it. */
@@ -152,7 +174,7 @@ export class QueueAdmin {
 
   /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
   async removeSchedule(name: string): Promise<boolean> {
-    if (!(await this.#read())?.schedules.has(name)) return false
+    if (!(await this.#readSharedState())?.schedules.has(name)) return false
     return this.#shared.commit('removeSchedule', { name })
   }
 
@@ -161,8 +183,8 @@ export class QueueAdmin {
     return this.#shared.close()
   }
 
-  /** Null if the queue has no shared state. */
-  async #read(): Promise<Readonly<QueueState> | null> {
+  /** Refreshes and returns the shared state; null if it has not been created yet. */
+  async #readSharedState(): Promise<Readonly<QueueState> | null> {
     if (await this.#shared.refresh()) return this.#shared.current
     const { name, state } = this.#layout
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
@@ -174,7 +196,10 @@ export class QueueAdmin {
     return state !== null && isDiscarded(state, job)
   }
 
-  /** The unconsumed ranges, without the offsets that workers have recorded as taken. */
+  /**
+   * The unconsumed offset range of each partition, without the offsets that workers have recorded
+   * in the shared state as delivered to them.
+   */
   async #backlogs(jobState: JobState, isExact = true): Promise<Backlog[]> {
     const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
     const state = this.#shared.current
@@ -185,9 +210,9 @@ export class QueueAdmin {
   }
 
   /** Searches the delayed jobs first, so that a job which becomes due meanwhile is not missed. */
-  async #findWaiting(id: string): Promise<StoredJob[]> {
-    const delayed = await this.#find(id, await this.#backlogs('delayed'))
-    return [...delayed, ...(await this.#find(id, await this.#backlogs('waiting')))]
+  async #findUnstartedCopies(id: string): Promise<StoredJob[]> {
+    const delayed = await this.#findCopies(id, await this.#backlogs('delayed'))
+    return [...delayed, ...(await this.#findCopies(id, await this.#backlogs('waiting')))]
   }
 
   async #isStillWaiting(id: string, copies: readonly StoredJob[]): Promise<boolean> {
@@ -195,57 +220,70 @@ export class QueueAdmin {
       copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
     const [delayed, waiting] = [await this.#backlogs('delayed'), await this.#backlogs('waiting')]
     if (waiting.some(hasCopy)) return true
-    // A delayed copy stays until the next copy is stored, and a worker may have taken that already.
-    const taken = waiting.map((it) => ({ ...it, from: it.start, to: Math.min(it.from, it.to) }))
-    if (delayed.some(hasCopy) && (await this.#find(id, taken)).length === 0) return true
-    await this.#client.pause(MOVING_MS)
-    const tokens = copies.map(({ job }) => job.claim?.token)
-    return (await this.#findWaiting(id)).some(({ job }) => tokens.includes(job.claim?.token))
+    // A delayed copy remains unconsumed until its move to the main topic is complete, and a worker
+    // may already have received the moved copy. So search the delivered ranges for the job too.
+    const deliveredRanges = waiting.map((it) => ({
+      ...it,
+      from: it.start,
+      to: Math.min(it.from, it.to),
+    }))
+    if (delayed.some(hasCopy) && (await this.#findCopies(id, deliveredRanges)).length === 0)
+      return true
+    await this.#client.pause(MOVE_COMMIT_DELAY_MS)
+    const dedupTokens = copies.map(({ job }) => job.claim?.token)
+    return (await this.#findUnstartedCopies(id)).some(({ job }) =>
+      dedupTokens.includes(job.claim?.token),
+    )
   }
 
-  async #find(id: string, backlogs: readonly Backlog[]): Promise<StoredJob[]> {
-    const found: StoredJob[] = []
+  async #findCopies(id: string, backlogs: readonly Backlog[]): Promise<StoredJob[]> {
+    const allCopies: StoredJob[] = []
     for await (const page of readJobs(this.#client, backlogs)) {
-      found.push(...page.filter(({ job }) => job.id === id))
+      allCopies.push(...page.filter(({ job }) => job.id === id))
     }
-    return found
+    return allCopies
   }
 
   /**
-   * Resolves when each member of the share group checks the state before every job (state/gate.ts).
+   * Resolves when each member of the share group has registered that it checks the shared state
+   * before every job (state/gate.ts).
    */
-  async #awaitWorkers(action: string): Promise<void> {
+  async #awaitWorkerRegistration(action: string): Promise<void> {
     const client = this.#client
     const { name, state } = this.#layout
-    for (const endMs = client.nowMs() + ENROLLING_MS; ; await client.pause(ENROLLING_POLL_MS)) {
+    for (
+      const deadlineMs = client.nowMs() + WORKER_REGISTRATION_TIMEOUT_MS;
+      ;
+      await client.pause(WORKER_REGISTRATION_POLL_MS)
+    ) {
       const { members = [] } = (await findGroup(client, name)) ?? {}
-      const [late] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))
-      if (late === undefined) return
-      if (client.nowMs() < endMs) continue
-      const message = `Cannot ${action}: the worker '${late.clientId}' at ${late.host} does not follow the queue's shared state. It may be of an earlier build, or lack the rights for the topics '${state}' and '${state}.meta'`
+      const [unregistered] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))
+      if (unregistered === undefined) return
+      if (client.nowMs() < deadlineMs) continue
+      const message = `Cannot ${action}: the worker '${unregistered.clientId}' at ${unregistered.host} does not follow the queue's shared state. It may be of an earlier build, or lack the rights for the topics '${state}' and '${state}.meta'`
       throw new QueueError('UNAVAILABLE', message)
     }
   }
 }
 
 /** Subtracts cancelled jobs and duplicates, which stay in the topics until a worker drops them. */
-function withoutDiscards(
+function subtractDiscardedJobs(
   state: Readonly<QueueState> | null,
   waiting: number | null,
   delayed: number | null,
   nowMs: number,
 ): Pick<QueueStatus, 'waiting' | 'delayed'> {
-  let [dueCount, laterCount] = [0, 0]
+  let [dueCount, notDueCount] = [0, 0]
   for (const { status, dueMs } of state?.discards.values() ?? []) {
     if (status !== 'waiting') continue
-    if (dueMs > nowMs) laterCount += 1
+    if (dueMs > nowMs) notDueCount += 1
     else dueCount += 1
   }
   // While no worker runs, jobs that are already due remain in the topic of delayed jobs.
   const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
   return {
     waiting: waiting === null ? null : waiting - dueCount + overdueCount,
-    delayed: delayed === null ? null : Math.max(0, delayed - laterCount - overdueCount),
+    delayed: delayed === null ? null : Math.max(0, delayed - notDueCount - overdueCount),
   }
 }
 

@@ -1,4 +1,4 @@
-/** Finds and deletes whole queues. */
+/** Lists and deletes queues. A `Layout` holds the names of one queue's topics and groups. */
 import {
   alterConfigs,
   deleteGroup,
@@ -22,7 +22,8 @@ export async function listQueues(client: ClusterClient): Promise<Layout[]> {
 }
 
 /**
- * Throws KafkaError if one of the queue's topics is missing. One that ACLs hide counts as existing.
+ * Throws KafkaError if one of the queue's topics is missing. A topic that ACLs hide counts as
+ * existing.
  */
 export async function checkQueueExists(
   client: ClusterClient,
@@ -37,18 +38,19 @@ export async function checkQueueExists(
 }
 
 /**
- * Deletes a queue's topics, groups and settings. Resolves with false if there is no such queue. After
- * a failure it can be called again. Throws QueueError REFUSED while the queue has workers, which
- * would recreate it, and the client's errors.
+ * Deletes a queue's topics, groups and group configs. Resolves with false if there is no such
+ * queue. It is safe to call again after a failure. Throws QueueError REFUSED while the queue has
+ * workers, because they would recreate it. Also throws the errors of the Kafka client.
  */
 export async function deleteQueue(client: ClusterClient, layout: Layout): Promise<boolean> {
   const { topics } = await client.metadata(topicsOf(layout))
   const visible = topics.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
-  // `NAME.delayed` marks the other topics as a queue's, so it is deleted last.
-  const mark = topics.find(({ name }) => name === layout.delayed)?.errorCode ?? -1
-  if (mark === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
-  checkError(mark, `describe topic '${layout.delayed}'`)
-  const groups = await idleGroupsOf(client, layout)
+  // A queue is recognised by its topic `NAME.delayed`. That topic is deleted last, so that a retry
+  // after a failure still finds the queue.
+  const delayedTopicErrorCode = topics.find(({ name }) => name === layout.delayed)?.errorCode ?? -1
+  if (delayedTopicErrorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
+  checkError(delayedTopicErrorCode, `describe topic '${layout.delayed}'`)
+  const groups = await findEmptyGroupsOrThrow(client, layout)
   // Delete the topics before the groups: without the offsets, finished jobs would run again.
   for (const name of topicsOf(layout)) {
     if (name !== layout.delayed && visible.includes(name)) await deleteTopic(client, name)
@@ -58,16 +60,24 @@ export async function deleteQueue(client: ClusterClient, layout: Layout): Promis
     if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
     checkError(errorCode, `delete group '${group}'`, errorMessage)
   }
-  await resetSettings(client, layout.name)
+  await resetGroupConfigs(client, layout.name)
   await deleteTopic(client, layout.delayed)
   return true
 }
 
 /** The names of the queue's groups that exist. Throws if one has members. */
-async function idleGroupsOf(client: ClusterClient, { name, delayed }: Layout): Promise<string[]> {
-  const [running, moving] = [await findGroup(client, name), await findGroup(client, delayed)]
-  // A group of that name but of another type does not belong to the queue.
-  const groups = [running?.kind === 'share' ? running : null, moving].filter((it) => it !== null)
+async function findEmptyGroupsOrThrow(
+  client: ClusterClient,
+  { name, delayed }: Layout,
+): Promise<string[]> {
+  const [workerGroup, delayedJobsGroup] = [
+    await findGroup(client, name),
+    await findGroup(client, delayed),
+  ]
+  // A group with the queue's name that is not a share group does not belong to the queue.
+  const groups = [workerGroup?.kind === 'share' ? workerGroup : null, delayedJobsGroup].filter(
+    (it) => it !== null,
+  )
   const hosts = new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))
   if (hosts.size === 0) return groups.map(({ group }) => group)
   const message = `Cannot delete queue '${name}': it has workers, at ${[...hosts].join(', ')}. Close them first. One that was killed can count for 45 s`
@@ -75,7 +85,7 @@ async function idleGroupsOf(client: ClusterClient, { name, delayed }: Layout): P
 }
 
 /** Resets the group's configs, which Kafka keeps after the group is deleted. */
-async function resetSettings(client: ClusterClient, name: string): Promise<void> {
+async function resetGroupConfigs(client: ClusterClient, name: string): Promise<void> {
   const group = { kind: 'group', name } as const
   const changes = (await describeConfigsAt(await client.any(), group))
     .filter((it) => it.source === 'group' && /^(share|errors\.deadletterqueue)\./.test(it.name))

@@ -1,4 +1,7 @@
-/** Retries or deletes dead letters under a lock, so that concurrent callers do not interfere. */
+/**
+ * Retries or deletes dead letters under a lock, so that concurrent callers do not interfere. The
+ * lock is part of the queue's "shared state", a replicated state machine on a topic.
+ */
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import { DeadLetterLock } from '../state/dead-letter-lock.ts'
@@ -10,7 +13,7 @@ import { readSizeLimits } from '../storage/setup.ts'
 import { checkQueueExists } from './queues.ts'
 
 export interface DeadLetterSelection {
-  /** Null: all. */
+  /** The ids of the jobs to select; null selects all dead letters. */
   readonly ids: readonly string[] | null
   /** End offsets from `countDeadLetters`. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
@@ -26,39 +29,41 @@ export interface Removal {
 export async function retryOrDeleteDeadLetters(
   client: ClusterClient,
   layout: Layout,
-  purpose: 'retry' | 'delete',
-  choice: DeadLetterSelection,
+  operation: 'retry' | 'delete',
+  selection: DeadLetterSelection,
 ): Promise<Removal> {
   await checkQueueExists(client, layout)
   const store = new JobStore(client, layout, await readSizeLimits(client, layout))
   const shared = new SharedState(client, layout)
   try {
-    return await removeUnderLock(store, shared, purpose, choice)
+    return await removeUnderLock(store, shared, operation, selection)
   } finally {
     await shared.close()
   }
 }
 
-/** Throws QueueError and the client's errors. */
+/** Retries or deletes the selected dead letters. Throws QueueError or a Kafka client error. */
 export async function removeUnderLock(
   store: JobStore,
   shared: SharedState,
-  purpose: 'retry' | 'delete',
+  operation: 'retry' | 'delete',
   { ids, ends }: DeadLetterSelection,
 ): Promise<Removal> {
   const notFound = new Set(ids)
-  // A call that has nothing to do creates no shared state.
+  // Return early if there is nothing to do, because taking the lock would create the shared state's
+  // topics.
   if (ids?.length === 0 || (await countDeadLetters(store.client, store.layout)).count === 0) {
     return { count: 0, notFound: [...notFound] }
   }
   const lock = await DeadLetterLock.acquire(shared).catch((error: unknown) => {
-    // If ACLs deny the shared state, go on without the lock. That is safe for a single caller.
+    // If ACLs deny access to the shared state, continue without the lock. That is safe for a single
+    // caller.
     if (error instanceof QueueError && error.code === 'NOT_ALLOWED') return null
     throw error
   })
   try {
     const onRemoved = (id: string): void => void notFound.delete(id)
-    const count = await removeDeadLetters(store, purpose, ids, { ends, onRemoved, lock })
+    const count = await removeDeadLetters(store, operation, ids, { ends, onRemoved, lock })
     return { count, notFound: [...notFound] }
   } finally {
     await lock?.release()

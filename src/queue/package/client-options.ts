@@ -13,22 +13,24 @@ import { invalid, QUEUE_OPTIONS } from '../arguments.ts'
 import { describeFailure } from '../worker/failure.ts'
 
 /** The default of Apache Kafka's `request.timeout.ms`. */
-const TIMEOUT_MS = 30_000
+const REQUEST_TIMEOUT_MS = 30_000
 
 type ClientOptions = Pick<QueueOptions, 'brokers' | 'tls' | 'sasl' | 'properties' | 'now'>
 
-/** The queues of a process share their connections, if they name the same brokers and login. */
+/**
+ * The queues of a process share their connections, if they have the same brokers and credentials.
+ */
 const pools = new Map<string, ConnectionPool>()
 
-/** Does not connect yet. Throws QueueError. */
+/** Creates a client, which does not connect until its first request. Throws QueueError. */
 export function clientFor(options: ClientOptions & WithTestClock): ClusterClient {
   const { brokers, now } = options
   if (brokers === undefined) {
     throw invalid(`Cannot open a queue without brokers: wanted ${QUEUE_OPTIONS.brokers.wanted}`)
   }
   const io = nodeClientIo()
-  const base = options[TEST_CLOCK] ?? io.clock
-  const clock = now === undefined ? base : { ...base, wallMs: () => readCustomClock(now) }
+  const baseClock = options[TEST_CLOCK] ?? io.clock
+  const clock = now === undefined ? baseClock : { ...baseClock, wallMs: () => readCustomClock(now) }
   // Call `now` once, so that a broken one fails here and not at the first job.
   clock.wallMs()
   try {
@@ -37,7 +39,7 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
     return new ClusterClient(
       { ...io, clock },
       addresses,
-      TIMEOUT_MS,
+      REQUEST_TIMEOUT_MS,
       JOB_QUEUE_CLIENT_ID,
       security,
       poolFor(options),
@@ -49,10 +51,16 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
 
 function poolFor(options: ClientOptions & WithTestClock): ConnectionPool {
   const { brokers, tls, sasl, properties } = options
-  // Field by field, because a getter or a `toJSON` could make two logins look the same.
+  // Build the key from the individual fields. If the objects were stringified whole, a getter or a
+  // `toJSON` could give different credentials the same key.
   const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls
-  const login = [sasl?.mechanism, sasl?.username, sasl?.password, Object.entries(properties ?? {})]
-  const key = JSON.stringify([[brokers].flat(), pems, login, TEST_CLOCK in options])
+  const credentials = [
+    sasl?.mechanism,
+    sasl?.username,
+    sasl?.password,
+    Object.entries(properties ?? {}),
+  ]
+  const key = JSON.stringify([[brokers].flat(), pems, credentials, TEST_CLOCK in options])
   const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
   pools.set(key, pool)
   return pool

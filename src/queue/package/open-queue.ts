@@ -15,7 +15,8 @@ import { clientFor } from './client-options.ts'
 const WARNING_INTERVAL_MS = 60_000
 
 /**
- * Opens a queue, and creates it if it is new. It keeps the process alive until it is closed.
+ * Opens a queue, and creates it if it does not exist. The open queue keeps the process alive until
+ * it is closed.
  *
  * @throws QueueError if the cluster cannot be reached, or its ACLs or settings could lose jobs
  */
@@ -26,7 +27,7 @@ export async function openQueue<T = any>(
 ): Promise<Queue<T>> {
   checkOptions('open a queue', options, QUEUE_OPTIONS)
   const client = clientFor(options)
-  const report = deferred(options.onError ?? throttledWarnings(client.io.clock))
+  const report = callingInMicrotask(options.onError ?? throttledWarnings(client.io.clock))
   const queue = await keepingAlive(() => JobQueue.open(client, name, { ...options, report }))
   void keepingAlive(() => queue.closed)
   return queue
@@ -51,11 +52,11 @@ export async function deleteQueue(name: string, options: ConnectionOptions): Pro
 }
 
 function throttledWarnings(clock: Clock): (error: QueueError) => void {
-  const warnedMs = new Map<QueueErrorCode, number>()
+  const lastWarnedAtMs = new Map<QueueErrorCode, number>()
   return ({ code, message }) => {
     const nowMs = clock.monotonicMs()
-    if (nowMs - (warnedMs.get(code) ?? -Infinity) < WARNING_INTERVAL_MS) return
-    warnedMs.set(code, nowMs)
+    if (nowMs - (lastWarnedAtMs.get(code) ?? -Infinity) < WARNING_INTERVAL_MS) return
+    lastWarnedAtMs.set(code, nowMs)
     // Escape control characters: the message may contain untrusted text from a job.
     process.emitWarning(JSON.stringify(message).slice(1, -1), { type: 'QueueWarning', code })
   }
@@ -65,6 +66,6 @@ function throttledWarnings(clock: Clock): (error: QueueError) => void {
  * Calls `onError` in a microtask. If it throws, that is an uncaught exception, as in any callback,
  * and does not fail a job.
  */
-function deferred(onError: (error: QueueError) => void): (error: QueueError) => void {
+function callingInMicrotask(onError: (error: QueueError) => void): (error: QueueError) => void {
   return (error) => queueMicrotask(() => onError(error))
 }

@@ -1,14 +1,18 @@
-/** Batches the items that are added in one turn of the event loop into one call of `send`. */
+/** Batches the items that are added in one iteration of the event loop into one call of `send`. */
 import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
-/** This many jobs, with ids of the maximum length, still fit into one commit. */
+/**
+ * The maximum batch size. The items are jobs, and this many still fit into one commit to the
+ * queue's replicated state machine, even with ids of the maximum length.
+ */
 const ITEMS_MAX = 1_000
 
 export class Batcher<Item, Outcome> {
   readonly #clock: Clock
   readonly #send: (items: readonly Item[]) => Promise<Outcome>
-  #open: { readonly items: Item[]; readonly outcome: Promise<Outcome> } | null = null
+  /** The batch that still accepts items. */
+  #currentBatch: { readonly items: Item[]; readonly outcome: Promise<Outcome> } | null = null
 
   constructor(clock: Clock, send: (items: readonly Item[]) => Promise<Outcome>) {
     this.#clock = clock
@@ -17,14 +21,14 @@ export class Batcher<Item, Outcome> {
 
   /** Returns the item's index in its batch, and the outcome of the whole batch. */
   add(item: Item): { index: number; outcome: Promise<Outcome> } {
-    if (this.#open === null || this.#open.items.length >= ITEMS_MAX) {
+    if (this.#currentBatch === null || this.#currentBatch.items.length >= ITEMS_MAX) {
       const items: Item[] = []
       const outcome = nextTurn(this.#clock).then(() => {
-        if (this.#open?.items === items) this.#open = null
+        if (this.#currentBatch?.items === items) this.#currentBatch = null
         return this.#send(items)
       })
-      this.#open = { items, outcome }
+      this.#currentBatch = { items, outcome }
     }
-    return { index: this.#open.items.push(item) - 1, outcome: this.#open.outcome }
+    return { index: this.#currentBatch.items.push(item) - 1, outcome: this.#currentBatch.outcome }
   }
 }

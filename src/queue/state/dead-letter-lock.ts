@@ -1,4 +1,8 @@
-/** A distributed lock that lets only one caller at a time retry or delete dead letters. */
+/**
+ * A distributed lock that lets only one caller at a time retry or delete dead letters. It is a
+ * lease in the queue's "shared state", a replicated state machine on a topic. Its `version` changes
+ * with each renewal.
+ */
 import { randomUuid } from '../../base/index.ts'
 import { repeat } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
@@ -6,8 +10,8 @@ import type { SharedState } from './shared-state.ts'
 
 /** A waiter takes over a lock that was not renewed for this long, measured on its own clock. */
 const TAKEOVER_MS = 15_000
-const RENEWAL_MS = 3_000
-const RETRY_MS = 100
+const RENEWAL_INTERVAL_MS = 3_000
+const POLL_INTERVAL_MS = 100
 
 export class DeadLetterLock {
   readonly #shared: SharedState
@@ -17,22 +21,24 @@ export class DeadLetterLock {
   private constructor(shared: SharedState, owner: string) {
     this.#shared = shared
     this.#owner = owner
-    // A failure shows at the next `check`.
+    // Ignore a failed renewal: the holder's next call of `check` reports a lost lock.
     const renew = (): void => void this.check().catch(() => {})
-    this.#renewal = repeat(shared.client.io.clock, RENEWAL_MS, renew)
+    this.#renewal = repeat(shared.client.io.clock, RENEWAL_INTERVAL_MS, renew)
   }
 
   /** Waits for as long as another caller holds the lock and renews it. Throws QueueError. */
   static async acquire(shared: SharedState): Promise<DeadLetterLock> {
     const { client } = shared
     const owner = randomUuid((size) => client.io.entropy.randomBytes(size))
+    // The version of an expired lock to take over; null to acquire only a free lock.
     let version: number | null = null
     while (!(await shared.commit('lockLetters', { owner, version }))) {
-      const seen = shared.current?.letterLock?.version
-      const endMs = client.nowMs() + TAKEOVER_MS
-      const isUnrenewed = () => seen !== undefined && shared.current?.letterLock?.version === seen
-      while (isUnrenewed() && client.nowMs() < endMs) await client.pause(RETRY_MS)
-      version = isUnrenewed() ? (seen ?? null) : null
+      const observedVersion = shared.current?.letterLock?.version
+      const takeoverAtMs = client.nowMs() + TAKEOVER_MS
+      const isUnrenewed = () =>
+        observedVersion !== undefined && shared.current?.letterLock?.version === observedVersion
+      while (isUnrenewed() && client.nowMs() < takeoverAtMs) await client.pause(POLL_INTERVAL_MS)
+      version = isUnrenewed() ? (observedVersion ?? null) : null
     }
     return new DeadLetterLock(shared, owner)
   }

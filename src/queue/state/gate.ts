@@ -1,12 +1,16 @@
 /**
- * Decides whether a worker may start a job, or must drop it (cancelled, or a duplicate) or requeue
- * it (the queue is paused). The check is a commit to the queue's shared state. A job without a
- * deduplication claim skips it, unless the queue was ever paused or a job cancelled.
+ * Decides whether a worker may start a job (`run`), must drop it because it is cancelled or a
+ * duplicate (`drop`), or must requeue it because the queue is paused (`return`).
  *
- * The first `pause` or `cancel` sets `asksForAll`, and waits until each member of the share group
- * has enrolled: it has recorded that it checks every job from now on. A member that joins later
- * reads the state before its first job. One without a recent heartbeat may have been removed from
- * the group, so it reads the state before each job.
+ * The check is a commit to the queue's "shared state", a replicated state machine on a topic
+ * (machine.ts). It is always needed for a job with a "claim", which is a deduplication key with a
+ * time window. Other jobs skip it, unless the queue was ever paused or a job cancelled.
+ *
+ * The first `pause` or `cancel` sets the flag `asksForAll`, which makes workers check every job. It
+ * then waits until each member of the share group has "enrolled": recorded in the state that it has
+ * seen the flag. A member that joins later reads the state before its first job. A member without a
+ * recent heartbeat may have been removed from the group, and then nobody waits for it, so it reads
+ * the state before each job.
  */
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
@@ -23,17 +27,26 @@ import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
 const REFRESH_INTERVAL_MS = 5_000
-/** The interval if ACLs deny that check, because a broker logs each denial. */
+/**
+ * The refresh interval if ACLs deny access to the state. It is long because a broker logs each
+ * denial.
+ */
 const DENIED_INTERVAL_MS = 300_000
-/** The interval while the queue is paused: nothing else shows that it was deleted and recreated. */
+/**
+ * The refresh interval while the queue is paused. It is short because a paused worker has no other
+ * way to notice that the queue was deleted and recreated.
+ */
 const PAUSED_INTERVAL_MS = 1_000
-/** A worker that has not refreshed the state for this long may have been dropped from its group meanwhile. */
+/**
+ * The state is stale if it was not refreshed for this long, because the worker may have been
+ * dropped from its group meanwhile.
+ */
 const STALE_MS = 20_000
 /**
- * For this long after a heartbeat a member is certainly in its group. Highwater can remove it after
- * 2 s without its knowledge, as when the group's coordinator has changed.
+ * For this long after a heartbeat a member is certainly in its group. A Highwater broker can remove
+ * a member after 2 s without notifying it, for example when the group's coordinator has changed.
  */
-const MEMBERSHIP_MS = 1_800
+const MEMBERSHIP_LEASE_MS = 1_800
 
 interface DeliveryPosition {
   readonly partition: AssignedPartition
@@ -46,24 +59,30 @@ export class AdmissionGate {
   readonly #onPausedOrResumed: () => void
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
-  readonly #requests: Batcher<JobRef, Verdict[] | null>
-  /** By topic: the worker's current members. */
+  readonly #admissionBatcher: Batcher<JobRef, Verdict[] | null>
+  /** The worker's current share group member for each topic. */
   readonly #members = new Map<string, Membership>()
-  /** By partition of the queue's own topic: the offset after the last job that this worker took. */
-  readonly #taken = new Map<
+  /**
+   * By partition of the queue's own topic: the offset after the last job that this worker received.
+   */
+  readonly #deliveredEnds = new Map<
     number,
     { readonly topicId: AssignedPartition['topicId']; end: number }
   >()
   /** When the last successful refresh began. */
-  #refreshedMs = -Infinity
+  #refreshedAtMs = -Infinity
   /**
-   * The same for a refresh that asked all brokers. Null if none has since the state was unloaded.
+   * When the last successful refresh that queried all brokers was requested. (A periodic refresh
+   * may query only one.) Null if there has been none since the state was last unloaded.
    */
-  #refreshedFromAllMs: number | null = null
+  #refreshedFromAllBrokersAtMs: number | null = null
   #refreshing: Promise<void> | null = null
-  #isDenied = false
+  #isAccessDenied = false
   #isPaused = false
-  #overflowCount: number | null = null
+  /**
+   * The last seen count of deduplication keys that were evicted early because of the size limit.
+   */
+  #evictedKeyCount: number | null = null
 
   constructor(context: WorkerContext, shared: SharedState, onPausedOrResumed: () => void) {
     const { client, layout } = shared
@@ -72,9 +91,9 @@ export class AdmissionGate {
     this.#onPausedOrResumed = onPausedOrResumed
     this.#retries = new RetryTracker(context, `read the shared state of queue '${layout.name}'`)
     this.#wakeup = new Wakeup(client.io.clock)
-    this.#requests = new Batcher(client.io.clock, (jobs) => {
+    this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
-      return shared.commitIfOpen('take', { jobs, ends: this.#takenEnds(), nowMs })
+      return shared.commitIfOpen('take', { jobs, ends: this.#listDeliveredEnds(), nowMs })
     })
   }
 
@@ -85,10 +104,12 @@ export class AdmissionGate {
   /** Call it for each share group member that the worker creates. */
   readonly addMember = (topic: string, member: Membership): void => {
     this.#members.set(topic, member)
-    if (this.#unenrolled().length > 0) this.#wakeup.wake()
+    if (this.#unenrolledMemberIds().length > 0) this.#wakeup.wake()
   }
 
-  /** Follows the state until the queue closes. Never rejects. */
+  /**
+   * Refreshes the state periodically and enrols the members, until the queue closes. Never rejects.
+   */
   async run(): Promise<void> {
     const { stopping } = this.#context
     const { client, listeners } = this.#shared
@@ -97,7 +118,8 @@ export class AdmissionGate {
     this.#isPaused = this.#shared.current?.isPaused ?? false
     stopping.addEventListener('abort', this.#wakeup.wake)
     for (let refreshedRound = -1; !stopping.aborted;) {
-      // All queues of a process refresh at the same moment, and so share a request.
+      // Align the refreshes to multiples of the interval, so that all queues of a process refresh
+      // at the same moment and share one request.
       const intervalMs = this.#refreshIntervalMs()
       const round = Math.floor(client.nowMs() / intervalMs)
       try {
@@ -115,17 +137,21 @@ export class AdmissionGate {
   }
 
   /**
-   * Retries through outages, and never rejects. Returns synchronously if the job needs no check.
+   * Decides what to do with a delivered job. Retries during outages, and never rejects. Returns
+   * synchronously if the job needs no check.
    */
   admit(job: JobRecord, position: DeliveryPosition): Verdict | Promise<Verdict> {
-    this.#noteTaken(position)
+    this.#recordDelivery(position)
     this.#renewMembership(position)
-    const mustAsk =
+    const needsCheck =
       job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(position)
-    return mustAsk ? this.#askWithRetries(job, position) : 'run'
+    return needsCheck ? this.#checkWithRetries(job, position) : 'run'
   }
 
-  /** Tells the other workers that a job is done. Never rejects: at worst they run it again. */
+  /**
+   * Tells the other workers that a job is done. Never rejects: if the report is lost, at worst
+   * another worker runs the job again.
+   */
   async reportDone(job: JobRecord): Promise<void> {
     const nowMs = this.#shared.client.io.clock.wallMs()
     await this.#shared.commit('finish', { job: finishedRefOf(job), nowMs }).catch(() => {})
@@ -133,16 +159,16 @@ export class AdmissionGate {
 
   /** True if a worker has called {@link reportDone} for the job. Never rejects. */
   async isReportedDone(job: JobRecord): Promise<boolean> {
-    if (!this.#isDenied) await this.#refreshFromAll().catch(() => {})
+    if (!this.#isAccessDenied) await this.#refreshFromAllBrokers().catch(() => {})
     const state = this.#shared.current
     return state !== null && isFinished(state, job)
   }
 
-  async #askWithRetries(job: JobRecord, position: DeliveryPosition): Promise<Verdict> {
+  async #checkWithRetries(job: JobRecord, position: DeliveryPosition): Promise<Verdict> {
     const { stopping } = this.#context
     while (!stopping.aborted) {
       try {
-        const verdict = await this.#ask(job, position)
+        const verdict = await this.#check(job, position)
         if (verdict !== null) return verdict
       } catch (error) {
         if (stopping.aborted) break
@@ -152,41 +178,47 @@ export class AdmissionGate {
     return 'return'
   }
 
-  /** Null if the state was unloaded meanwhile, so that the caller must try again. */
-  async #ask(job: JobRecord, position: DeliveryPosition): Promise<Verdict | null> {
-    const missesState = job.claim !== null && this.#shared.current === null
-    if (this.#mustRefresh(position) || (missesState && !this.#isDenied))
-      await this.#refreshFromAll()
+  /**
+   * Checks the job against the shared state. Returns null if the state was unloaded meanwhile; the
+   * caller must then retry.
+   */
+  async #check(job: JobRecord, position: DeliveryPosition): Promise<Verdict | null> {
+    const mustLoadState = job.claim !== null && this.#shared.current === null
+    if (this.#mustRefresh(position) || (mustLoadState && !this.#isAccessDenied))
+      await this.#refreshFromAllBrokers()
     const state = this.#shared.current
-    if (state === null && this.#isDenied && job.claim?.key === job.id) this.#reportDenied(job)
+    if (state === null && this.#isAccessDenied && job.claim?.key === job.id) this.#reportDenied(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
-    const { index, outcome } = this.#requests.add(refOf(job))
+    const { index, outcome } = this.#admissionBatcher.add(refOf(job))
     return (await outcome)?.[index] ?? null
   }
 
   #refreshIntervalMs(): number {
-    if (this.#isDenied) return DENIED_INTERVAL_MS
+    if (this.#isAccessDenied) return DENIED_INTERVAL_MS
     return this.#isPaused ? PAUSED_INTERVAL_MS : REFRESH_INTERVAL_MS
   }
 
   /**
-   * True if this worker may have missed a `pause` or `cancel`. Those wait only for the workers that
-   * are in the group at that time.
+   * True if this worker may have missed a `pause` or `cancel`. Those calls wait only for the
+   * workers that are in the group at that time.
    */
   #mustRefresh({ partition: { topic } }: DeliveryPosition): boolean {
     if (!this.#isFresh()) return true
-    if (this.#isDenied || this.#shared.current?.asksForAll) return false
+    if (this.#isAccessDenied || this.#shared.current?.asksForAll) return false
     const member = this.#members.get(topic)
-    if (member === undefined || this.#heartbeatAgeMs(member) > MEMBERSHIP_MS) return true
-    return (member.connectedMs ?? Infinity) > (this.#refreshedFromAllMs ?? -Infinity)
+    if (member === undefined || this.#heartbeatAgeMs(member) > MEMBERSHIP_LEASE_MS) return true
+    return (member.connectedMs ?? Infinity) > (this.#refreshedFromAllBrokersAtMs ?? -Infinity)
   }
 
-  /** A busy worker sends its heartbeats early, so that its jobs need not wait for a refresh. */
+  /**
+   * Sends a heartbeat early, so that the membership lease does not expire while jobs arrive.
+   * Otherwise each job would have to wait for a refresh.
+   */
   #renewMembership({ partition: { topic } }: DeliveryPosition): void {
-    if (this.#isDenied || this.#shared.current?.asksForAll) return
+    if (this.#isAccessDenied || this.#shared.current?.asksForAll) return
     const member = this.#members.get(topic)
-    if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_MS / 2) {
+    if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_LEASE_MS / 2) {
       member.heartbeatNow()
     }
   }
@@ -196,45 +228,49 @@ export class AdmissionGate {
   }
 
   #isFresh(): boolean {
-    if (this.#refreshedFromAllMs === null) return false
-    return this.#isDenied || this.#shared.client.nowMs() - this.#refreshedMs < STALE_MS
+    if (this.#refreshedFromAllBrokersAtMs === null) return false
+    return this.#isAccessDenied || this.#shared.client.nowMs() - this.#refreshedAtMs < STALE_MS
   }
 
   /** Concurrent callers share one refresh, but never one that began before their call. */
-  async #refreshFromAll(): Promise<void> {
+  async #refreshFromAllBrokers(): Promise<void> {
     const calledMs = this.#shared.client.nowMs()
     // Ignore a failure of the earlier refresh: its own callers handle it.
     await this.#refreshing?.catch(() => {})
     this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = null))
     await this.#refreshing
-    this.#refreshedFromAllMs = Math.max(this.#refreshedFromAllMs ?? calledMs, calledMs)
+    this.#refreshedFromAllBrokersAtMs = Math.max(
+      this.#refreshedFromAllBrokersAtMs ?? calledMs,
+      calledMs,
+    )
   }
 
   async #refresh(round?: number): Promise<void> {
     const beganMs = this.#shared.client.nowMs()
     try {
-      this.#isDenied = !(await this.#shared.refresh(round))
+      this.#isAccessDenied = !(await this.#shared.refresh(round))
     } catch (error) {
       // A worker whose ACLs cover only the queue's three main topics runs without the shared state.
       if (!(error instanceof QueueError) || error.code !== 'NOT_ALLOWED') throw error
-      this.#isDenied = true
+      this.#isAccessDenied = true
     }
-    this.#refreshedMs = Math.max(this.#refreshedMs, beganMs)
+    this.#refreshedAtMs = Math.max(this.#refreshedAtMs, beganMs)
   }
 
   readonly #onChange = (): void => {
     const state = this.#shared.current
-    // The state has failed or was deleted. Only a refresh tells which.
-    if (state === null) this.#refreshedFromAllMs = null
-    if (this.#unenrolled().length > 0) this.#wakeup.wake()
-    this.#noteOverflow(state?.overflowCount ?? null)
+    // The state machine was unloaded, because it failed or its topic was deleted. Force a refresh,
+    // which finds out which.
+    if (state === null) this.#refreshedFromAllBrokersAtMs = null
+    if (this.#unenrolledMemberIds().length > 0) this.#wakeup.wake()
+    this.#reportEvictedKeys(state?.overflowCount ?? null)
     if (this.#isPaused === (state?.isPaused ?? false)) return
     this.#isPaused = !this.#isPaused
     this.#wakeup.wake()
     this.#onPausedOrResumed()
   }
 
-  #unenrolled(): string[] {
+  #unenrolledMemberIds(): string[] {
     const state = this.#shared.current
     if (!state?.asksForAll) return []
     const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
@@ -242,23 +278,26 @@ export class AdmissionGate {
   }
 
   async #enrol(): Promise<void> {
-    const members = this.#unenrolled()
+    const members = this.#unenrolledMemberIds()
     if (members.length === 0) return
-    await this.#shared.commitIfOpen('enrol', { members, ends: this.#takenEnds() })
+    await this.#shared.commitIfOpen('enrol', { members, ends: this.#listDeliveredEnds() })
   }
 
-  #noteTaken({
+  #recordDelivery({
     partition: { topic, topicId, partition },
     record: { offset },
   }: DeliveryPosition): void {
     if (topic !== this.#shared.layout.name) return
-    const taken = this.#taken.get(partition)
-    if (taken?.topicId === topicId) taken.end = Math.max(taken.end, offset + 1)
-    else this.#taken.set(partition, { topicId, end: offset + 1 })
+    const delivered = this.#deliveredEnds.get(partition)
+    if (delivered?.topicId === topicId) delivered.end = Math.max(delivered.end, offset + 1)
+    else this.#deliveredEnds.set(partition, { topicId, end: offset + 1 })
   }
 
-  #takenEnds(): TakenEnds {
-    return Array.from(this.#taken, ([index, it]) => [partitionName(it.topicId, index), it.end])
+  #listDeliveredEnds(): TakenEnds {
+    return Array.from(this.#deliveredEnds, ([index, it]) => [
+      partitionName(it.topicId, index),
+      it.end,
+    ])
   }
 
   #reportDenied({ id: jobId }: JobRecord): void {
@@ -267,9 +306,9 @@ export class AdmissionGate {
     this.#context.report(new QueueError('NOT_ALLOWED', message, { jobId }))
   }
 
-  #noteOverflow(count: number | null): void {
-    const hasGrown = count !== null && count > (this.#overflowCount ?? count)
-    this.#overflowCount = count
+  #reportEvictedKeys(count: number | null): void {
+    const hasGrown = count !== null && count > (this.#evictedKeyCount ?? count)
+    this.#evictedKeyCount = count
     if (!hasGrown) return
     const message = `Queue '${this.#shared.layout.name}' has over ${WINNERS_MAX} own ids, and forgets the oldest early. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))
