@@ -1,4 +1,21 @@
 /**
+ * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
+ *
+ * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
+ * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must
+ * still do. Recovery fsyncs nothing. Its generator functions yield file reads (disk/steps.ts).
+ *
+ * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
+ * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
+ * does. It differs from Kafka in two ways:
+ *
+ * - It trusts the batches below the recovery point, and reads only the necessary headers. It never
+ *   truncates at "damage" (corrupt bytes below the recovery point): the log continues after the
+ *   damage, and reading it returns `corrupt`. (Kafka deletes everything after it.)
+ * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
+ *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
+ *   (Kafka reads the whole segment.)
+ *
  * Corrupt files are expected input. So the assertions here check only recovery's own invariants,
  * never the contents of a file.
  */
