@@ -43,7 +43,7 @@ export class QueueError extends Error {
   }
 }
 
-/** A handler throws this when another attempt cannot help. The job becomes a dead letter at once. */
+/** A handler throws this when a retry cannot help. The job becomes a dead letter at once. */
 export class FinalError extends Error {
   override readonly name = 'FinalError'
 }
