@@ -1,6 +1,7 @@
 /**
- * Writes one output segment of a compaction or repair: its log and index files, under the
- * `.cleaned` suffix, until they are swapped in. Methods reject with DiskError or LogError.
+ * Writes one output segment of a compaction, or of the repair of a corrupt compacted log: its log
+ * and index files, under the `.cleaned` suffix, until they are swapped in. Methods reject with
+ * DiskError or LogError.
  */
 import { INT32_MAX, present } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
@@ -32,7 +33,7 @@ import type { OpenTransactions } from './transactions.ts'
  */
 const UNSYNCED_BYTES_MAX = 32 * 1024 * 1024
 /** The cleaner leaves this much disk space free for appends, or `segment.bytes` if that is less. */
-const SPARE_BYTES = 64 * 1024 * 1024
+const FREE_BYTES_MIN = 64 * 1024 * 1024
 
 export class CleanedSegment {
   readonly baseOffset: number
@@ -103,7 +104,7 @@ export class CleanedSegment {
     if (sizeBytes === 0) return
     await this.#throttle(sizeBytes)
     const { freeBytes } = env.disk.space(env.path)
-    if (freeBytes < sizeBytes + Math.min(SPARE_BYTES, config.segmentBytes)) {
+    if (freeBytes < sizeBytes + Math.min(FREE_BYTES_MIN, config.segmentBytes)) {
       const message = `${env.path} has no room for the copy of a segment: ${freeBytes} bytes are free`
       throw new LogError('NO_SPACE', message)
     }
@@ -136,6 +137,7 @@ export class CleanedSegment {
       await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#abortedTxns))
     }
     const segment = new Segment(env.writer, path, baseOffset)
+    // Every batch was validated before it was copied, so the segment needs no corruption scan.
     segment.onDisk = segment.wasScannedForDamage = true
     segment.sizeBytes = this.sizeBytes
     segment.durability.assumeSynced()

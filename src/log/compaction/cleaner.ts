@@ -1,6 +1,7 @@
 /**
  * The log cleaner (Kafka's LogCleaner, `log.cleaner.*`): compacts the logs of a node in the
- * background, highest dirty ratio first. A round is one compaction of one log.
+ * background, highest dirty ratio first. A round is one compaction of one log. A pass scans all
+ * logs and runs rounds on the dirty ones, until a scan leads to no successful round.
  */
 import { AssertionError, partitionName } from '../../base/index.ts'
 import { Budget } from '../../io/index.ts'
@@ -88,10 +89,10 @@ export class Cleaner {
   }
 
   async #cleanAll(): Promise<void> {
-    for (let rounds = -1; rounds < this.stats.rounds;) {
+    for (let roundsBeforeScan = -1; roundsBeforeScan < this.stats.rounds;) {
       const { threads } = this.#deps.settings()
       if (threads === 0) return
-      rounds = this.stats.rounds
+      roundsBeforeScan = this.stats.rounds
       const logsToClean = await this.#findLogsToClean()
       const length = Math.min(threads, logsToClean.length)
       await Promise.all(Array.from({ length }, () => this.#runWorker(logsToClean, threads)))
@@ -102,9 +103,9 @@ export class Cleaner {
     const { clock } = this.#deps
     const scan = { atMs: clock.monotonicMs(), dirtyRatio: 0, compactionDelayMs: 0 }
     const logsToClean: { log: PartitionLog; dirtyRatio: number }[] = []
-    const budget = new Budget(clock, 'background')
+    const timeSlice = new Budget(clock, 'background')
     for (const stored of this.#deps.logs()) {
-      if (budget.isSpent()) await budget.yield()
+      if (timeSlice.isSpent()) await timeSlice.yield()
       if (this.#isStopped) return []
       if (!stored.config.cleanupCompact) continue
       const log = await stored.open().catch(ignoreLogError)
@@ -124,7 +125,7 @@ export class Cleaner {
     if (this.#deps.clock.monotonicMs() < failedAtMs + UNCLEANABLE_RETRY_BACKOFFS * this.#backoffMs)
       return null
     try {
-      const plan = await log.planCompaction(this.#contextOf(log))
+      const plan = await log.planCompaction(this.#compactionContextOf(log))
       if (!plan.needsCompaction) log.state.compaction.failure = null
       return plan
     } catch (error) {
@@ -158,7 +159,7 @@ export class Cleaner {
     const { dedupeBufferBytes, dedupeBufferLoadFactor, ioBufferBytes } = settings()
     const startedMs = clock.monotonicMs()
     const result = await runCompaction(log, {
-      ...this.#contextOf(log),
+      ...this.#compactionContextOf(log),
       offsetEnd: plan.offsetEnd,
       dedupeBufferBytes: dedupeBufferBytes / threads,
       dedupeBufferLoadFactor,
@@ -171,7 +172,7 @@ export class Cleaner {
     this.#recordSuccess(log, result, clock.monotonicMs() - startedMs)
   }
 
-  #contextOf({ topic, partition, config }: PartitionLog): CompactionContext {
+  #compactionContextOf({ topic, partition, config }: PartitionLog): CompactionContext {
     const { retentionClock, isFullyReplicated } = this.#deps
     return {
       nowMs: retentionClock.nowMsForDeadline(config.deleteRetentionMs),
@@ -202,9 +203,9 @@ export class Cleaner {
     if (error instanceof AssertionError || !(error instanceof Error)) throw error
     if (error instanceof LogError && SILENTLY_SKIPPED_CODES.has(error.code)) return
     const { clock, telemetry } = this.#deps
-    const isNew = !log.isUncleanable
+    const isFirstFailure = !log.isUncleanable
     log.state.compaction.failure = { message: error.message, atMs: clock.monotonicMs() }
-    if (!isNew) return
+    if (!isFirstFailure) return
     const partition = partitionName(log)
     const message = `${partition} cannot be compacted, and grows until it can: ${error.message}`
     const code =

@@ -25,9 +25,9 @@ const SIZE_BYTES_MAX = 2 ** 31
 /** Up to this length a loop is faster than a call into Buffer's native code. */
 const SHORT_KEY_BYTES = 64
 /** {@link OffsetMap.putAll} works on this many keys at a time, in the two scratch arrays. */
-const GROUP_KEYS = 64
-const HASHES = new Int32Array(GROUP_KEYS)
-const PREFETCHED = new Int32Array(GROUP_KEYS)
+const KEYS_PER_GROUP = 64
+const HASHES = new Int32Array(KEYS_PER_GROUP)
+const PREFETCHED = new Int32Array(KEYS_PER_GROUP)
 
 /** Where a record's key lies in a buffer, and the offset of that record. */
 export interface KeyRef {
@@ -40,7 +40,7 @@ export interface OffsetMapOptions {
   readonly sizeBytes: number
   /** The share of the slots that may be used. */
   readonly loadFactor: number
-  /** The caller adds at most this many keys. A small log then needs only a small table. */
+  /** The caller adds at most this many keys. The limit lets a small log use a small hash table. */
   readonly keysMax: number
   /** The lowest offset that the caller adds. */
   readonly offsetMin: number
@@ -51,7 +51,7 @@ export interface OffsetMapOptions {
 export class OffsetMap {
   /**
    * A bitmap of the offsets that the map holds, within the range that the bitmap covers. A lookup
-   * in it is much cheaper than {@link get}, which causes two CPU cache misses for each key.
+   * in the bitmap is much cheaper than {@link get}, which causes two CPU cache misses for each key.
    */
   readonly latestOffsets: OffsetBitmap
   readonly #slots: Uint32Array
@@ -62,8 +62,14 @@ export class OffsetMap {
   #count = 0
   #usedBytes = 0
 
-  constructor({ sizeBytes: wantedBytes, loadFactor, keysMax, offsetMin, seed }: OffsetMapOptions) {
-    const sizeBytes = Math.floor(Math.min(wantedBytes, SIZE_BYTES_MAX))
+  constructor({
+    sizeBytes: requestedBytes,
+    loadFactor,
+    keysMax,
+    offsetMin,
+    seed,
+  }: OffsetMapOptions) {
+    const sizeBytes = Math.floor(Math.min(requestedBytes, SIZE_BYTES_MAX))
     const load = Math.min(Math.max(loadFactor, 0.01), 0.95)
     const slotsMax = (sizeBytes * SLOT_SHARE) / SLOT_BYTES
     const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
@@ -94,8 +100,8 @@ export class OffsetMap {
    * it; returns undefined if all fit.
    */
   putAll(bytes: Buffer, keys: readonly KeyRef[]): KeyRef | undefined {
-    for (let first = 0; first < keys.length; first += GROUP_KEYS) {
-      const count = Math.min(GROUP_KEYS, keys.length - first)
+    for (let first = 0; first < keys.length; first += KEYS_PER_GROUP) {
+      const count = Math.min(KEYS_PER_GROUP, keys.length - first)
       for (let i = 0; i < count; i++) {
         const { start, length } = keys[first + i] as KeyRef
         HASHES[i] = hashOf(bytes, start, length, this.#seed)

@@ -14,13 +14,15 @@ import { segmentsBelow } from '../write/roll.ts'
 
 export interface CompactionContext {
   /**
-   * The wall-clock time to compare with delete horizons. It may lag, which only retains tombstones
-   * for longer.
+   * The wall-clock time to compare with delete horizons. It may be behind the real time. That is
+   * safe, because tombstones are then only retained for longer.
    */
   readonly nowMs: number
   /** The time for `min.compaction.lag.ms` and `max.compaction.lag.ms`. Default: `nowMs`. */
   readonly wallTime?: WallTime
-  /** All replicas are in sync, so none of them still needs an old tombstone or marker. */
+  /**
+   * All replicas are in sync, so none of them still needs an old tombstone or transaction marker.
+   */
   readonly isFullyReplicated: boolean
 }
 
@@ -34,6 +36,7 @@ export interface CompactionPlan {
   readonly compactionDelayMs: number
 }
 
+/** A generator that yields its file reads (`ReadSteps`), for the caller to perform. */
 export function* planCompaction(
   log: LogState,
   context: CompactionContext,
@@ -65,9 +68,9 @@ export function* planCompaction(
     context.isFullyReplicated && context.nowMs >= compaction.latestDeleteHorizonMs
   const isTriggered =
     dirtyRatio > config.minCleanableDirtyRatio || compactionDelayMs > 0 || hasExpiredTombstones
-  const isPossible = offsetEnd >= firstDirtyOffset && clean.length + dirty.length > 0
+  const hasCleanableRange = offsetEnd >= firstDirtyOffset && clean.length + dirty.length > 0
   return {
-    needsCompaction: isTriggered && isPossible && !compaction.isSuspended,
+    needsCompaction: isTriggered && hasCleanableRange && !compaction.isSuspended,
     offsetEnd,
     dirtyRatio,
     compactionDelayMs,
@@ -80,8 +83,11 @@ export function* planCompaction(
  * abort, and a power cut may lose records above the recovery point.
  */
 export function firstUncleanableOffsetOf(log: LogState): number {
-  const stableEnd = Math.min(log.ends.highWatermark, log.producers.firstUnstableOffset ?? Infinity)
-  return Math.min(stableEnd, log.ends.recoveryPoint, activeSegment(log).baseOffset)
+  const lastStableOffset = Math.min(
+    log.ends.highWatermark,
+    log.producers.firstUnstableOffset ?? Infinity,
+  )
+  return Math.min(lastStableOffset, log.ends.recoveryPoint, activeSegment(log).baseOffset)
 }
 
 /**
@@ -90,7 +96,7 @@ export function firstUncleanableOffsetOf(log: LogState): number {
  */
 export function groupSegments(log: LogState, segments: readonly Segment[]): Segment[][] {
   const { segmentBytes, indexSizeMaxBytes, indexIntervalBytes } = log.config
-  // The time index has the larger entries, of 12 bytes.
+  // The time index fills up before the offset index, because its entries are larger (12 bytes).
   const indexedBytesMax = (indexSizeMaxBytes / 12) * Math.max(indexIntervalBytes, BATCH_HEADER_SIZE)
   const groups: Segment[][] = []
   let remainingBytes = -1
@@ -122,8 +128,8 @@ export function compactionUpperBoundOf(log: LogState): number {
   const { firstDirtyOffset } = log.compaction
   if (firstDirtyOffset === null) return 0
   // A first dirty offset of 0 means that it is unknown how far this replica or its leader has
-  // compacted the log. Any other value advances only when a compaction completes, so it may lag:
-  // use the cleaner's own limit, the base offset of the active segment.
+  // compacted the log. Any other value may be too low, because it advances only when a compaction
+  // completes. So use the base offset of the active segment, which the cleaner never passes.
   const end = firstDirtyOffset === 0 ? Infinity : activeSegment(log).baseOffset
   return Math.min(end, log.ends.highWatermark)
 }
@@ -145,12 +151,13 @@ function* compactionDelayMsOf(
   nowMs: number,
 ): ReadSteps<number> {
   if (config.maxCompactionLagMs === Infinity || segment.sizeBytes === 0) return 0
-  const first = yield {
+  const headerBytes = yield {
     file: segment.log,
     position: 0,
     sizeBytes: BATCH_HEADER_SIZE,
     inPageCache: false,
   }
-  const timestampMs = first.length < BATCH_HEADER_SIZE ? -1 : readBatchHeader(first, 0).maxTimestamp
+  const timestampMs =
+    headerBytes.length < BATCH_HEADER_SIZE ? -1 : readBatchHeader(headerBytes, 0).maxTimestamp
   return nowMs - (timestampMs < 0 ? segment.modifiedMs() : timestampMs) - config.maxCompactionLagMs
 }

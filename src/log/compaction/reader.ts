@@ -14,8 +14,8 @@ import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /**
- * The reader checks its time slice only after this much work, because reading the clock is costly.
- * A record counts as its size plus a fixed cost.
+ * The reader checks whether it must yield to the event loop only after this many bytes, because
+ * reading the clock is costly. A record counts as its size plus a fixed cost.
  */
 const CLOCK_CHECK_INTERVAL_BYTES = 32 * 1024
 const RECORD_COST_BYTES = 128
@@ -38,13 +38,13 @@ export interface IoLimits {
 export class SegmentReader {
   readonly #log: LogState
   readonly #limits: IoLimits
-  readonly #budget: Budget
+  readonly #timeSlice: Budget
   #bytesSinceClockCheck = 0
 
   constructor(log: LogState, limits: IoLimits) {
     this.#log = log
     this.#limits = limits
-    this.#budget = new Budget(log.env.clock, 'background')
+    this.#timeSlice = new Budget(log.env.clock, 'background')
   }
 
   /**
@@ -63,12 +63,12 @@ export class SegmentReader {
     this.#bytesSinceClockCheck += sizeBytes + RECORD_COST_BYTES
     if (this.#bytesSinceClockCheck < CLOCK_CHECK_INTERVAL_BYTES) return false
     this.#bytesSinceClockCheck = 0
-    return this.#budget.isSpent()
+    return this.#timeSlice.isSpent()
   }
 
   /** Lets other tasks run, and begins a new time slice. */
   yieldToEventLoop(): Promise<void> {
-    return this.#budget.yield()
+    return this.#timeSlice.yield()
   }
 
   async *#chunksOf(segment: Segment): AsyncGenerator<BatchChunk> {
@@ -82,28 +82,30 @@ export class SegmentReader {
       mayHaveGaps: true,
       epochs: this.#log.epochs,
     })
-    let wantedBytes = BATCH_HEADER_SIZE
+    let requiredBytes = BATCH_HEADER_SIZE
     while (walker.sizeBytes < end) {
-      await runReadsAsync(window.load(walker.sizeBytes, wantedBytes))
+      await runReadsAsync(window.load(walker.sizeBytes, requiredBytes))
       await throttle(window.bytes.length)
-      this.#budget.renew()
+      this.#timeSlice.renew()
       const { bytes: buffer, start } = window
       const headers: BatchHeader[] = []
-      let problem = window.has(start, wantedBytes) ? undefined : 'the file ends too early'
+      let problem = window.has(start, requiredBytes) ? undefined : 'the file ends too early'
       while (problem === undefined && walker.sizeBytes < end) {
         const position = walker.sizeBytes
         problem = walker.peek(buffer, position - start, end - position)?.message
         if (problem !== undefined) break
         const header = readBatchHeader(buffer, position - start)
-        // The walker needs the next header to tell an offset gap from a damaged base offset.
-        wantedBytes = header.sizeBytes + BATCH_HEADER_SIZE
-        if (!window.has(position, wantedBytes)) break
+        // Load the next batch's header too: the BatchWalker needs it to tell an offset gap from a
+        // corrupt base offset, which the CRC does not cover.
+        requiredBytes = header.sizeBytes + BATCH_HEADER_SIZE
+        if (!window.has(position, requiredBytes)) break
         problem = walker.verify(buffer, header.position, end - position)?.message
         headers.push(header)
         if (this.shouldYield(header.sizeBytes)) await this.yieldToEventLoop()
       }
       if (problem !== undefined) {
-        // The scan reports the corrupt range, which triggers its repair from another replica.
+        // Scan the segment to record the corrupt range, which triggers its repair from another
+        // replica.
         await runReadsAsync(checkAndReindex(this.#log, segment))
         throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
       }

@@ -40,24 +40,27 @@ export class RecordFilter {
   latestDeleteHorizonMs: number | null = null
   readonly #reader: SegmentReader
   readonly #context: FilterContext
-  readonly #newHorizonMs: number
-  /** The last offset of each known producer's last batch below the high watermark. */
+  readonly #newDeleteHorizonMs: number
+  /**
+   * For each producer in the producer state, the last offset of its last batch below the high
+   * watermark.
+   */
   readonly #producerLastOffsets = new Set<number>()
-  /** Producer id -> epoch, for producers whose epoch is known only from a marker. */
-  readonly #markerEpochs = new Map<number, number>()
-  readonly #epochStarts: ReadonlySet<number>
+  /** Producer id -> epoch, for producers whose epoch is known only from a transaction marker. */
+  readonly #markerOnlyProducerEpochs = new Map<number, number>()
+  readonly #leaderEpochStartOffsets: ReadonlySet<number>
   readonly #producers: LogState['producers']
 
   constructor(log: LogState, reader: SegmentReader, context: FilterContext) {
     this.#reader = reader
     this.#context = context
     this.#producers = log.producers
-    this.#newHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
+    this.#newDeleteHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
     const starts = log.epochs.entries.map(({ startOffset }) => startOffset)
-    this.#epochStarts = new Set(starts.filter((offset) => offset > log.ends.logStart))
+    this.#leaderEpochStartOffsets = new Set(starts.filter((offset) => offset > log.ends.logStart))
     for (const { producerId, epoch, batches } of log.producers.entries()) {
       const last = batches.findLast(({ lastOffset }) => lastOffset < log.ends.highWatermark)
-      if (last === undefined) this.#markerEpochs.set(producerId, epoch)
+      if (last === undefined) this.#markerOnlyProducerEpochs.set(producerId, epoch)
       else this.#producerLastOffsets.add(last.lastOffset)
     }
   }
@@ -95,11 +98,12 @@ export class RecordFilter {
    *   sequence numbers.
    */
   #mustRetainEmptyBatch(header: BatchHeader, isLast: boolean): boolean {
-    if (isLast || this.#epochStarts.has(header.baseOffset)) return true
+    if (isLast || this.#leaderEpochStartOffsets.has(header.baseOffset)) return true
     const range = this.#producers.evicted?.rangeOf(header.producerId)
     if (range && range.offset <= header.baseOffset && header.baseOffset < range.offsetEnd)
       return true
-    if (isControl(header)) return this.#markerEpochs.get(header.producerId) === header.producerEpoch
+    if (isControl(header))
+      return this.#markerOnlyProducerEpochs.get(header.producerId) === header.producerEpoch
     return this.#producerLastOffsets.has(lastOffsetOf(header))
   }
 
@@ -152,21 +156,27 @@ export class RecordFilter {
       : this.#rebuild(filter, header, hasTombstone && isInOffsetMap)
   }
 
-  /** @param awaitsRemoval the batch has tombstones or a marker that a later round may remove */
+  /**
+   * @param needsDeleteHorizon the batch has tombstones or a transaction marker that a later
+   * compaction may remove
+   */
   #rebuild(
     filter: BatchFilter,
     header: BatchHeader,
-    awaitsRemoval: boolean,
+    needsDeleteHorizon: boolean,
   ): Promise<Buffer> | 'unchanged' {
-    const oldMs = deleteHorizonOf(header)
-    const getsHorizon = awaitsRemoval && oldMs === null && filter.takesHorizon(this.#newHorizonMs)
-    const newMs = getsHorizon ? this.#newHorizonMs : null
-    const horizonMs = awaitsRemoval ? (oldMs ?? newMs) : null
+    const existingHorizonMs = deleteHorizonOf(header)
+    const shouldSetHorizon =
+      needsDeleteHorizon &&
+      existingHorizonMs === null &&
+      filter.takesHorizon(this.#newDeleteHorizonMs)
+    const addedHorizonMs = shouldSetHorizon ? this.#newDeleteHorizonMs : null
+    const horizonMs = needsDeleteHorizon ? (existingHorizonMs ?? addedHorizonMs) : null
     if (horizonMs !== null)
       this.latestDeleteHorizonMs = Math.max(this.latestDeleteHorizonMs ?? 0, horizonMs)
-    return newMs === null && filter.keptCount === header.recordCount
+    return addedHorizonMs === null && filter.keptCount === header.recordCount
       ? 'unchanged'
-      : filter.build(newMs)
+      : filter.build(addedHorizonMs)
   }
 
   #isPastDeleteHorizon(header: BatchHeader): boolean {

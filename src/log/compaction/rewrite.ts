@@ -1,10 +1,12 @@
 /**
- * Replaces segments below the recovery point of an open log with new segments. The log cleaner and
- * the repair of a compacted log use it.
+ * Replaces segments below the recovery point of an open log with new segments. The log cleaner uses
+ * it, and so does the repair of a corrupt compacted log from another replica.
  *
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
  * step that creates or renames a file takes the log's lock, and aborts with LogError CLOSED if the
- * log has changed.
+ * log has changed. The lock modes are named after the operations that normally take them: `flush`
+ * blocks truncation and closing, `start` also blocks advancing the log start offset, and `end` is
+ * exclusive.
  */
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -51,7 +53,8 @@ export class SegmentRewrite {
       await rewrite.#prepare()
       return await work(rewrite)
     } catch (error) {
-      // After a truncation, a reader may have mistaken the missing bytes for damage.
+      // A concurrent truncation can look like corruption to the reader. In that case throw CLOSED
+      // instead of the reader's error.
       if (!(error instanceof DiskError)) rewrite.checkUnchanged()
       throw error
     } finally {
@@ -119,21 +122,24 @@ export class SegmentRewrite {
   async #prepare(): Promise<void> {
     const log = this.#log
     const { checkpoints, journal } = log.env
-    // A `.cleaned` file from a failed attempt would make recovery roll back a committed swap.
+    // Remove `.cleaned` files of failed attempts: they would make recovery roll back a committed
+    // swap.
     await this.#removeCleanedFiles()
     await this.#withLock('flush', async () => {
       // Transaction markers in later segments decide which records are retained, so they must be
       // durable too.
       await syncSegments(log)
       await log.env.health.awaitOrFailDir(log.directorySync.sync())
-      // Above the recovery point, recovery would mistake an offset gap for lost records.
+      // Checkpoint the recovery point: above it, recovery would mistake the offset gaps of the new
+      // segments for lost records.
       await checkpoints.writeIfChanged(log.name, 'recoveryPoint')
-      // Only records below the high watermark replace older ones. A follower must still know that
-      // bound after a restart: if it truncates below it, it has to copy the whole log again.
+      // Checkpoint the high watermark, because records below it may supersede older records. A
+      // follower needs that bound after a restart too: if the follower truncates below the bound,
+      // it has to copy the whole log again.
       await checkpoints.writeIfChanged(log.name, 'highWatermark')
     })
-    // Give the log an entry in the cleaner checkpoint before it has a gap, so that recovery accepts
-    // gaps.
+    // Give the log an entry in the cleaner checkpoint before it has an offset gap, because that
+    // entry tells recovery to accept gaps.
     await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
     // Detach the log from the commit journal (the log dir's write-ahead file): replaying it would
     // write old batches into the new files.
@@ -165,8 +171,8 @@ export class SegmentRewrite {
         -Infinity,
       )
       for (const segment of newSegments) segment.appendedMs = appendedMs
-      const others = log.segments.filter(({ isRemoved }) => !isRemoved)
-      log.segments = [...others, ...newSegments].sort((a, b) => a.baseOffset - b.baseOffset)
+      const keptSegments = log.segments.filter(({ isRemoved }) => !isRemoved)
+      log.segments = [...keptSegments, ...newSegments].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {
       // The files no longer match the log in memory. The next startup finishes or undoes the swap.
       if (error instanceof DiskError) throw env.health.takeOffline(error)

@@ -49,8 +49,9 @@ export interface RoundResult {
 export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
   return log.env.health.withErrorHandling(() => {
     const segments = segmentsBelow(log, Math.min(options.offsetEnd, firstUncleanableOffsetOf(log)))
-    const [damage] = segments.flatMap((segment) => segment.damage)
-    if (damage !== undefined) throw new DamagedLog(damage.offset, damage.position, damage.problem)
+    const [corruptRange] = segments.flatMap((segment) => segment.damage)
+    if (corruptRange !== undefined)
+      throw new DamagedLog(corruptRange.offset, corruptRange.position, corruptRange.problem)
     return SegmentRewrite.run(log, options, (rewrite) =>
       new CompactionRound(log, rewrite, segments, options).run(),
     )
@@ -187,23 +188,29 @@ class CompactionRound {
    * records.
    */
   async #collectAbortedTransactions(): Promise<void> {
-    const open = new OpenTransactions()
+    const openTxns = new OpenTransactions()
     const offsetEnd = this.#offsetEnd
     this.#hasCollectedAborted = true
     for await (const { buffer, headers } of this.#reader.chunks(this.#log.segments)) {
       for (const header of headers) {
-        if (header.baseOffset >= offsetEnd && open.firstOffset >= offsetEnd) return
-        const txn = open.apply(buffer, header)
+        if (header.baseOffset >= offsetEnd && openTxns.firstOffset >= offsetEnd) return
+        const txn = openTxns.apply(buffer, header)
         if (txn !== null) this.#abortedTransactions.add(txn)
         if (this.#reader.shouldYield(0)) await this.#reader.yieldToEventLoop()
       }
     }
-    if (open.firstOffset >= offsetEnd) return
-    throw new LogError('UNREADABLE', `The transaction at offset ${open.firstOffset} has no marker`)
+    if (openTxns.firstOffset >= offsetEnd) return
+    throw new LogError(
+      'UNREADABLE',
+      `The transaction at offset ${openTxns.firstOffset} has no marker`,
+    )
   }
 }
 
-/** Steps through the next few records, and returns the keys of those from `offsetMin` on. */
+/**
+ * Advances `records` by about KEY_GROUP_BYTES, and returns the keys of the records at or above
+ * `offsetMin`.
+ */
 function nextKeys(records: BatchFilter, offsetMin: number): KeyRef[] {
   const { record } = records
   const end = record.end + KEY_GROUP_BYTES

@@ -9,8 +9,8 @@
  * 1. It removes each `.swap` file at or above the offset of the lowest `.cleaned` file, and all
  *    `.cleaned` files. So the commit point is the rename of the lowest file, which comes last.
  * 2. If `.log.swap` files remain, it treats all files with final names in their offset range as old
- *    ones, and calls `complete`. So the `.log` files get their final names in ascending order, and
- *    the indexes after them.
+ *    ones, and calls `complete`. To keep recovery from taking a new file for an old one, `complete`
+ *    renames the `.log` files in ascending order, and the indexes after them.
  *
  * A power cut may keep any subset of unsynced changes, so an fsync follows each step that the next
  * one relies on. All methods reject with DiskError.
@@ -29,8 +29,8 @@ import {
  * A rename that fails with ENOSPC, or a directory fsync that fails with EMFILE, is retried for 30
  * seconds.
  */
-const RETRIES = 300
-const RETRY_MS = 100
+const RETRIES_MAX = 300
+const RETRY_BACKOFF_MS = 100
 
 export class SwapFiles {
   readonly #env: Pick<LogEnv, 'disk' | 'clock'>
@@ -60,11 +60,11 @@ export class SwapFiles {
    * Removes the old segments, and gives the `.swap` files their final names. Recovery repeats this
    * after a crash.
    *
-   * @param replaced the base offsets of the old segments
+   * @param oldBaseOffsets the base offsets of the segments to remove
    */
-  async complete(names: readonly string[], replaced: readonly number[]): Promise<void> {
+  async complete(names: readonly string[], oldBaseOffsets: readonly number[]): Promise<void> {
     await this.remove(
-      replaced.flatMap((offset) =>
+      oldBaseOffsets.flatMap((offset) =>
         SEGMENT_SUFFIXES.map((suffix) => offsetFileName(offset, suffix)),
       ),
     )
@@ -100,9 +100,10 @@ export class SwapFiles {
       try {
         return await step()
       } catch (error) {
-        if (!(error instanceof DiskError) || error.code !== code || retries === RETRIES) throw error
+        if (!(error instanceof DiskError) || error.code !== code || retries === RETRIES_MAX)
+          throw error
       }
-      await sleep(this.#env.clock, RETRY_MS)
+      await sleep(this.#env.clock, RETRY_BACKOFF_MS)
     }
   }
 }

@@ -6,7 +6,7 @@ import { isAbortMarker, isControl, isTransactional } from '../../records/index.t
 import type { BatchHeader } from '../../records/index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
-/** The transactions that have a batch, but no marker yet. */
+/** The transactions that have a data batch, but no commit or abort marker yet. */
 export class OpenTransactions {
   /** Producer id -> first offset, in ascending order of the offsets. */
   readonly #firstOffsets = new Map<number, number>()
@@ -66,6 +66,7 @@ export class AbortedTransactions {
       if ((bounds[middle] as number) <= header.baseOffset) low = middle + 1
       else high = middle
     }
+    // `low` counts the bounds at or below the batch. An odd count means inside a transaction.
     return low % 2 === 1
   }
 }
