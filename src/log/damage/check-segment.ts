@@ -1,7 +1,8 @@
 /**
  * Scans a whole segment for damage (flushed bytes that fail validation) and checks its indexes.
  * This runs after a read has found a problem in the segment, and as part of the scrub, the periodic
- * background check of all logs.
+ * background check of all logs. The generators yield their file reads (`ReadSteps`), for the caller
+ * to perform.
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
@@ -25,8 +26,8 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
  * Scans the segment for damage, records it, and rebuilds its indexes so that reads find the batches
  * after it.
  *
- * @returns false if the segment was truncated, repaired or removed in the meantime, so that the
- *   result was discarded
+ * @returns false if the scan's result was discarded, because the segment was truncated, repaired or
+ *   removed in the meantime
  */
 export function* checkAndReindex(log: LogState, segment: Segment): ReadSteps<boolean> {
   const end = segment.sizeBytes
@@ -49,13 +50,15 @@ export async function scrubLog(
 ): Promise<string[]> {
   const problems: string[] = []
   for (const segment of log.segments) {
-    const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
-    if (segment.isRemoved || isUnused) continue
+    const isEmptyActiveSegment = segment.sizeBytes === 0 && segment === activeSegment(log)
+    if (segment.isRemoved || isEmptyActiveSegment) continue
     try {
-      const steps = restartOnTruncation(log, () => scrubSegment(log, segment))
-      const found = await runReadsThrottled(steps, throttle)
-      if (found.length > 0) scheduleFullFlush(log)
-      for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
+      const reads = restartOnTruncation(log, () => scrubSegment(log, segment))
+      const indexProblems = await runReadsThrottled(reads, throttle)
+      // A full flush also fsyncs the indexes, which makes the rebuilt ones durable.
+      if (indexProblems.length > 0) scheduleFullFlush(log)
+      for (const problem of indexProblems)
+        problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
       if (!segment.isRemoved) throw log.env.health.handleError(error)
     }
@@ -64,8 +67,8 @@ export async function scrubLog(
 }
 
 /**
- * Like {@link checkAndReindex}, but also compares a sealed segment's indexes with its batches and rebuilds
- * the wrong ones.
+ * Like {@link checkAndReindex}, but also compares a non-active segment's indexes with its batches
+ * and rebuilds the wrong ones.
  *
  * @returns what was wrong with the indexes
  */
@@ -79,7 +82,7 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   const offsets = yield* segment.indexes.offsets.entries(false)
   const indexCheck = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
   const txnCheck = TxnIndexCheck.of(
-    producersAt(log, segment.baseOffset),
+    producersWithOpenTxnsAt(log, segment.baseOffset),
     segment.baseOffset < (log.compaction.firstDirtyOffset ?? 0),
   )
   const isScanValid = yield* scanAndRecordDamage(log, segment, (header, position, buffer) => {
@@ -113,7 +116,10 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
  * The producers with open transactions at the segment's base offset; null if there is no producer
  * snapshot at that offset.
  */
-function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
+function producersWithOpenTxnsAt(
+  log: LogState,
+  baseOffset: number,
+): readonly ProducerEntry[] | null {
   return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, affectsTransactions)
 }
 
@@ -162,7 +168,8 @@ function* reindex(
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
     const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS_ONLY_ASYNC, addBatch)
-    // Give up after a concurrent truncation: the builder still has entries for the removed batches.
+    // Keep the old indexes after a concurrent truncation: the builder still has entries for the
+    // removed batches.
     if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position
   }

@@ -16,7 +16,7 @@ import { findNextBatch, scanBatches, createScanWindow } from '../segments/scan.t
 import type { ScanRange, BatchVisitor, BatchCallback } from '../segments/scan.ts'
 import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 
-const VERIFY = { verify: true, inPageCache: false } as const
+const VERIFY_CRC_ASYNC = { verify: true, inPageCache: false } as const
 
 /** The positions `[0, end)` of a segment file. */
 export interface DamageScanRange {
@@ -38,16 +38,16 @@ export interface DamageScanRange {
 /** Checks the whole range and visits each valid batch. Returns the damaged parts in file order. */
 export function* scanForDamage(range: DamageScanRange, visit: BatchCallback): ReadSteps<Damage[]> {
   const wholeRange = { ...range, from: 0, nextOffset: range.offsetEnd }
-  const window = createScanWindow(wholeRange, VERIFY)
+  const window = createScanWindow(wholeRange, VERIFY_CRC_ASYNC)
   const damage: Damage[] = []
   /** The offset after the last valid batch. */
   let offset = range.baseOffset
   /** The start of a damaged range whose end is not known yet. The next valid batch ends it. */
-  let unclosedDamage: Pick<Damage, 'position' | 'problem'> | null = null
+  let pendingDamage: Pick<Damage, 'position' | 'problem'> | null = null
 
   const endDamage = (positionEnd: number, offsetEnd: number): void => {
-    if (unclosedDamage !== null) damage.push({ ...unclosedDamage, positionEnd, offset, offsetEnd })
-    unclosedDamage = null
+    if (pendingDamage !== null) damage.push({ ...pendingDamage, positionEnd, offset, offsetEnd })
+    pendingDamage = null
   }
   const onValidBatch: BatchVisitor = (header, position, buffer) => {
     endDamage(position, header.baseOffset)
@@ -57,13 +57,18 @@ export function* scanForDamage(range: DamageScanRange, visit: BatchCallback): Re
   }
 
   for (let remaining: ScanRange = wholeRange; ;) {
-    const { position, problem } = yield* scanBatches(remaining, VERIFY, onValidBatch, window)
+    const { position, problem } = yield* scanBatches(
+      remaining,
+      VERIFY_CRC_ASYNC,
+      onValidBatch,
+      window,
+    )
     if (problem === null) break
-    unclosedDamage ??= { position, problem }
+    pendingDamage ??= { position, problem }
     remaining = yield* skipBadBatch({ ...wholeRange, from: position, offsetMin: offset }, window)
   }
   if (offset < range.offsetEnd && !range.mayHaveGaps) {
-    unclosedDamage ??= { position: range.end, problem: 'records are missing at the end' }
+    pendingDamage ??= { position: range.end, problem: 'records are missing at the end' }
   }
   endDamage(range.end, Math.max(range.offsetEnd, offset))
   return damage
@@ -81,8 +86,8 @@ function* skipBadBatch(
   const header = readBatchHeader(window.bytes, from - window.start)
   const next = from + header.sizeBytes
   if (header.sizeBytes >= BATCH_HEADER_SIZE && next <= end) {
-    const withNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
-    if (!window.has(from, withNextHeader)) yield* window.load(from, withNextHeader)
+    const bytesWithNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
+    if (!window.has(from, bytesWithNextHeader)) yield* window.load(from, bytesWithNextHeader)
     const { bytes, start } = window
     // The batch's length is right if its CRC matches, or if the next header continues its offsets.
     if (verifyBatch(bytes, from - start, bytes.length) === null) return { ...range, from: next }
@@ -91,9 +96,9 @@ function* skipBadBatch(
       return { ...range, from: next, offsetMin: offsetEnd }
     }
   }
-  // The length field cannot be trusted, so search the bytes for the next valid batch. Set
-  // `isStartUnproven`, because the match may be a batch that a user stored as the value of a
-  // record.
-  const found = yield* findNextBatch({ ...range, from: from + 1 })
-  return { ...range, from: found ?? end, isStartUnproven: true }
+  // The length field cannot be trusted, so search the bytes for the next valid batch. The match may
+  // be a batch that a user stored as the value of a record, so set `isStartUnproven`: the scan then
+  // accepts the match only if the following batch continues its offsets.
+  const nextBatchPosition = yield* findNextBatch({ ...range, from: from + 1 })
+  return { ...range, from: nextBatchPosition ?? end, isStartUnproven: true }
 }

@@ -8,7 +8,7 @@ import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** The known damaged range that contains `offset`, or null. */
+/** The recorded damaged range that contains `offset`, or null. */
 export function damageAt(segment: Segment, offset: number): Damage | null {
   for (const damage of segment.damage) {
     if (damage.offset <= offset && offset < damage.offsetEnd) return damage
@@ -16,22 +16,27 @@ export function damageAt(segment: Segment, offset: number): Damage | null {
   return null
 }
 
-/** The first known damage that ends after `position`, or null. */
+/** The first recorded damaged range that ends after the file position `position`, or null. */
 export function damageFrom(segment: Segment, position: number): Damage | null {
   for (const damage of segment.damage) if (damage.positionEnd > position) return damage
   return null
 }
 
 /**
- * Replaces the segment's known damage with the result of a damage scan, and reports the new ranges.
+ * Replaces the segment's recorded damage with the result of a damage scan, and reports the new
+ * ranges.
  */
-export function replaceDamage(log: LogState, segment: Segment, found: readonly Damage[]): void {
-  const before = segment.damage
-  segment.damage = found
-  // The rest of a partly repaired range is not new damage.
-  const newDamage = found.filter(
+export function replaceDamage(
+  log: LogState,
+  segment: Segment,
+  scannedDamage: readonly Damage[],
+): void {
+  const previousDamage = segment.damage
+  segment.damage = scannedDamage
+  // A range within a previous one is the remainder of a partial repair, and was reported already.
+  const newDamage = scannedDamage.filter(
     ({ position, positionEnd }) =>
-      !before.some((known) => known.position <= position && positionEnd <= known.positionEnd),
+      !previousDamage.some((old) => old.position <= position && positionEnd <= old.positionEnd),
   )
   for (const damage of newDamage) reportDamage(log, segment, damage)
   if (newDamage.length > 0) log.env.notifyDamage(log.name)

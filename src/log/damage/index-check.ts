@@ -13,21 +13,21 @@ export interface IndexProblems {
 }
 
 export class IndexCheck {
-  readonly #offsets: readonly OffsetPosition[]
-  readonly #times: readonly TimestampOffset[]
+  readonly #offsetEntries: readonly OffsetPosition[]
+  readonly #timeEntries: readonly TimestampOffset[]
   /** How many entries of each index have been matched. */
   #offsetsMatched = 0
   #timesMatched = 0
   /** The offset index entry whose position the scan has reached, but whose offset it has not. */
   #pendingEntry: OffsetPosition | null = null
-  #indexedPosition = 0
+  #lastIndexedPosition = 0
   #mayHaveBitFlip = false
-  #largestMs = -1
+  #maxTimestampMs = -1
   #problems: IndexProblems = { offsetIndex: null, timeIndex: null }
 
   constructor(offsets: readonly OffsetPosition[], times: readonly TimestampOffset[]) {
-    this.#offsets = offsets
-    this.#times = times
+    this.#offsetEntries = offsets
+    this.#timeEntries = times
   }
 
   /** Compares the next valid batch with the indexes. */
@@ -38,14 +38,14 @@ export class IndexCheck {
   }
 
   /**
-   * Call once, after the last batch of an undamaged segment.
+   * Call once, after the last batch of a segment without corrupt batches.
    *
    * @param isSealed the segment takes no more appends, so the time index must have its final entry
    */
   problems(isSealed: boolean): IndexProblems {
-    const unmatched = this.#pendingEntry ?? this.#offsets[this.#offsetsMatched]
+    const unmatched = this.#pendingEntry ?? this.#offsetEntries[this.#offsetsMatched]
     if (unmatched !== undefined) this.#addProblem('offsetIndex', describeMismatch(unmatched))
-    const time = this.#times[this.#timesMatched]
+    const time = this.#timeEntries[this.#timesMatched]
     if (time !== undefined) {
       const { timestampMs, offset } = time
       this.#addProblem(
@@ -53,21 +53,22 @@ export class IndexCheck {
         `no batch that ends at ${offset} has the time ${timestampMs} first`,
       )
     }
-    const lastMs = this.#times.at(-1)?.timestampMs ?? -1
-    // A lone entry for timestamp 0 may be all zeros, and is then read as no entry.
-    if (isSealed && Math.max(lastMs, 0) < this.#largestMs) {
+    const lastMs = this.#timeEntries.at(-1)?.timestampMs ?? -1
+    // Tolerate a missing entry for timestamp 0: as the index's only entry it may be all zero bytes,
+    // which is read as an empty index.
+    if (isSealed && Math.max(lastMs, 0) < this.#maxTimestampMs) {
       this.#addProblem(
         'timeIndex',
-        `its times end at ${lastMs}, those of the log at ${this.#largestMs}`,
+        `its times end at ${lastMs}, those of the log at ${this.#maxTimestampMs}`,
       )
     }
     return this.#problems
   }
 
   /**
-   * True if an offset index entry has the last offset of a later batch than the batch at its
-   * position. That is correct if both batches were appended together, but a bit flip looks the
-   * same. Reads work in both cases.
+   * True if an offset index entry pairs the position of one batch with the last offset of a later
+   * batch. Such an entry is valid if both batches were appended together, but a bit flip can
+   * produce it too. Reads work in both cases.
    */
   get mayHaveBitFlip(): boolean {
     return this.#mayHaveBitFlip
@@ -78,25 +79,25 @@ export class IndexCheck {
    * append may span several batches; a leader appends one batch at a time.
    */
   #checkOffsetIndex(lastOffset: number, position: number): void {
-    const next = this.#offsets[this.#offsetsMatched]
+    const next = this.#offsetEntries[this.#offsetsMatched]
     if (next?.position === position) {
       if (this.#pendingEntry !== null)
         this.#addProblem('offsetIndex', describeMismatch(this.#pendingEntry))
       this.#pendingEntry = next
       this.#offsetsMatched += 1
-      this.#indexedPosition = position
+      this.#lastIndexedPosition = position
       if (next.offset !== lastOffset) this.#mayHaveBitFlip = true
     }
     if (this.#pendingEntry?.offset === lastOffset) this.#pendingEntry = null
-    if (position - this.#indexedPosition > ENTRY_DISTANCE_BYTES_MAX) {
-      this.#addProblem('offsetIndex', `no entry for ${position - this.#indexedPosition} bytes`)
+    if (position - this.#lastIndexedPosition > ENTRY_DISTANCE_BYTES_MAX) {
+      this.#addProblem('offsetIndex', `no entry for ${position - this.#lastIndexedPosition} bytes`)
     }
   }
 
   #checkTimeIndex(timestampMs: number, lastOffset: number): void {
-    if (timestampMs <= this.#largestMs) return
-    this.#largestMs = timestampMs
-    const next = this.#times[this.#timesMatched]
+    if (timestampMs <= this.#maxTimestampMs) return
+    this.#maxTimestampMs = timestampMs
+    const next = this.#timeEntries[this.#timesMatched]
     if (next?.offset === lastOffset && next.timestampMs === timestampMs) this.#timesMatched += 1
   }
 

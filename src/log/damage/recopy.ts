@@ -1,9 +1,9 @@
 /**
  * Repairs a corrupt range of a compacted log. Each replica compacts independently, so another
  * replica may hold more or fewer records in that range. Mixing the two logs would be wrong: the
- * other replica may still have a value whose tombstone is gone here, or lack a tombstone whose
- * value is still here. So unless the range is identical on both, the whole log is replaced with a
- * copy of the other replica's.
+ * other replica may still have a value whose tombstone this replica has removed, or may have
+ * removed a tombstone whose value this replica still has. So unless the range is identical on both,
+ * the whole log is replaced with a copy of the other replica's.
  *
  * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
  * supply usable batches.
@@ -33,7 +33,7 @@ import type { FetchBatches } from './replacement.ts'
  * A range is buffered in memory for the comparison, so a larger range is never repaired in place.
  */
 const IN_PLACE_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
-const FLUSH_POLLS = 30
+const FLUSH_POLLS_MAX = 30
 const FLUSH_POLL_MS = 100
 
 /**
@@ -61,18 +61,18 @@ export async function fetchRangeIfSameSize(
 export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches): Promise<number> {
   const offsetEnd = await rollAndFlush(log)
   const oldSegments = segmentsBelow(log, offsetEnd)
-  // The caller's `fetch` limits the rate.
+  // No throttle is needed here, because the caller's `fetch` is rate-limited.
   return SegmentRewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
     const { config } = log
     const { logStart } = log.ends
-    let copiedEnd = (oldSegments[0] as Segment).baseOffset
-    let output = await rewrite.addSegment(copiedEnd)
+    let copiedEndOffset = (oldSegments[0] as Segment).baseOffset
+    let output = await rewrite.addSegment(copiedEndOffset)
     let sizeBytes = 0
     const add = async (buffer: Buffer, header: BatchHeader): Promise<void> => {
       if (!output.canAppend(header, config.segmentBytes))
         output = await rewrite.addSegment(header.baseOffset)
       output.add(buffer, header)
-      copiedEnd = offsetEndOf(header)
+      copiedEndOffset = offsetEndOf(header)
     }
     for await (const { buffer, headers } of fetchRange(log, logStart, offsetEnd, fetch)) {
       rewrite.checkUnchanged(oldSegments)
@@ -80,9 +80,9 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
       await output.write()
       sizeBytes += buffer.length
     }
-    // The other replica has compacted the last offsets away. End with an empty batch, so that
-    // recovery sees that the new segments replace all old ones.
-    if (copiedEnd < offsetEnd) {
+    // The other replica's cleaner may have removed the last offsets. Append an empty batch at the
+    // last offset, so that recovery sees that the new segments replace all old ones.
+    if (copiedEndOffset < offsetEnd) {
       const baseOffset = offsetEnd - 1
       const empty = buildBatch([], { baseOffset, leaderEpoch: log.epochs.epochAt(baseOffset) })
       await add(empty, readBatchHeader(empty, 0))
@@ -109,9 +109,10 @@ async function rollAndFlush(log: LogState): Promise<number> {
     return log.ends.logEnd
   })
   const isUnchanged = watchChanges(log)
-  for (let polls = 0; polls < FLUSH_POLLS; polls++) {
+  for (let polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
     if (!isUnchanged() || log.ends.logStart >= offsetEnd) break
     if (log.ends.recoveryPoint >= offsetEnd) return offsetEnd
+    // Only a full flush (records, indexes and producer snapshots) advances the recovery point.
     scheduleFullFlush(log)
     await sleep(clock, FLUSH_POLL_MS)
   }
@@ -138,7 +139,7 @@ async function* fetchRange(
       nextOffset = Math.max(nextOffset, baseOffsetAt(bytes, sizeBytes))
       if (nextOffset >= offsetEnd) break
       const problem = walker.verify(bytes, sizeBytes)
-      // Apache Kafka cuts off the last batch when the response is full.
+      // Apache Kafka may end a fetch response with a partial batch when it reaches the size limit.
       if (problem?.kind === 'partial' && sizeBytes > 0) break
       if (problem !== null || walker.offsetEnd > offsetEnd) {
         throw new LogError('UNREADABLE', problem?.message ?? `a batch spans offset ${offsetEnd}`)

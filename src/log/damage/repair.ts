@@ -17,6 +17,7 @@ import type { Segment } from '../segments/segment.ts'
 import { runReadsAsync } from '../disk/steps.ts'
 
 export type RepairOutcome =
+  /** The repair has run, and has restored all, part or none of the range. */
   | {
       readonly kind: 'ended'
       /** The range is repaired below this offset. */
@@ -25,18 +26,21 @@ export type RepairOutcome =
       /** Why the repair is incomplete; null if it is complete. */
       readonly problem: string | null
     }
-  /** The range is no longer in the log, or a second check found it valid. */
+  /**
+   * The range is no longer in the log, or a later scan found it valid, so there is nothing to
+   * repair.
+   */
   | { readonly kind: 'gone' }
 
 /** Rejects with LogError. */
 export async function repairDamage(
   log: LogState,
-  requested: LogDamage,
+  requestedDamage: LogDamage,
   fetch: FetchBatches,
 ): Promise<RepairOutcome> {
-  const segment = log.segments.find((candidate) => candidate.log.path === requested.file)
+  const segment = log.segments.find((candidate) => candidate.log.path === requestedDamage.file)
   // Look up the current range: a truncation may have shortened it since the caller saw it.
-  const damage = segment?.damage.find(({ position }) => position === requested.position)
+  const damage = segment?.damage.find(({ position }) => position === requestedDamage.position)
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.ends.logStart) {
     return { kind: 'gone' }
   }
@@ -62,6 +66,7 @@ export async function repairDamage(
   }
 }
 
+/** One attempt to overwrite one corrupt range in place. */
 class Repair {
   readonly #log: LogState
   readonly #segment: Segment
@@ -69,6 +74,7 @@ class Repair {
   readonly #isUnchanged: IsUnchanged
   /** The range is at the end of a rolled segment. Only there may the replacement differ in size. */
   readonly #isAtSegmentEnd: boolean
+  /** The file position of the next write. */
   #position: number
 
   constructor(log: LogState, segment: Segment, damage: Damage) {

@@ -27,6 +27,7 @@ export interface RangeToReplace {
 }
 
 export type ReplacementCheck =
+  /** The batches are valid, and may be written. */
   | {
       readonly kind: 'fits'
       /**
@@ -55,14 +56,14 @@ export function validateReplacement(
   while (walker.sizeBytes < bytes.length && walker.offsetEnd < range.offsetEnd) {
     const { sizeBytes: batchPosition, offsetEnd: expectedOffset } = walker
     const problem = walker.verify(bytes, batchPosition)
-    // Apache Kafka cuts off the last batch when the response is full.
+    // Apache Kafka may end a fetch response with a partial batch when it reaches the size limit.
     if (problem?.kind === 'partial' && batchPosition > 0) break
     if (problem !== null) return refused(problem.message)
     const { baseOffset, leaderEpoch } = readBatchHeader(bytes, batchPosition)
     if (baseOffset !== expectedOffset || walker.offsetEnd > range.offsetEnd) {
-      const found = `${baseOffset} to ${walker.offsetEnd - 1}`
+      const actualOffsets = `${baseOffset} to ${walker.offsetEnd - 1}`
       return refused(
-        `a batch of the offsets ${found} where ${expectedOffset} to ${range.offsetEnd - 1} are due`,
+        `a batch of the offsets ${actualOffsets} where ${expectedOffset} to ${range.offsetEnd - 1} are due`,
       )
     }
     const epoch = epochAt(expectedOffset)
@@ -72,16 +73,17 @@ export function validateReplacement(
       )
     }
   }
-  const { sizeBytes: position, offsetEnd: offset } = walker
-  if (position === 0) return refused(`no records at offset ${offset}`)
-  const isFull = position === range.availableBytes
-  const isSizeMismatch = range.mustFillExactly && (offset === range.offsetEnd) !== isFull
-  if (position > range.availableBytes || isSizeMismatch) {
+  const { sizeBytes: validBytes, offsetEnd: offset } = walker
+  if (validBytes === 0) return refused(`no records at offset ${offset}`)
+  const fillsAvailableBytes = validBytes === range.availableBytes
+  const isSizeMismatch =
+    range.mustFillExactly && (offset === range.offsetEnd) !== fillsAvailableBytes
+  if (validBytes > range.availableBytes || isSizeMismatch) {
     return refused(
-      `${position} bytes for the offsets ${range.offset} to ${offset - 1} where there are ${range.availableBytes} for all up to ${range.offsetEnd - 1}`,
+      `${validBytes} bytes for the offsets ${range.offset} to ${offset - 1} where there are ${range.availableBytes} for all up to ${range.offsetEnd - 1}`,
     )
   }
-  return { kind: 'fits', sizeBytes: position, offsetEnd: offset }
+  return { kind: 'fits', sizeBytes: validBytes, offsetEnd: offset }
 }
 
 function refused(message: string): ReplacementCheck {

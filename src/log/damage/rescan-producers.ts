@@ -1,6 +1,6 @@
 /**
- * Rebuilds the producer state after a repair. Recovery skips corrupt ranges of the log, and lists
- * them in `producers.missing`.
+ * Rebuilds the producer state after a corrupt range of the log ("damage") was repaired from another
+ * replica. Recovery skips such ranges, and lists them in `producers.missingRanges`.
  *
  * A skipped batch can open or end a transaction, so everything that was derived after it may be
  * wrong too: the open transactions, the transaction indexes and the producer snapshots. Once such a
@@ -34,7 +34,7 @@ import { checkAndReindex, scanAndRecordDamage } from './check-segment.ts'
 /** A concurrent truncation, repair or removal of a segment forces another attempt. */
 const ATTEMPTS_MAX = 5
 
-/** True if the producer state lacks a range that is still in the log. */
+/** True if the producer state was built without a range of batches that is still in the log. */
 export function needsProducerRescan(log: LogState): boolean {
   return log.segments.some((segment) => missingRangesIn(log, segment).length > 0)
 }
@@ -51,8 +51,8 @@ export async function rescanProducers(log: LogState): Promise<void> {
       if (first === null) return
       await new ProducerStateRebuild(log).runFrom(first)
     } catch (error) {
-      // Try again only after CLOSED, which means that the log changed in the meantime. A failed log
-      // dir logs its own error.
+      // Try again only after CLOSED, which means that the log changed in the meantime. Other errors
+      // are not logged here: the failure of a log dir is logged when it goes offline.
       if (log.env.health.handleError(error).code !== 'CLOSED') return
       await log.compaction.runningSwap?.done
     }
@@ -87,22 +87,24 @@ function missingRangesIn(log: LogState, segment: Segment): OffsetRange[] {
 class ProducerStateRebuild {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
-  readonly #now: ProducerExpiryContext
-  readonly #producers = new Producers()
+  readonly #expiryContext: ProducerExpiryContext
+  readonly #rebuiltProducers = new Producers()
   /** The offset of the snapshot that the replay began with. */
   #snapshotOffset = 0
+  /** The rebuilt state has replaced the log's live producer state. */
   #isInstalled = false
 
   constructor(log: LogState) {
     this.#log = log
     this.#isUnchanged = watchChanges(log)
-    this.#now = producerTimeOf(log)
+    this.#expiryContext = producerTimeOf(log)
   }
 
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
   async runFrom(first: Segment): Promise<void> {
     const log = this.#log
-    const load = (): ReadSteps<number> => loadSnapshot(log, first.baseOffset, this.#producers)
+    const load = (): ReadSteps<number> =>
+      loadSnapshot(log, first.baseOffset, this.#rebuiltProducers)
     this.#snapshotOffset = await runReadsAsync(restartOnTruncation(log, load))
     let segment = segmentAt(log, this.#snapshotOffset) ?? log.segments[0] ?? null
     while (segment !== null && (await runReadsAsync(this.#replaySegment(segment)))) {
@@ -113,8 +115,9 @@ class ProducerStateRebuild {
   }
 
   /**
-   * Fsyncs the segment's transaction index, and only then replaces its producer snapshots. After a
-   * crash before that, the old snapshots trigger the rebuild again.
+   * Fsyncs the segment's transaction index, and only then replaces its producer snapshots. If the
+   * node crashes in between, the old snapshots still list the missing ranges, so the rebuild runs
+   * again.
    */
   async #persistSegmentState(segment: Segment): Promise<void> {
     const log = this.#log
@@ -129,7 +132,7 @@ class ProducerStateRebuild {
     )
     if (!this.#isInstalled) {
       snapshots.remove((offset) => offset === end)
-      snapshots.write(end, this.#producers)
+      snapshots.write(end, this.#rebuiltProducers)
     }
     directorySync.markDirty()
   }
@@ -147,11 +150,11 @@ class ProducerStateRebuild {
       if (txn !== null) aborted.push(txn)
       return true
     }
-    const stored = yield* txns.entries(false)
+    const storedTxns = yield* txns.entries(false)
     let from = segment.sizeBytes
     const isScanValid = yield* scanAndRecordDamage(log, segment, apply)
     if (!isScanValid) return false
-    for (const damage of segment.damage) this.#producers.markMissing(damage)
+    for (const damage of segment.damage) this.#rebuiltProducers.markMissing(damage)
     while (from < segment.sizeBytes) {
       const { log: file, baseOffset, sizeBytes: end } = segment
       const scan = yield* scanBatches({ file, baseOffset, from, end }, HEADERS_ONLY_ASYNC, apply)
@@ -163,34 +166,39 @@ class ProducerStateRebuild {
     if (!this.#isUnchanged([segment])) return false
     // If an earlier range is still damaged, keep the stored index: it may list aborts that this
     // replay could not see. The repair of that range starts another replay.
-    const isComplete = this.#producers.missingRanges.every(
+    const isComplete = this.#rebuiltProducers.missingRanges.every(
       ({ offsetEnd }) => offsetEnd <= log.ends.logStart,
     )
     if (isComplete && segment.baseOffset >= this.#snapshotOffset) {
       invalidateSealedSegmentCache(log)
-      txns.replace(stored, aborted)
+      txns.replace(storedTxns, aborted)
     }
     this.#isInstalled = segmentAfter(log, segment) === null
     if (this.#isInstalled)
-      log.producers.replaceWithReplayed(this.#producers, log.ends.highWatermark)
+      log.producers.replaceWithReplayed(this.#rebuiltProducers, log.ends.highWatermark)
     return true
   }
 
-  /** Returns the transaction that the batch aborts. */
+  /** Returns the aborted transaction if the batch is an abort marker, else null. */
   #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { producerId, baseOffset } = header
     const { highWatermark } = this.#log.ends
     if (producerId < 0 || baseOffset < this.#snapshotOffset) return null
-    // `replay` may evict a producer. Use `apply` for a producer that the live state has, because
-    // the rebuild must correct its entry.
+    // `replay` may evict a producer with old timestamps from memory; `apply` never does. Use
+    // `apply` for a producer that the live state has, because the rebuild must correct its entry.
     const aborted =
       this.#log.producers.find(producerId) === undefined
-        ? this.#producers.replay(header, buffer, this.#now)
-        : this.#producers.apply(header, baseOffset, buffer, this.#log.env.clock.monotonicMs())
+        ? this.#rebuiltProducers.replay(header, buffer, this.#expiryContext)
+        : this.#rebuiltProducers.apply(
+            header,
+            baseOffset,
+            buffer,
+            this.#log.env.clock.monotonicMs(),
+          )
     // Drop completed transactions below the high watermark immediately, so that memory does not
     // grow with the log.
     if (isControl(header) && baseOffset < highWatermark)
-      this.#producers.onHighWatermark(highWatermark)
+      this.#rebuiltProducers.onHighWatermark(highWatermark)
     return aborted
   }
 }

@@ -11,13 +11,17 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { scrub } from '../maintenance.ts'
 
 /**
- * Delay of the first pass, unless the interval is shorter. A starting node has more urgent reads.
+ * The delay of the first pass over all logs, unless the interval is shorter. It keeps the scrub
+ * from competing with the reads of a starting node.
  */
-const FIRST_PASS_MS = 10 * 60 * 1000
+const FIRST_PASS_DELAY_MS = 10 * 60 * 1000
 
 export interface ScrubOptions {
   readonly logs: () => Iterable<StoredLog>
-  /** `log.scrub.interval.ms`: from the beginning of one pass to that of the next; -1: none. */
+  /**
+   * `log.scrub.interval.ms`: the time from the start of one pass to the start of the next. -1
+   * disables the scrub.
+   */
   readonly intervalMs: number
   /** `log.scrub.bytes.per.second` */
   readonly bytesPerSecond: number
@@ -29,7 +33,7 @@ export interface ScrubStatus {
   /** How many wrong indexes were rebuilt. */
   readonly indexesRebuilt: number
   readonly passes: number
-  /** Wall clock of the end of the last pass; null before that. */
+  /** The wall-clock time when the last pass ended; null until the first pass ends. */
   readonly lastPassMs: number | null
 }
 
@@ -41,7 +45,7 @@ export class Scrubber {
   #status: ScrubStatus = { bytes: 0, indexesRebuilt: 0, passes: 0, lastPassMs: null }
   #timer: Timer | null = null
   #runningPass: Promise<void> = Promise.resolve()
-  #stopped = false
+  #isStopped = false
 
   constructor(
     deps: { readonly clock: Clock; readonly telemetry: Telemetry },
@@ -59,19 +63,19 @@ export class Scrubber {
 
   start(): void {
     const { intervalMs } = this.#options
-    if (intervalMs > 0) this.#schedulePass(Math.min(FIRST_PASS_MS, intervalMs))
+    if (intervalMs > 0) this.#schedulePass(Math.min(FIRST_PASS_DELAY_MS, intervalMs))
   }
 
   /** Resolves when the running pass has stopped. */
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
     this.#throttler.stop()
     await this.#runningPass
   }
 
   #schedulePass(delayMs: number): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.#timer = this.#clock.after(delayMs, () => {
       this.#runningPass = this.#runPass()
     })
@@ -79,11 +83,12 @@ export class Scrubber {
 
   async #runPass(): Promise<void> {
     const beganMs = this.#clock.monotonicMs()
-    // An empty log needs no read, so a run of them would never yield to the event loop.
-    const budget = new Budget(this.#clock, 'background')
+    // Yield to the event loop explicitly: empty logs need no disk read, so a long series of them
+    // would block it.
+    const timeSlice = new Budget(this.#clock, 'background')
     for (const log of this.#options.logs()) {
-      if (budget.isSpent()) await budget.yield()
-      if (this.#stopped) return
+      if (timeSlice.isSpent()) await timeSlice.yield()
+      if (this.#isStopped) return
       await this.#scrub(log)
     }
     const { passes } = this.#status

@@ -9,8 +9,8 @@ import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /**
- * An expiration time at which every producer counts as expired. Only open transactions matter here,
- * and this keeps the producer state small.
+ * Makes every producer count as expired, which keeps the producer state small. That is safe,
+ * because only open transactions matter here.
  */
 const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
   monotonicMs: 0,
@@ -26,16 +26,16 @@ const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
 export class TxnIndexCheck {
   readonly #producers = new Producers()
   readonly #aborted: AbortedTxn[] = []
-  /** Earlier batches or markers are unknown, because they were compacted away or are damaged. */
-  readonly #isPartial: boolean
+  /** Earlier batches or markers are unknown, because they were compacted away or are corrupt. */
+  readonly #isHistoryIncomplete: boolean
 
   private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
     const stored = producers.map((entry) => ({ entry, lastSeenWallMs: null }))
     this.#producers.load(stored, ALL_PRODUCERS_EXPIRED)
-    this.#isPartial = isCompacted || this.#producers.missingRanges.length > 0
+    this.#isHistoryIncomplete = isCompacted || this.#producers.missingRanges.length > 0
     // A producer state that has missed a marker would merge two transactions into one, so discard
     // it.
-    if (this.#isPartial) this.#producers.clear()
+    if (this.#isHistoryIncomplete) this.#producers.clear()
   }
 
   /**
@@ -54,7 +54,7 @@ export class TxnIndexCheck {
   addBatch(header: BatchHeader, buffer: Buffer): void {
     const aborted = this.#producers.replay(header, buffer, ALL_PRODUCERS_EXPIRED)
     if (aborted !== null) this.#aborted.push(aborted)
-    // Forget ended transactions at once, so that memory does not grow with the segment.
+    // Drop completed transactions at once, so that memory does not grow with the segment.
     this.#producers.onHighWatermark(Infinity)
   }
 
@@ -64,16 +64,17 @@ export class TxnIndexCheck {
    * accepted if it covers the transaction's batches in this segment.
    */
   expectedEntries(entries: readonly AbortedTxn[]): AbortedTxn[] {
-    if (!this.#isPartial) return this.#aborted
-    const byMarker = new Map(entries.map((txn) => [txn.lastOffset, txn]))
+    if (!this.#isHistoryIncomplete) return this.#aborted
+    const byMarkerOffset = new Map(entries.map((txn) => [txn.lastOffset, txn]))
     for (const txn of this.#aborted) {
-      const found = byMarker.get(txn.lastOffset)
-      if (found?.producerId === txn.producerId && found.firstOffset <= txn.firstOffset) continue
+      const existing = byMarkerOffset.get(txn.lastOffset)
+      if (existing?.producerId === txn.producerId && existing.firstOffset <= txn.firstOffset)
+        continue
       // Use 0 as the last stable offset, so that readers continue to later entries: transactions
       // from earlier segments may still be open.
-      byMarker.set(txn.lastOffset, { ...txn, lastStableOffset: 0 })
+      byMarkerOffset.set(txn.lastOffset, { ...txn, lastStableOffset: 0 })
     }
-    return [...byMarker.values()].sort((a, b) => a.lastOffset - b.lastOffset)
+    return [...byMarkerOffset.values()].sort((a, b) => a.lastOffset - b.lastOffset)
   }
 
   /**
@@ -83,12 +84,12 @@ export class TxnIndexCheck {
   findMismatch(entries: readonly AbortedTxn[]): string | null {
     const aborted = this.expectedEntries(entries)
     for (let index = 0; index < Math.max(entries.length, aborted.length); index++) {
-      const [found, wanted] = [entries[index], aborted[index]]
+      const [actual, expected] = [entries[index], aborted[index]]
       const isSame =
-        found?.producerId === wanted?.producerId &&
-        found?.firstOffset === wanted?.firstOffset &&
-        found?.lastOffset === wanted?.lastOffset
-      if (!isSame) return `found ${describeTxn(found)}, the log has ${describeTxn(wanted)}`
+        actual?.producerId === expected?.producerId &&
+        actual?.firstOffset === expected?.firstOffset &&
+        actual?.lastOffset === expected?.lastOffset
+      if (!isSame) return `found ${describeTxn(actual)}, the log has ${describeTxn(expected)}`
     }
     return null
   }
