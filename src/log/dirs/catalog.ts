@@ -7,7 +7,8 @@
  * entries or in-flight work of an older log with the same name. Names that differ only in letter
  * case share a queue, because many file systems are case-insensitive. The commit point of a
  * deletion is the rename to `…-delete`: the next startup removes all directories with that suffix,
- * except for the source directories of unconfirmed moves between log dirs (see `moves/`).
+ * except for the source directory of a move between log dirs (KIP-113) that the controller has not
+ * acknowledged yet (see `moves/`).
  *
  * All promises reject with LogError.
  */
@@ -29,15 +30,15 @@ import { StoredLog } from './stored-log.ts'
 /** The disk space that a new partition's directory and its small files take. */
 const NEW_PARTITION_BYTES = 16 * 1024
 /**
- * Limits the preferred log dirs, because requests may name partitions that are never created. The
- * oldest entries are dropped.
+ * The maximum number of remembered preferred log dirs. AlterReplicaLogDirs requests may name
+ * partitions that are never created. The oldest entries are dropped.
  */
-const PREFERRED_MAX = 100_000
+const PREFERRED_DIRS_MAX = 100_000
 
 export class Catalog {
   /** The `…-future` and `…-delete` directories that moves between log dirs have left behind. */
   readonly moveLeftovers = new MoveDirRegistry()
-  /** Called when a log is deleted, or turns out to be no replica. */
+  /** Called when a log is deleted, or is marked as a stray. */
   onLogRemoved: (stored: StoredLog) => void = () => {}
   readonly #options: LogManagerOptions
   readonly #operations = new KeyedQueue()
@@ -51,7 +52,9 @@ export class Catalog {
    * would then have different records at the same offsets.
    */
   readonly #namesByDir = new Map<LogDir, Set<string>>()
-  /** Partitions whose directories are gone, with the log dir that has their checkpoint entries. */
+  /**
+   * Partitions that have checkpoint entries but no directory, and the log dir with those entries.
+   */
   readonly #missingLogs = new Map<string, LogDir>()
   /** The `…-delete` directories that startup has found, until {@link finishInterruptedChanges}. */
   readonly #dirsToDelete = new Map<LogDir, string[]>()
@@ -95,7 +98,7 @@ export class Catalog {
       if (topicPartition === null) continue
       const stored = new StoredLog(dir, topicPartition, 'found', this.#options)
       names.add(stored.name)
-      if (dir.failure === null) this.#registerFoundLog(stored)
+      if (dir.failure === null) this.#registerExistingLog(stored)
     }
     if (deleted.length > 0) this.#dirsToDelete.set(dir, deleted)
   }
@@ -105,13 +108,13 @@ export class Catalog {
    * directories in two log dirs.
    */
   async finishInterruptedChanges(): Promise<void> {
-    const isTaken = (name: string): boolean => this.#logDirOf(name) !== undefined
+    const isNameInUse = (name: string): boolean => this.#logDirOf(name) !== undefined
     for (const { dir, name, ...topicPartition } of await this.moveLeftovers.finishCommitted(
-      isTaken,
+      isNameInUse,
     )) {
       this.#namesByDir.get(dir)?.add(name)
       if (dir.failure === null)
-        this.#registerFoundLog(new StoredLog(dir, topicPartition, 'found', this.#options))
+        this.#registerExistingLog(new StoredLog(dir, topicPartition, 'found', this.#options))
     }
     this.moveLeftovers.classifyFutures((name) => this.get(name))
     // Finish deletions only now, because a write of the checkpoints drops the entries of all
@@ -223,8 +226,8 @@ export class Catalog {
     if (!this.#strays.has(partitionName(topicPartition.topic, topicPartition.partition))) return
     await this.#runSerialized(topicPartition, async (name) => {
       const stray = this.#strays.get(name)
-      if (stray?.parentDir.failure === null && this.#reread(stray).topicId !== topicId) {
-        await this.#renameConflicting(name)
+      if (stray?.parentDir.failure === null && this.#reloadStray(stray).topicId !== topicId) {
+        await this.#renameConflictingDirs(name)
       }
     })
   }
@@ -233,7 +236,7 @@ export class Catalog {
     this.#preferredDirs.delete(name)
     this.#preferredDirs.set(name, dir)
     const [oldest = name] = this.#preferredDirs.keys()
-    if (this.#preferredDirs.size > PREFERRED_MAX) this.#preferredDirs.delete(oldest)
+    if (this.#preferredDirs.size > PREFERRED_DIRS_MAX) this.#preferredDirs.delete(oldest)
   }
 
   /**
@@ -262,11 +265,11 @@ export class Catalog {
    * Assigns a log to the target log dir of its move. Call it in {@link runExclusively}, once the
    * move is durably committed.
    *
-   * @param marker the name of the source directory after its rename to `…-delete`
+   * @param sourceDirName the name of the source directory after its rename to `…-delete`
    */
-  changeLogDir(stored: StoredLog, target: LogDir, marker: string): void {
+  changeLogDir(stored: StoredLog, target: LogDir, sourceDirName: string): void {
     const { parentDir: source, name } = stored
-    this.moveLeftovers.add(source, marker)
+    this.moveLeftovers.add(source, sourceDirName)
     this.#namesByDir.get(source)?.delete(name)
     this.#namesByDir.get(target)?.add(name)
     stored.parentDir = target
@@ -275,8 +278,9 @@ export class Catalog {
   }
 
   /**
-   * Removes the directories that moves of a log have left behind, if the log is in the log dir with
-   * this id or `directoryId` is null. Never rejects: the next startup finds whatever is left.
+   * Removes the directories that moves of a log between log dirs have left behind. If `directoryId`
+   * is not null, does so only if the log is in the log dir with that id. Never rejects: the next
+   * startup finds whatever is left.
    */
   async removeMoveLeftovers(
     topicPartition: TopicPartition,
@@ -352,17 +356,17 @@ export class Catalog {
     this.#missingLogs.delete(name)
   }
 
-  #registerFoundLog(stored: StoredLog): void {
+  #registerExistingLog(stored: StoredLog): void {
     const { parentDir, name } = stored
-    const other = this.#logs.get(name)
-    if (other !== undefined) {
-      const message = `Cannot use log dir ${parentDir.path}: it has a copy of ${name}, as has ${other.logDir}. Move the one that is out of date out of the log dir`
+    const duplicate = this.#logs.get(name)
+    if (duplicate !== undefined) {
+      const message = `Cannot use log dir ${parentDir.path}: it has a copy of ${name}, as has ${duplicate.logDir}. Move the one that is out of date out of the log dir`
       throw new LogError('UNREADABLE', message)
     }
     this.#logs.set(name, stored)
     parentDir.checkpoints.retainEntries(name)
-    // The metadata log dir may have been one of `log.dirs` earlier. Its partitions are still
-    // served.
+    // This may be `metadata.log.dir`, with partitions from when it was one of `log.dirs`. Those
+    // partitions are still served.
     parentDir.holdsPartitions = true
   }
 
@@ -378,12 +382,14 @@ export class Catalog {
       lostLogDir.telemetry.log('error', 'log.lost', message, { partition: name })
       await this.#forgetMissing(name)
     }
-    await this.#renameConflicting(name)
+    await this.#renameConflictingDirs(name)
     if (this.moveLeftovers.has(name)) await this.moveLeftovers.release(name, 'unknown')
-    const dir = this.#logDirOf(name) ?? this.#takePreferred(name) ?? this.#leastLoadedDir()
+    const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
     stored.endBeforeLoss = endBeforeLoss
     this.#namesByDir.get(dir)?.add(stored.name)
+    // The new log must not inherit the checkpoint entries of an older log with this name, nor its
+    // entries in the journal (the log dir's write-ahead file).
     await dir.checkpoints.remove(name)
     await dir.journal?.invalidate(name)
     await dir.partitionOpenPermits.run(() =>
@@ -435,7 +441,7 @@ export class Catalog {
    */
   #restoreStrayAsReplica(name: string, topicId: Uuid): StoredLog | null {
     const stray = this.#strays.get(name)
-    const stored = stray?.parentDir.failure === null ? this.#reread(stray) : null
+    const stored = stray?.parentDir.failure === null ? this.#reloadStray(stray) : null
     if (stored?.topicId !== topicId) return null
     this.#strays.delete(name)
     stored.parentDir.removeStray(name)
@@ -447,7 +453,7 @@ export class Catalog {
    * Reads the stray from disk again. An operator may have moved or replaced the stray's directory
    * since startup.
    */
-  #reread(stray: StoredLog): StoredLog {
+  #reloadStray(stray: StoredLog): StoredLog {
     return new StoredLog(stray.parentDir, stray, 'found', this.#options)
   }
 
@@ -455,10 +461,11 @@ export class Catalog {
    * Renames every directory with this name to `…-stray`, including any that an operator has copied
    * into a log dir since startup.
    */
-  async #renameConflicting(name: string): Promise<void> {
+  async #renameConflictingDirs(name: string): Promise<void> {
     for (const dir of this.#namesByDir.keys()) {
       const path = `${dir.path}/${name}`
       if (dir.failure !== null || !dir.disk.exists(path)) continue
+      // The directory's actual name, which may differ from `name` in letter case.
       const found = await dir.health.withErrorHandling(async () => nameOnDisk(dir, name))
       const topicPartition = parseReplicaDirName(found)
       if (topicPartition === null || this.#logs.has(found)) {
@@ -503,7 +510,7 @@ export class Catalog {
     this.#namesByDir.get(dir)?.delete(name)
   }
 
-  #takePreferred(name: string): LogDir | undefined {
+  #takePreferredDir(name: string): LogDir | undefined {
     const dir = this.#preferredDirs.get(name)
     this.#preferredDirs.delete(name)
     return dir?.failure === null && !dir.isCordoned ? dir : undefined
@@ -514,9 +521,9 @@ export class Catalog {
   }
 
   /**
-   * The online log dir with the fewest partitions. A log dir whose device has stalled ranks lower,
-   * and a cordoned log dir (KIP-1066) lowest. It is still eligible, because the controller may have
-   * assigned the replica just before the cordon.
+   * The online log dir with the fewest partitions. A log dir whose disk has stalled ranks lower,
+   * and a cordoned log dir (KIP-1066) lowest. A cordoned log dir is still eligible, because the
+   * controller may have assigned the replica just before the cordon.
    */
   #leastLoadedDir(): LogDir {
     const load = (dir: LogDir): number =>

@@ -48,9 +48,9 @@ export function decodeEpochs(text: string): EpochEntry[] | null {
     const startOffset = parseNumber(row[1])
     if (epoch === null || startOffset === null) return null
     const previous = entries.at(-1)
-    const ascends =
+    const isAscending =
       previous === undefined || (epoch > previous.epoch && startOffset > previous.startOffset)
-    if (!ascends) return null
+    if (!isAscending) return null
     entries.push({ epoch, startOffset })
   }
   return entries

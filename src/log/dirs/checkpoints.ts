@@ -34,7 +34,7 @@ const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
 /** Minimum time between two background writes of the recovery points. */
 const RECOVERY_POINT_INTERVAL_MS = 1000
 /**
- * With many logs that interval grows by this much for each log, because a write takes about 2
+ * With many logs the interval is longer: this much for each log, because a write takes about 2
  * microseconds for each entry.
  */
 const RECOVERY_POINT_MS_PER_LOG = 0.25
@@ -74,9 +74,9 @@ export class Checkpoints {
   /** Removed partitions that may still have an entry in a file on disk. */
   readonly #removed = new Set<string>()
   /** The callbacks that wait for {@link retryRemoval}. The timer runs while there are any. */
-  readonly #onRemoved: Array<() => void> = []
+  readonly #removalCallbacks: Array<() => void> = []
   #removalTimer: Timer | null = null
-  #recoveryPointsDueMs = -Infinity
+  #nextRecoveryPointWriteMs = -Infinity
   #usesCleanerCheckpoint = false
   #isStopped = false
 
@@ -98,8 +98,8 @@ export class Checkpoints {
   }
 
   /**
-   * True if startup found the recovery point checkpoint. A partition without an entry in it has
-   * then never advanced its recovery point.
+   * True if startup found the recovery point checkpoint. In that case, a partition without an entry
+   * has never advanced its recovery point.
    */
   get hasRecoveryPoints(): boolean {
     return this.#files.recoveryPoint.loaded !== null
@@ -154,22 +154,23 @@ export class Checkpoints {
   }
 
   /**
-   * Gives a partition whose log is not open the recovery point 0, unless it already has a recovery
-   * point.
+   * Sets the recovery point of an unopened log to 0, unless it already has one.
    */
   ensureRecoveryPoint(name: string): void {
-    const found = (this.#files.recoveryPoint.loaded ??= new Map())
-    if (!found.has(name)) found.set(name, 0)
+    const recoveryPoints = (this.#files.recoveryPoint.loaded ??= new Map())
+    if (!recoveryPoints.has(name)) recoveryPoints.set(name, 0)
   }
 
   /** Takes the partition's offsets from its open log from now on. Returns an undo function. */
   track(log: CheckpointedLog): () => void {
-    const before = this.#logs.get(log.name) ?? null
+    const previous = this.#logs.get(log.name) ?? null
     this.#logs.set(log.name, log)
-    return () => void this.#logs.set(log.name, before)
+    return () => void this.#logs.set(log.name, previous)
   }
 
-  /** Durably adds the entries of a log that is about to move here. Rejects with LogError. */
+  /**
+   * Durably adds the entries of a log that is about to move to this log dir. Rejects with LogError.
+   */
   async add(log: CheckpointedLog): Promise<void> {
     this.track(log)
     this.#usesCleanerCheckpoint ||= log.compaction.firstDirtyOffset !== null
@@ -195,16 +196,16 @@ export class Checkpoints {
    * Never calls `onRemoved` if the log dir fails or stops first.
    */
   retryRemoval(onRemoved: () => void): void {
-    if (this.#isStopped || this.#onRemoved.push(onRemoved) > 1) return
+    if (this.#isStopped || this.#removalCallbacks.push(onRemoved) > 1) return
     this.#removalTimer = this.#logDir.clock.after(REMOVAL_RETRY_MS, () => {
-      const waiting = this.#onRemoved.splice(0)
+      const callbacks = this.#removalCallbacks.splice(0)
       Promise.all(this.#usedKinds.map((kind) => this.write(kind))).then(
         () => {
-          if (!this.#isStopped) for (const callback of waiting) callback()
+          if (!this.#isStopped) for (const callback of callbacks) callback()
         },
         (error: unknown) => {
           if (this.#logDir.health.handleError(error).code === 'FAILED') return
-          for (const callback of waiting) this.retryRemoval(callback)
+          for (const callback of callbacks) this.retryRemoval(callback)
         },
       )
     })
@@ -235,9 +236,9 @@ export class Checkpoints {
     let delayMs = this.#highWatermarkIntervalMs
     if (kind === 'recoveryPoint') {
       const nowMs = clock.monotonicMs()
-      delayMs = Math.max(0, this.#recoveryPointsDueMs - nowMs)
+      delayMs = Math.max(0, this.#nextRecoveryPointWriteMs - nowMs)
       const scaledIntervalMs = Math.ceil(this.#logs.size * RECOVERY_POINT_MS_PER_LOG)
-      this.#recoveryPointsDueMs =
+      this.#nextRecoveryPointWriteMs =
         nowMs + delayMs + Math.max(RECOVERY_POINT_INTERVAL_MS, scaledIntervalMs)
     }
     file.timer = clock.after(delayMs, () => {
@@ -249,7 +250,7 @@ export class Checkpoints {
     })
   }
 
-  /** Ends background writes and waits for those that have begun. */
+  /** Cancels the scheduled background writes, and waits for the running ones. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#removalTimer?.cancel()
@@ -275,10 +276,10 @@ export class Checkpoints {
     const offsets = new Map<string, number>()
     const lines: string[] = []
     const names = [...this.#logs.keys()]
-    const budget = new Budget(clock, 'background')
+    const timeSlice = new Budget(clock, 'background')
     for (const name of names) {
-      if (budget.isSpent()) {
-        await budget.yield()
+      if (timeSlice.isSpent()) {
+        await timeSlice.yield()
         health.throwIfFailed()
       }
       const offset = this.offsetOf(name, kind)

@@ -43,8 +43,8 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link handleError}, for background work that has waiters. They must be rejected even
-   * after a failed assertion, so this method returns a LogError for it instead of rethrowing.
+   * Like {@link handleError}, for background work that has waiters. The waiters must be rejected
+   * even after a failed assertion, so this method returns a LogError for it instead of rethrowing.
    */
   handleBackgroundError(error: unknown): LogError {
     return error instanceof AssertionError ? this.takeOffline(error) : this.handleError(error)
@@ -77,10 +77,10 @@ export class DirHealth {
    * retriable error cannot hide a later error that means data loss.
    */
   async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
-    const watched = syncs.map((sync) => this.awaitOrFailDir(sync))
-    await Promise.allSettled(watched)
+    const handledSyncs = syncs.map((sync) => this.awaitOrFailDir(sync))
+    await Promise.allSettled(handledSyncs)
     this.throwIfFailed()
-    await Promise.all(watched)
+    await Promise.all(handledSyncs)
   }
 
   /** Runs `work` and turns its disk errors into LogErrors. */
@@ -93,8 +93,8 @@ export class DirHealth {
   }
 
   /**
-   * Takes the log dir offline, and returns the AssertionError to throw. So code that catches the
-   * error cannot write or acknowledge anything more.
+   * Takes the log dir offline, and returns the AssertionError to throw. Going offline first ensures
+   * that code which catches the error cannot write or acknowledge anything more.
    */
   failAssertion(message: string): AssertionError {
     const error = new AssertionError(message)

@@ -23,8 +23,9 @@ export function lockLogDir(disk: Disk, path: string): () => void {
 }
 
 /**
- * Runs `work` while holding the locks of all these directories. They are released in reverse order,
- * so if two processes compete with the same list, one of them gets all the locks.
+ * Runs `work` while holding the locks of all these directories. The locks are taken in order and
+ * released in reverse order. So if two processes compete with the same list, the one that gets the
+ * first lock gets them all.
  *
  * @throws LogError LOCKED, DiskError
  */
