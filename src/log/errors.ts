@@ -1,47 +1,51 @@
 /**
- * The errors of the storage engine, which the embedded and the replicated log libraries throw too.
+ * The errors of the storage engine, which two libraries on top of it throw too: the embedded log (a
+ * local log inside an application) and the replicated log (an application's log that is stored in a
+ * cluster).
  */
 /**
  * - FAILED: a write, a flush or an assertion failed. The log dir takes no writes until a restart.
- * - NO_SPACE: the disk is full, or too many bytes wait for a slow device. The refused batch is not
- *   in the log, and a later call may succeed. A truncation may be half done, and must be repeated.
+ * - NO_SPACE: the disk is full, or too many bytes are queued for a slow disk. The refused batch is
+ *   not in the log, and a later call may succeed. A truncation may be half done, and must be
+ *   repeated.
  * - TOO_MANY_FILES: the process has no file descriptor left. A later call may succeed.
  * - CLOSED: the log or file was closed or deleted, or is not a replica of this node. Background
- *   work also ends with it when the log has changed in the meantime.
+ *   work also aborts with this code after a concurrent change of the log, such as a truncation.
  * - TRUNCATED: the awaited records were truncated.
  * - LOCKED: another process uses the log dir.
  * - NOT_FORMATTED: `meta.properties` is missing.
  * - WRONG_IDENTITY: the log dir belongs to another cluster or node, or a partition's directory to
  *   another topic.
- * - UNREADABLE: an essential file is damaged, records cannot be read or decoded, or another replica
- *   supplied no usable batches.
+ * - UNREADABLE: an essential file is corrupt, records cannot be read or decoded, or another replica
+ *   supplied no usable batches for a repair.
  * - NOT_FOUND: the path is not one of the log dirs.
  * - EXISTS: never thrown. It is kept for backward compatibility of this type.
  * - INVALID: the file system rejects the partition's name.
- * - BUSY: another program holds a partition's directory, so that it cannot be renamed. Or the log
- *   pauses at the end of a move between log dirs, and the refused batch is not in it.
+ * - BUSY: another program holds a partition's directory, so that it cannot be renamed. Or appends
+ *   are paused for the last step of a move between log dirs; the refused batch is not in the log.
  * - TOO_LARGE: a key or a segment is too large for compaction.
  *
  * Only in the embedded log:
  *
- * - FAILED: also that a state machine's `apply` has thrown, or its format cannot read what is
- *   stored.
+ * - FAILED: also when the `apply` function of the application's state machine has thrown, or the
+ *   state machine's format cannot decode the stored data.
  * - INVALID: also an invalid option or argument.
  * - TOO_LARGE: also data that exceeds the limit for one append.
- * - NOT_FOUND: also that a directory has no log that could be opened with `readOnly`.
+ * - NOT_FOUND: also when a directory that is opened with `readOnly` holds no log.
  * - OUT_OF_RANGE: the offset is outside the log.
- * - CORRUPT: stored records are damaged.
+ * - CORRUPT: stored records fail validation.
  * - INSIDE_BATCH: the offset would split records that were appended together.
- * - BUSY: also that the log is being truncated.
+ * - BUSY: also when the log is being truncated.
  * - SNAPSHOT_FAILED: a snapshot could not be stored. The log is unchanged.
  *
  * Only in the replicated log:
  *
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
  * - ABORTED: the call's AbortSignal has fired.
- * - CONFLICT: the log does not end at `ifEnd`.
+ * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
+ *   option.
  * - FENCED: another writer has opened the log with `exclusive`.
- * - DIVERGED: this copy's state differs from that of another copy at the same offset.
+ * - DIVERGED: this instance of the state machine differs from another instance at the same offset.
  * - NOT_ALLOWED: authentication has failed, or the user lacks an ACL permission.
  * - UNSUITABLE: the topic's configuration could lose records, the topic was not created for such a
  *   log, or the broker lacks a feature.
@@ -91,8 +95,8 @@ export class LogError extends Error {
   override readonly name = 'LogError'
   readonly code: LogErrorCode
   /**
-   * Set on the error of a commit. If false, the commit's records are not in the log, and never will
-   * be.
+   * For the error of a commit (a durable append): true if its records may be in the log despite the
+   * error. If false, they are not in the log, and never will be.
    */
   readonly mayBeStored: boolean
 
@@ -114,7 +118,7 @@ export class LogError extends Error {
  */
 export class SlowDeviceError extends Error {}
 
-/** True if the disk has no room, and false if it is only slow. */
+/** True for a NO_SPACE error that is caused by a full disk, and not by a slow one. */
 export function isDiskFull({ code, cause }: LogError): boolean {
   return code === 'NO_SPACE' && !(cause instanceof Error && cause.cause instanceof SlowDeviceError)
 }

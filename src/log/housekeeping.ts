@@ -11,15 +11,15 @@ import { applyRetention } from './maintenance.ts'
 import { RetentionClock } from './retention-clock.ts'
 
 /**
- * After an unclean shutdown, the logs that are in use are recovered at once. The others follow
- * after this delay, when startup is over.
+ * After an unclean shutdown, the logs that are in use are recovered at once. The other logs are
+ * recovered after this delay, when startup is over.
  */
 const RECOVERY_DELAY_MS = 2000
 /** As Kafka's `log.initial.task.delay.ms`. */
-const FIRST_RETENTION_MS = 30_000
+const FIRST_RETENTION_DELAY_MS = 30_000
 /**
  * Retention processes the logs in at most this many groups. Deleting segments rewrites a checkpoint
- * with an entry forevery log, and the logs of a group share that write. One write for each log
+ * with an entry for every log, and the logs of a group share that write. One write for each log
  * would make the work grow with the square of their number.
  */
 const RETENTION_GROUPS_MAX = 256
@@ -37,7 +37,7 @@ export class Housekeeping {
   readonly #options: HousekeepingOptions
   readonly #timers = new Set<Timer>()
   #runningTask: Promise<void> = Promise.resolve()
-  #stopped = false
+  #isStopped = false
 
   constructor(
     deps: { readonly clock: Clock; readonly telemetry: Telemetry },
@@ -49,28 +49,29 @@ export class Housekeeping {
     this.retentionClock = new RetentionClock(deps.clock)
   }
 
-  start(recover: boolean): void {
-    if (recover) this.#schedule(RECOVERY_DELAY_MS, () => this.#forEachLog(1, (log) => log.open()))
+  start(needsRecovery: boolean): void {
+    if (needsRecovery)
+      this.#schedule(RECOVERY_DELAY_MS, () => this.#forEachLog(1, (log) => log.open()))
     const { retentionCheckIntervalMs } = this.#options
-    this.#schedule(Math.min(FIRST_RETENTION_MS, retentionCheckIntervalMs), () =>
+    this.#schedule(Math.min(FIRST_RETENTION_DELAY_MS, retentionCheckIntervalMs), () =>
       this.#runRetention(),
     )
   }
 
-  /** Resolves when the running work has ended. */
+  /** Cancels the scheduled tasks. Resolves when the running task has finished. */
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     for (const timer of this.#timers) timer.cancel()
     await this.#runningTask
   }
 
   async #runRetention(): Promise<void> {
     const { retentionCheckIntervalMs, producerExpirationMs } = this.#options
-    const lastSeenMsMin = this.#clock.monotonicMs() - producerExpirationMs()
+    const expiryCutoffMs = this.#clock.monotonicMs() - producerExpirationMs()
     const groupSize = Math.ceil([...this.#options.logs()].length / RETENTION_GROUPS_MAX)
     await this.#forEachLog(groupSize, async (stored) => {
       const log = await stored.open()
-      log.expireProducers(lastSeenMsMin)
+      log.expireProducers(expiryCutoffMs)
       const { nowMs, clockJumpMs } = this.retentionClock.now()
       const count = await applyRetention(log, nowMs, clockJumpMs)
       if (count === 0) return
@@ -84,7 +85,7 @@ export class Housekeeping {
   async #forEachLog(groupSize: number, work: (log: StoredLog) => Promise<unknown>): Promise<void> {
     const group: Promise<unknown>[] = []
     for (const log of this.#options.logs()) {
-      if (this.#stopped) break
+      if (this.#isStopped) break
       group.push(work(log).catch((error: unknown) => this.#logFailure(error)))
       if (group.length < groupSize) continue
       await Promise.all(group.splice(0))
@@ -100,7 +101,7 @@ export class Housekeeping {
   }
 
   #schedule(delayMs: number, work: () => Promise<void>): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     const timer = this.#clock.after(delayMs, () => {
       this.#timers.delete(timer)
       this.#runningTask = this.#runningTask.then(work)

@@ -1,7 +1,7 @@
 /**
  * The invariants of an open log that are too costly to check in production. They hold between any
- * two events, and the simulator checks them after each step. `log-ends.ts` asserts the order of the
- * log's offsets whenever they move.
+ * two event loop callbacks, and the deterministic simulation tests check them after each event.
+ * `log-ends.ts` asserts the order of the log's offsets whenever they move.
  */
 import { assert } from '../base/index.ts'
 import { activeSegment, sizeOfSegments } from './log-state.ts'
@@ -9,19 +9,19 @@ import type { LogState } from './log-state.ts'
 import { lastOffset } from './producers/producer-entry.ts'
 import { sealedSegmentsOf, sizeOfLog } from './sealed-segments.ts'
 
-/** For each log, what {@link versionOf} returned at its last check. */
-const lastCheckedVersions = new WeakMap<LogState, readonly unknown[]>()
+/** For each log, what {@link fingerprintOf} returned at its last check. */
+const lastCheckedFingerprints = new WeakMap<LogState, readonly unknown[]>()
 
 /** Throws AssertionError. Reads no file, and skips a log that has not changed. */
 export function checkLogInvariants(log: LogState): void {
-  const before = lastCheckedVersions.get(log)
-  const version = versionOf(log)
-  if (before !== undefined && version.every((part, index) => part === before[index])) return
-  lastCheckedVersions.set(log, version)
+  const previous = lastCheckedFingerprints.get(log)
+  const fingerprint = fingerprintOf(log)
+  if (previous !== undefined && fingerprint.every((part, index) => part === previous[index])) return
+  lastCheckedFingerprints.set(log, fingerprint)
   checkSegments(log)
-  checkSealed(log)
+  checkSealedSegmentCache(log)
   checkEpochs(log)
-  // A truncation reloads the producers in several steps.
+  // The producer state is inconsistent during a truncation, which reloads it asynchronously.
   if (!log.flushState.isTruncationIncomplete) checkProducers(log)
 }
 
@@ -29,7 +29,7 @@ export function checkLogInvariants(log: LogState): void {
  * A fingerprint of the log's state. The arrays in it are copy-on-write, so comparing them by
  * identity detects every change.
  */
-function versionOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
+function fingerprintOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
   const { logStart, highWatermark, durableEnd, logEnd, truncations } = ends
   const offsets = [logStart, highWatermark, durableEnd, logEnd]
   return [
@@ -44,9 +44,9 @@ function versionOf({ ends, segments, epochs, producers, flushState }: LogState):
 
 function checkSegments(log: LogState): void {
   const { name, segments, ends, compaction } = log
-  const bases = segments.map(({ baseOffset }) => baseOffset)
-  assert(isStrictlyAscending(bases), `The segments of ${name} are in order`)
-  assert((bases[0] ?? Infinity) <= ends.logStart, `A segment of ${name} holds the log start`)
+  const baseOffsets = segments.map(({ baseOffset }) => baseOffset)
+  assert(isStrictlyAscending(baseOffsets), `The segments of ${name} are in order`)
+  assert((baseOffsets[0] ?? Infinity) <= ends.logStart, `A segment of ${name} holds the log start`)
   assert(activeSegment(log).baseOffset <= ends.logEnd, `No segment of ${name} is beyond its end`)
   for (const { isRemoved, durability, sizeBytes } of segments) {
     assert(
@@ -60,7 +60,7 @@ function checkSegments(log: LogState): void {
 /**
  * Fails if somebody has changed a rolled segment without calling `invalidateSealedSegmentCache`.
  */
-function checkSealed(log: LogState): void {
+function checkSealedSegmentCache(log: LogState): void {
   const { name, segments } = log
   const skipped = segments.slice(0, sealedSegmentsOf(log).countFullySynced())
   assert(
@@ -81,9 +81,12 @@ function checkEpochs({ name, epochs: { entries } }: LogState): void {
   )
 }
 
-/** Sequence numbers may have gaps here: compaction removes batches, and coordinators use none. */
+/**
+ * Does not check that sequence numbers are consecutive: compaction removes batches, and the batches
+ * that coordinators write have no sequence numbers.
+ */
 function checkProducers({ name, producers, ends }: LogState): void {
-  const unstable = producers.firstUnstableOffset ?? Infinity
+  const firstUnstableOffset = producers.firstUnstableOffset ?? Infinity
   for (const entry of producers.entries()) {
     const { producerId, currentTxnFirstOffset, batches } = entry
     const subject = `producer ${producerId} of ${name}`
@@ -91,15 +94,18 @@ function checkProducers({ name, producers, ends }: LogState): void {
       isStrictlyAscending(batches.map((batch) => batch.lastOffset)),
       `The batches of ${subject} are in order`,
     )
-    // Otherwise a retry would be acknowledged as a duplicate of records that are gone.
+    // Otherwise a retry would be acknowledged as a duplicate of records that were truncated.
     assert(lastOffset(entry) < ends.logEnd, `The last batch of ${subject} is below the log end`)
     if (currentTxnFirstOffset === -1) continue
     assert(
-      unstable <= currentTxnFirstOffset,
+      firstUnstableOffset <= currentTxnFirstOffset,
       `The open transaction of ${subject} holds the stable offset back`,
     )
   }
-  assert(unstable === Infinity || unstable < ends.logEnd, `The unstable records of ${name} exist`)
+  assert(
+    firstUnstableOffset === Infinity || firstUnstableOffset < ends.logEnd,
+    `The unstable records of ${name} exist`,
+  )
 }
 
 function isStrictlyAscending(numbers: readonly number[]): boolean {

@@ -51,17 +51,17 @@ export class LogEnds {
     return this.#logStart
   }
 
-  /** The log start offset to write to the checkpoint; null, for no entry, while that is 0. */
+  /** The log start offset to write to the checkpoint; null (no entry) while that offset is 0. */
   get checkpointLogStart(): number | null {
     return this.#checkpointLogStart
   }
 
-  /** Records below are flushed and indexed, so recovery begins here. */
+  /** The records below this offset are flushed and indexed, so recovery begins here. */
   get recoveryPoint(): number {
     return this.#recoveryPoint
   }
 
-  /** Records below survive a power cut. */
+  /** The records below this offset are fsynced, and survive a power cut. */
   get durableEnd(): number {
     return this.#durableEnd
   }
@@ -79,9 +79,12 @@ export class LogEnds {
     return this.#truncations
   }
 
-  /** Recovery has found the log end. The other two offsets come from the checkpoints. */
-  initFromRecovery(found: Pick<LogEnds, 'logEnd' | 'recoveryPoint' | 'highWatermark'>): void {
-    const { logEnd, recoveryPoint, highWatermark } = found
+  /**
+   * Sets the offsets after recovery: the log end that it found, and the recovery point and high
+   * watermark from the checkpoints.
+   */
+  initFromRecovery(recovered: Pick<LogEnds, 'logEnd' | 'recoveryPoint' | 'highWatermark'>): void {
+    const { logEnd, recoveryPoint, highWatermark } = recovered
     if (logEnd < this.#logStart) throw this.failAssertion(`recover the log end ${logEnd}`)
     this.#logEnd = logEnd
     this.#recoveryPoint = this.#durableEnd = Math.min(recoveryPoint, logEnd)
@@ -142,13 +145,19 @@ export class LogEnds {
     this.#logStart = offset
   }
 
-  /** Lets the checkpoint record a log start. Call it only when the new first segment is durable. */
+  /**
+   * Sets the log start offset that the next checkpoint write records. Call it only when the new
+   * first segment is durable.
+   */
   setCheckpointLogStart(offset: number): void {
     if (offset > this.#logStart) throw this.failAssertion(`checkpoint the log start ${offset}`)
     this.#checkpointLogStart = offset > 0 ? offset : null
   }
 
-  /** Records were removed from the end. A follower may lose committed ones (unclean election). */
+  /**
+   * Call it after records were truncated from the end. It may lower the high watermark, because a
+   * follower can lose committed records after an unclean leader election.
+   */
   truncateTo(logEnd: number): void {
     if (!(logEnd >= this.#logStart)) throw this.failAssertion(`truncate to ${logEnd}`)
     this.#truncations += 1
@@ -158,14 +167,17 @@ export class LogEnds {
     this.#highWatermark = Math.min(this.#highWatermark, logEnd)
   }
 
-  /** All records were removed, and the log restarts at `offset`, above or below its old ends. */
+  /**
+   * Call it after all records were removed. The log restarts at `offset`, which may lie above or
+   * below its old offset range.
+   */
   resetTo(offset: number): void {
     this.#logStart = this.#highWatermark = offset
     this.truncateTo(offset)
   }
 
   /**
-   * Reports a failed assertion about this log: takes its log dir offline, and returns what to
+   * Reports a failed assertion about this log: takes its log dir offline, and returns the error to
    * throw.
    */
   failAssertion(action: string): Error {
@@ -175,7 +187,7 @@ export class LogEnds {
   }
 }
 
-/** The progress of a log dir's write queue, counted in jobs. */
+/** The progress of a log dir's write queue, counted in jobs (queued file operations). */
 export interface QueueProgress {
   readonly addedCount: number
   readonly doneCount: number
@@ -200,7 +212,7 @@ export class PageCacheEnd {
     this.#queue = queue
   }
 
-  /** Records an append to a log that ended at `baseOffset`. Call it right after the write. */
+  /** Tracks an append whose first offset is `baseOffset`. Call it right after the write. */
   recordAppend(baseOffset: number): void {
     const { addedCount, doneCount } = this.#queue
     if (addedCount === doneCount || this.#queued?.at(-1)?.job === addedCount) return

@@ -28,13 +28,13 @@ import { StoredLog } from './dirs/stored-log.ts'
 import { Cleaner } from './compaction/cleaner.ts'
 import { rejectFlushWaiters } from './maintenance.ts'
 
-const FILES_PER_DIR_MIN = 2
-const FILES_MAX = 500
+const OPEN_FILES_PER_DIR_MIN = 2
+const DEFAULT_OPEN_FILES_MAX = 500
 const CONCURRENT_CLOSES_MAX = 8
 const DEFAULT_MOVE_SETTINGS = { concurrentMovesMax: 1, bytesPerSecond: Infinity }
 
 export class LogManager {
-  /** Called when new damage is found (flushed bytes that fail validation) in a partition's log. */
+  /** Called when new damage (flushed bytes that fail validation) is found in a partition's log. */
   onDamage: (log: PartitionLog) => void = () => {}
   /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null
@@ -42,9 +42,12 @@ export class LogManager {
   readonly moves: Moves
   readonly #options: LogManagerOptions
   readonly #dirs: LogDir[] = []
+  /** The registry of which log dir holds which partition. */
   readonly #catalog: Catalog
   readonly #metadataLogs = new Map<string, StoredLog>()
+  /** Runs retention, producer id expiration, and the recovery of unopened logs. */
   readonly #housekeeping: Housekeeping
+  /** Runs the scrub: a periodic background check of all logs for corruption. */
   readonly #scrubber: Scrubber
   #isClosed = false
 
@@ -130,7 +133,9 @@ export class LogManager {
     return this.#dirAt(path).disk
   }
 
-  /** For the simulator. Throws AssertionError if an open log breaks a rule of invariants.ts. */
+  /**
+   * For the simulation tests. Throws AssertionError if an open log breaks a rule of invariants.ts.
+   */
   checkInvariants(): void {
     for (const { opened } of this.list()) opened?.checkInvariants()
     for (const { opened } of this.#metadataLogs.values()) opened?.checkInvariants()
@@ -150,7 +155,7 @@ export class LogManager {
     for (const { opened } of this.list()) if (opened !== null) yield opened
   }
 
-  /** The compacted logs whose last round of compaction has failed. */
+  /** The compacted logs whose last compaction has failed. */
   uncleanable(): UncleanableLog[] {
     return [...this.opened()].flatMap((log) => {
       const status = log.isUncleanable ? log.compaction : null
@@ -185,21 +190,24 @@ export class LogManager {
   }
 
   /**
-   * Removes a log from the catalog, because the metadata does not assign it to this node. Its files
-   * stay. Rejects with LogError.
+   * Marks a log as a stray, that is, one that the cluster metadata does not assign to this node.
+   * The log is removed from the catalog, but its files stay. Rejects with LogError.
    */
   markStray(log: StoredLog): Promise<void> {
     return this.#catalog.markStray(log)
   }
 
-  /** Renames a stray that has this partition's name but another topic id. Rejects with LogError. */
+  /**
+   * Renames a stray log to `…-stray` if it has this partition's name but another topic id. Rejects
+   * with LogError.
+   */
   renameConflictingStray(topic: string, partition: number, topicId: Uuid): Promise<void> {
     return this.#catalog.renameConflictingStray({ topic, partition }, topicId)
   }
 
   /**
-   * The partitions that have no directory in any log dir, although startup found checkpoint entries
-   * that show records for them, or a directory that a move between log dirs left behind.
+   * The partitions that have no directory in any log dir, although startup found evidence of them:
+   * checkpoint entries above offset 0, or a leftover directory of a move between log dirs.
    */
   missing(): MissingLog[] {
     return this.#catalog.missing()
@@ -251,27 +259,29 @@ export class LogManager {
       this.cleaner?.stop(),
     ])
     for (const dir of this.#dirs) await dir.quiesce()
-    const unclean = new Set<LogDir>()
+    const uncleanDirs = new Set<LogDir>()
     const closePermits = new Semaphore(CONCURRENT_CLOSES_MAX)
     const logs = [...this.list(), ...this.#metadataLogs.values()]
     await Promise.all(
       logs.map((stored) =>
-        closePermits.run(() => stored.close()).catch(() => unclean.add(stored.parentDir)),
+        closePermits.run(() => stored.close()).catch(() => uncleanDirs.add(stored.parentDir)),
       ),
     )
     for (const stored of [...logs, ...this.#catalog.strays()]) {
-      if (!stored.prepareCleanShutdown()) unclean.add(stored.parentDir)
+      if (!stored.prepareCleanShutdown()) uncleanDirs.add(stored.parentDir)
     }
-    for (const dir of this.#dirs) await dir.close(!unclean.has(dir), options.brokerEpoch ?? -1)
+    for (const dir of this.#dirs) await dir.close(!uncleanDirs.has(dir), options.brokerEpoch ?? -1)
   }
 
   async #openDirs(deps: LogDeps): Promise<void> {
     const { dirs, metadataDir } = this.#options
-    const { openFilesMax = Math.min(FILES_MAX, deps.disk.filesMax ?? FILES_MAX) } = this.#options
+    const {
+      openFilesMax = Math.min(DEFAULT_OPEN_FILES_MAX, deps.disk.filesMax ?? DEFAULT_OPEN_FILES_MAX),
+    } = this.#options
     const paths = metadataDir === undefined ? dirs : [...new Set([...dirs, metadataDir])]
     const options: LogDirOptions = {
       ...this.#options,
-      openFilesMax: Math.max(FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
+      openFilesMax: Math.max(OPEN_FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
       logCount: () => this.#catalog.size,
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),
@@ -288,6 +298,7 @@ export class LogManager {
   #startBackgroundWork(): void {
     this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastShutdown.clean))
     this.#scrubber.start()
+    // The reserve is a ballast file that holds space for deleting data on a full disk.
     for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.start()
     this.cleaner?.start()
     this.moves.resume()

@@ -35,18 +35,19 @@ export interface LogState {
   readonly name: string
   /**
    * False for the KRaft metadata log, which has no checkpoint entries, no retention, and does not
-   * use the commit journal.
+   * use the commit journal (see {@link LogEnv.journal}).
    */
   readonly isDataLog: boolean
   config: LogConfig
   /** A `closing` log takes no new work from outside, but still flushes. */
   phase: 'recovering' | 'open' | 'closing' | 'closed'
   /**
-   * Ascending by base offset, never empty; appends go to the last one. The first ones may lie
-   * wholly below the log start until their deletion is committed. A log may have thousands, so a
-   * request must not iterate over them: see sealed-segments.ts.
+   * Ascending by base offset, never empty; appends go to the last one. The first segments may lie
+   * entirely below the log start offset until their deletion is durable. A log may have thousands,
+   * so a request must not iterate over them: see sealed-segments.ts.
    */
   segments: readonly Segment[]
+  /** The log start and end offsets, the high watermark and the recovery point. */
   readonly ends: LogEnds
   /**
    * Called when the log start offset changes. The change is still in progress, so the callback must
@@ -56,17 +57,19 @@ export interface LogState {
   /** The log start offset that retention last set; 0 if it has set none since the log opened. */
   logStartAfterRetention: number
   /**
-   * The range that the latest DeleteRecords requests have deleted, with no other deletion in
-   * between.
+   * The offset range that the latest consecutive DeleteRecords requests have deleted. Any other
+   * kind of deletion ends such a series.
    */
   deleteRecordsRange: { readonly offset: number; readonly offsetEnd: number } | null
 
+  /** The offset up to which appends have left the write queue and reached the page cache. */
   readonly pageCacheEnd: PageCacheEnd
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
   readonly epochs: LeaderEpochs
   readonly epochFile: EpochFile
   readonly directorySync: DirectorySync
+  /** What the next flush still has to do for this log. */
   readonly flushState: FlushBacklog
   readonly lock: LogLock
   /**
@@ -79,7 +82,9 @@ export interface LogState {
    * Null until the first read, and after a truncation.
    */
   readHints: ReadHints | null
-  /** Gets a copy of each append, while readers wait at the end of the log. */
+  /**
+   * The read cache for tailing readers. It receives each append while readers wait at the log end.
+   */
   tailCache: TailCache | null
   readonly compaction: CompactionState
 }
@@ -93,7 +98,7 @@ interface TailCache {
 /** What a log needs from its log dir. */
 export interface LogEnv {
   readonly path: string
-  /** For changes that the log does not wait for. */
+  /** Queues the file changes that the log does not await. */
   readonly writer: DirWriter
   /** For listing and reading files, and for changes that the log awaits. */
   readonly disk: AsyncDisk
@@ -102,7 +107,9 @@ export interface LogEnv {
   readonly telemetry: Telemetry
   readonly health: DirHealth
   readonly checkpoints: Checkpoints
+  /** Unlinks deleted files after `file.delete.delay.ms`. */
   readonly trash: Trash
+  /** Group commit: batches the fsyncs that callers wait for. */
   readonly commitQueue: DurabilityWaiters
   /**
    * The commit journal: a write-ahead file in which one fsync covers small appends to many
@@ -116,8 +123,8 @@ export interface LogEnv {
   /** `producer.id.expiration.ms` */
   producerExpirationMs(): number
   /**
-   * How many producers whose timestamps look expired a log may keep in memory: its share of a
-   * node-wide limit.
+   * How many stale producers (whose last batch timestamp is older than the expiration time) a log
+   * may keep in memory. This is the log's share of a node-wide limit.
    */
   staleProducersKept(): number
   /**
@@ -168,14 +175,17 @@ export interface DurabilityWaiters {
 export interface CommitJournal {
   /** True while the journal accepts commits. */
   readonly isReady: boolean
-  /** True if the journal would take a commit of the log now, provided that it has room. */
+  /** True if the journal would take a commit of the log now, provided that it has free space. */
   wouldAcceptCommit(log: LogState): boolean
   /**
-   * Makes the log independent of its journal entries, so that replaying the journal after a crash
+   * Detaches the log from its existing journal entries, so that replaying the journal after a crash
    * cannot undo a truncation.
    */
   release(log: LogState): Promise<void>
-  /** The log is deleted or is not a replica any more, so its entries may be overwritten. */
+  /**
+   * Call it when the log is deleted or is no longer a replica. The journal may then overwrite the
+   * log's entries.
+   */
   forget(log: LogState): void
 }
 
@@ -210,7 +220,9 @@ export function unusableError(log: LogState): LogError {
   return log.env.health.failure ?? closedError(log.name)
 }
 
-/** True if offsets may be missing because of compaction. Gaps stay when the policy changes. */
+/**
+ * True if offsets may be missing because of compaction. Gaps stay when `cleanup.policy` changes.
+ */
 export function mayHaveGapsIn(log: LogState): boolean {
   return log.config.cleanupCompact || log.compaction.firstDirtyOffset !== null
 }
@@ -263,13 +275,13 @@ export function unsyncedBytesOf(log: LogState): number {
 /** The log cleaner's state for one open log. A round is one compaction of the log. */
 export class CompactionState {
   /**
-   * The log is compacted below this offset: its entry in `cleaner-offset-checkpoint`. Any number
-   * tells recovery and reads to accept gaps.
+   * The log is compacted below this offset: its entry in `cleaner-offset-checkpoint`. Any value but
+   * null tells recovery and reads to accept offset gaps.
    *
-   * - null: the log was never compacted and has never copied a gap from its leader.
+   * - null: the log was never compacted and has never replicated an offset gap from its leader.
    * - 0: the log may have gaps, but no part of it is known to be compacted. This is the case until
-   *   the first round ends, after copying another replica's gaps, and after an older copy was
-   *   restored.
+   *   the first round ends, after replicating batches with gaps from another replica, and after an
+   *   older copy of the log was restored.
    */
   firstDirtyOffset: number | null
   /** The wall-clock time when the last round ended; null if there was none since the log opened. */
@@ -281,11 +293,16 @@ export class CompactionState {
   latestDeleteHorizonMs: number
   /** Why the last round failed, and when (monotonic); null if it did not. */
   failure: { readonly message: string; readonly atMs: number } | null = null
-  /** The cleaner or a repair is writing new segments. Only one of them may at a time. */
+  /**
+   * The cleaner or a repair of corrupt batches is writing new segments. They exclude each other.
+   */
   isRewriting = false
   /** The log is being copied to another log dir, so the cleaner begins no round. */
   isSuspended = false
-  /** Counts the swaps of segments, so that a reader can tell that one began while it waited. */
+  /**
+   * Counts the swaps (replacements of old segments by rewritten ones), so that a reader can tell
+   * that one began while it waited.
+   */
   swapCount = 0
   /** The running swap. Reads below its `offsetEnd` must wait until it is `done`. */
   runningSwap: { readonly offsetEnd: number; readonly done: Promise<void> } | null = null

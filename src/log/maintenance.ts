@@ -1,10 +1,11 @@
 /**
  * The background operations on an open log: retention, compaction, the scrub (a periodic check for
- * corruption), copying records to a `…-stray` directory, and closing. `partition-log.ts` has the
- * operations that serve requests.
+ * corruption), saving a copy of records in a `…-stray` directory (which the node keeps but never
+ * serves), and closing. `partition-log.ts` has the operations that serve requests.
  *
- * If the log is paused for a move to another log dir, work that changes files waits until it
- * resumes. Functions reject with LogError.
+ * If the log is paused for a move to another log dir, work that changes files waits until the log
+ * resumes. Closing takes the log's lock in its exclusive mode, `end`. Functions reject with
+ * LogError.
  */
 import { compact } from './compaction/round.ts'
 import type { RoundOptions, RoundResult } from './compaction/round.ts'
@@ -75,8 +76,11 @@ async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buf
     const options = { maxBytes: 1024 * 1024, offsetEndMax: log.logEnd, minOneBatch: true }
     const result = await log.read(offset, options)
     if (result.kind === 'batches') yield result.buffer
-    const damage = log.damage.find((range) => range.offset <= offset && offset < range.offsetEnd)
-    const next = result.kind === 'batches' ? result.offsetEnd : (damage?.offsetEnd ?? log.logStart)
+    const corruptRange = log.damage.find(
+      (range) => range.offset <= offset && offset < range.offsetEnd,
+    )
+    const next =
+      result.kind === 'batches' ? result.offsetEnd : (corruptRange?.offsetEnd ?? log.logStart)
     if (next <= offset) return
     offset = next
   }

@@ -23,14 +23,15 @@ export interface LogManagerOptions {
    */
   readonly cordonedDirs?: () => readonly string[]
   /**
-   * Called before recovery truncates a metadata log that was closed cleanly. If true, opening that
-   * log fails with UNREADABLE instead.
+   * Returns true if no other node has a copy of the KRaft metadata log. If that log was closed
+   * cleanly and recovery would have to truncate it, opening it then fails with UNREADABLE instead.
    */
   readonly isOnlyMetadataCopy?: () => boolean
   /**
    * Called when recovery finds that a log has lost the flushed records from `offset` up to
-   * `offsetEnd`. Returns the offset of an application snapshot within that range, or null. The log
-   * then continues from that offset.
+   * `offsetEnd`. Returns the offset of a snapshot of the application's state within that range, or
+   * null. The log then continues from that offset, so that new records do not reuse offsets that
+   * the snapshot covers.
    */
   readonly snapshotWithin?: (offset: number, offsetEnd: number) => number | null
   readonly clusterId: string
@@ -45,8 +46,9 @@ export interface LogManagerOptions {
   /** Resolves when `configOf` can be called. All background work waits for it. */
   readonly whenConfigsLoaded?: Promise<void>
   /**
-   * The topic's id if this node has a replica of the partition, else null. Other directories are
-   * not opened, because recovery would change them. By default every directory is a replica.
+   * The topic's id if this node has a replica of the partition, else null. A directory that is not
+   * such a replica is not opened, because recovery would change its files. By default every
+   * directory is a replica.
    */
   readonly topicIdOf?: (topic: string, partition: number) => Uuid | null
   /** `log.retention.check.interval.ms`; default five minutes. */
@@ -130,7 +132,9 @@ export interface MoveSettings {
   readonly bytesPerSecond: number
 }
 
-/** The copy that a move between log dirs is making: Kafka's future replica. */
+/**
+ * The copy that a move between log dirs (AlterReplicaLogDirs) is making: Kafka's future replica.
+ */
 export interface FutureLog extends TopicPartition {
   readonly logDir: string
   readonly sizeBytes: number
@@ -138,10 +142,11 @@ export interface FutureLog extends TopicPartition {
   readonly offsetLag: number
 }
 
+/** A partition that once had a log on this node, but has no directory in any log dir. */
 export interface MissingLog extends TopicPartition {
   /**
-   * Set if a move between log dirs has left a directory of the partition behind; null if that
-   * directory has no readable topic id.
+   * The topic id in a directory that a move between log dirs has left behind. Null if that id is
+   * unreadable, and absent if there is no such directory.
    */
   readonly topicId?: Uuid | null
 }
@@ -181,6 +186,6 @@ export interface JournalStats {
   /** Flushes of the journal, and how long they took together. */
   readonly flushes: number
   readonly flushMs: number
-  /** How many commits of single partitions these flushes served. */
+  /** How many commits (requests to make one partition's appends durable) these flushes served. */
   readonly commits: number
 }

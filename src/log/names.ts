@@ -14,8 +14,9 @@ export const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TX
 export const SNAPSHOT_SUFFIX = '.snapshot'
 /** A deleted file that waits for `file.delete.delay.ms`. */
 export const DELETED_SUFFIX = '.deleted'
-/** Compaction's unfinished output, and its finished output that only waits for its rename. */
+/** A file that the log cleaner is still writing. */
 export const CLEANED_SUFFIX = '.cleaned'
+/** A complete output file of the log cleaner, which is about to replace the old segments. */
 export const SWAP_SUFFIX = '.swap'
 
 export const METADATA_PARTITION = '__cluster_metadata-0'
@@ -33,14 +34,20 @@ export const CLEANER_CHECKPOINT_FILE = 'cleaner-offset-checkpoint'
  * crash. Apache Kafka ignores it, because it loads only directories (`LogManager.loadLogs`).
  */
 export const JOURNAL_FILE = 'highwater.journal'
-/** Marks a log dir whose unflushed segments have no offset gaps between them. */
+/**
+ * Marks a log dir in which each unflushed segment begins where the previous one ends. Recovery can
+ * then treat an offset gap between such segments as lost records.
+ */
 export const CONTIGUOUS_MARKER_FILE = 'highwater.contiguous'
 /**
  * A ballast file that holds the disk space a node needs to delete data on a full disk. It is kept
  * at shutdown.
  */
 export const RESERVE_FILE = 'highwater.reserve'
-/** Exists in a partition's directory while its log lacks records that another replica may have. */
+/**
+ * Exists in a partition's directory after its log has lost records, which another replica may still
+ * have.
+ */
 export const LOST_MARKER_FILE = 'highwater.lost'
 /**
  * Written at the start of a restore from a backup. A node refuses to start on a log dir that has
@@ -48,8 +55,8 @@ export const LOST_MARKER_FILE = 'highwater.lost'
  */
 export const RESTORING_MARKER_FILE = 'highwater.restoring'
 /**
- * Replaces `highwater.restoring` when the restore is complete, and stays until the node has first
- * run.
+ * Replaces `highwater.restoring` when the restore is complete, and stays until the node's first run
+ * after the restore.
  */
 export const RESTORED_MARKER_FILE = 'highwater.restored'
 /**
@@ -58,8 +65,9 @@ export const RESTORED_MARKER_FILE = 'highwater.restored'
  */
 export const BEFORE_RESTORE_PREFIX = 'highwater.before.'
 
-/** The maximum file name length of common file systems, and the lower limit of eCryptfs. */
+/** The maximum file name length of common file systems. */
 const NAME_LENGTH_MAX = 255
+/** The maximum file name length of eCryptfs. */
 export const SHORT_NAME_LENGTH_MAX = 143
 
 /** The name of a file that begins at `offset`: 20 digits and the suffix. */
@@ -76,7 +84,9 @@ export function offsetOfFileName(name: string, suffix: string): number | null {
   return /^\d{20}$/.test(digits) ? Number(digits) : null
 }
 
-/** The offsets in those of the names that have this suffix, ascending. */
+/**
+ * Parses the offsets of the file names that have this suffix, and sorts them in ascending order.
+ */
 export function offsetsOfFileNames(names: readonly string[], suffix: string): number[] {
   const offsets = names.map((name) => offsetOfFileName(name, suffix))
   return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
@@ -104,8 +114,8 @@ export function suffixedDirName(
   suffix: DirSuffix,
   lengthMax = NAME_LENGTH_MAX,
 ): string {
-  const rest = `-${partition}.${id}-${suffix}`
-  return topic.slice(0, lengthMax - rest.length) + rest
+  const nameTail = `-${partition}.${id}-${suffix}`
+  return topic.slice(0, lengthMax - nameTail.length) + nameTail
 }
 
 /**
@@ -149,7 +159,7 @@ export function canMoveBetweenLogDirs(topicPartition: TopicPartition): boolean {
  * suffixed names. It allows for shortened topic names.
  */
 export function originalNameMatcher(suffixedNames: readonly string[]): (name: string) => boolean {
-  const wholeNames = new Set<string>()
+  const fullNames = new Set<string>()
   const shortenedNames = new Set<string>()
   const shortenedLengths = new Set<number>()
   for (const suffixedName of suffixedNames) {
@@ -157,7 +167,7 @@ export function originalNameMatcher(suffixedNames: readonly string[]): (name: st
     if (parsed === null) continue
     const isShortened =
       suffixedName.length === NAME_LENGTH_MAX || suffixedName.length === SHORT_NAME_LENGTH_MAX
-    const names = isShortened ? shortenedNames : wholeNames
+    const names = isShortened ? shortenedNames : fullNames
     names.add(partitionName(parsed.topic, parsed.partition))
     if (isShortened) shortenedLengths.add(parsed.topic.length)
   }
@@ -167,7 +177,7 @@ export function originalNameMatcher(suffixedNames: readonly string[]): (name: st
     const shortenTo = (length: number): string =>
       partitionName(original.topic.slice(0, length), original.partition)
     return (
-      wholeNames.has(name) ||
+      fullNames.has(name) ||
       [...shortenedLengths].some((length) => shortenedNames.has(shortenTo(length)))
     )
   }

@@ -56,8 +56,8 @@ type ConfigOf = (topic: string) => LogConfig
  * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
  * LogError FAILED or CLOSED.
  *
- * It stays the same object when the log moves to another log dir. During the {@link movePause} that
- * ends such a move, appends fail with LogError BUSY, and all other changes wait.
+ * It stays the same object when the log moves to another log dir. During the {@link movePause} in
+ * the last step of such a move, appends fail with LogError BUSY, and all other changes wait.
  *
  * This class has the operations of requests and replication, like Kafka's UnifiedLog.
  * `maintenance.ts` has the background work.
@@ -110,8 +110,9 @@ export class PartitionLog {
   }
 
   /**
-   * Appends are paused at the end of a move between log dirs. This resolves when they may continue,
-   * or when requests have waited for the maximum time. Null if there is nothing to wait for.
+   * Appends are paused during the last step of a move between log dirs. Requests await this
+   * promise, which resolves when the pause ends or their wait times out. Null if the log is not
+   * paused, and after that timeout.
    */
   get movePause(): Promise<void> | null {
     return this.#movePause?.requestGate ?? null
@@ -143,23 +144,24 @@ export class PartitionLog {
     return this.#usableState.ends.logEnd
   }
 
-  /** Records below survive a power cut of this node. */
+  /** The records below this offset are fsynced, and survive a power cut of this node. */
   get durableEnd(): number {
     return this.#usableState.ends.durableEnd
   }
 
   /**
-   * The records below are as safe as the configuration demands, and may be acknowledged: the
-   * durable end if a flush is required, else the end of what has reached the page cache. Even that
-   * can be below {@link logEnd}, because a write may be queued.
+   * The offset below which records may be acknowledged. It is {@link durableEnd} if the
+   * configuration requires an fsync before the acknowledgement. Otherwise it is the offset up to
+   * which records have reached the page cache, which can be below {@link logEnd} while a write is
+   * queued.
    */
   get ackableOffset(): number {
     return ackableOffsetOf(this.#usableState)
   }
 
   /**
-   * Resolves at the end of this event loop iteration, if the log has coalesced appends that are
-   * written only then. Otherwise null.
+   * Resolves at the end of this event loop iteration, if the log has buffered appends that are
+   * written together at that point. Otherwise null.
    */
   get coalescedWrite(): Promise<void> | null {
     const log = this.#state
@@ -217,7 +219,7 @@ export class PartitionLog {
     return this.#state.flushState.flushedAtMs
   }
 
-  /** The epoch of the last leader that took over or wrote; -1 when there was none. */
+  /** The latest epoch in the leader epoch cache; -1 if the cache is empty. */
   get latestEpoch(): number {
     return this.#usableState.epochs.latest
   }
@@ -230,15 +232,18 @@ export class PartitionLog {
     return appendLeader(this.#writableState, batch, options)
   }
 
-  /** Appends the batches, without sequence numbers, that fit one write. Returns how many (≥ 1). */
+  /**
+   * Appends several non-idempotent batches as leader, with a single write. Appends only the leading
+   * batches that fit into one segment, and returns their count (at least 1).
+   */
   appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
     return appendLeaderBatches(this.#writableState, batches, options)
   }
 
   /**
    * Appends as follower: checks the fetched batches and keeps their offsets and epochs. Batches at
-   * or above the leader's high watermark were produced recently, so their producer state is kept
-   * whatever their timestamps say.
+   * or above the leader's high watermark were produced recently, so the log keeps their producer
+   * state even if their timestamps are older than `producer.id.expiration.ms`.
    */
   appendFollower(batches: Buffer, leaderHighWatermark = Infinity): FollowerAppendResult {
     return appendFollower(this.#writableState, batches, leaderHighWatermark)
@@ -259,7 +264,10 @@ export class PartitionLog {
     return isIncomplete && (this.#runningRepairs > 0 || this.damage.length > 0)
   }
 
-  /** False when the log would accept a gap in the producer's sequence numbers. */
+  /**
+   * True if the producer state has the producer's next expected sequence number. If false, the log
+   * would accept a gap in its sequence numbers.
+   */
   knowsNextSequence(producerId: number): boolean {
     return this.#usableState.producers.knowsNextSequence(producerId)
   }
@@ -295,7 +303,10 @@ export class PartitionLog {
     return this.#runSearch(findMaxTimestamp)
   }
 
-  /** Where the largest epoch at or below `leaderEpoch` ends: the answer to OffsetForLeaderEpoch. */
+  /**
+   * The largest epoch at or below `leaderEpoch` and its end offset, as in an OffsetForLeaderEpoch
+   * response.
+   */
   epochEndOffset(leaderEpoch: number): EpochEnd {
     return this.#usableState.epochs.endOffsetFor(leaderEpoch, this.logEnd)
   }
@@ -316,7 +327,7 @@ export class PartitionLog {
     return Array.from(this.#usableState.producers.entries(), describeProducer)
   }
 
-  /** Null if the log does not know the producer. */
+  /** Null if the producer state has no entry for the producer. */
   producer(producerId: number): ActiveProducer | null {
     const entry = this.#usableState.producers.find(producerId)
     return entry === undefined ? null : describeProducer(entry)
@@ -336,7 +347,10 @@ export class PartitionLog {
     return this.whenDurable(this.logEnd)
   }
 
-  /** Writes or flushes what {@link ackableOffset} waits for. Read it again when the promise resolves. */
+  /**
+   * Does the pending write or fsync that holds {@link ackableOffset} back. Read that offset again
+   * when the promise resolves.
+   */
   advanceAckableOffset(): Promise<void> {
     return this.isUsable
       ? advanceAckableOffset(this.#state)
@@ -351,7 +365,9 @@ export class PartitionLog {
     return this.#state.flushState.isTruncationIncomplete
   }
 
-  /** Removes all batches that reach `offset` or beyond. Append nothing until it resolves. */
+  /**
+   * Removes all batches that have an offset at or above `offset`. Append nothing until it resolves.
+   */
   truncateTo(offset: number): Promise<void> {
     return this.whenUnpaused((log) => truncateEnd(log, Math.max(offset, 0)))
   }
@@ -402,7 +418,8 @@ export class PartitionLog {
   }
 
   /**
-   * The known damage: ranges of flushed bytes that fail validation. The log serves everything else.
+   * The damage found so far: ranges of flushed bytes that fail validation. The log serves
+   * everything else.
    */
   get damage(): readonly LogDamage[] {
     return this.#state.segments.flatMap((segment) =>
@@ -410,12 +427,15 @@ export class PartitionLog {
     )
   }
 
-  /** Replaces damaged batches with those of another replica, once they prove to be the same. */
+  /**
+   * Replaces corrupt batches with batches that it fetches from another replica and validates. A
+   * compacted log may be copied in full.
+   */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
     return this.whenUnpaused((log) => this.#rescanProducersAfter(repairDamage(log, damage, fetch)))
   }
 
-  /** The last round of compaction has failed. */
+  /** True if the last compaction of this log has failed. */
   get isUncleanable(): boolean {
     return this.#state.compaction.failure !== null
   }
@@ -428,13 +448,13 @@ export class PartitionLog {
   /**
    * Records below this offset may have superseded older records in a compaction; 0 if the log was
    * never compacted. A follower that truncates below it must copy the whole log again, because the
-   * superseded records are gone.
+   * cleaner has removed the superseded records.
    */
   get compactionUpperBound(): number {
     return compactionUpperBoundOf(this.#usableState)
   }
 
-  /** Takes the log dir offline, because an assertion of the log's user has failed. */
+  /** Takes the log dir offline, because an assertion in the calling code has failed. */
   failDir(bug: AssertionError): void {
     this.#state.env.health.takeOffline(bug)
   }
@@ -443,8 +463,8 @@ export class PartitionLog {
   expireProducers(lastSeenMsMin: number): void {
     const { producers, env } = this.#state
     producers.expire(lastSeenMsMin)
-    // The limit on seemingly expired producers is shared by all logs of the node, so this log's
-    // share shrinks when logs are added.
+    // Evict stale producers (whose batch timestamps are past the expiration time) above this log's
+    // limit. All logs of the node share one limit, so this log's share shrinks when logs are added.
     producers.evictExcess(env.staleProducersKept())
   }
 
@@ -460,12 +480,15 @@ export class PartitionLog {
     return this.#runSearch((log) => planCompaction(log, context))
   }
 
-  /** The state, even if the log is not usable. A move replaces the object, so do not keep it. */
+  /**
+   * The log's internal state, even if the log is not usable. A move to another log dir replaces the
+   * object, so do not keep a reference to it.
+   */
   get state(): LogState {
     return this.#state
   }
 
-  /** Begins work that changes files: at once, or when the pause of a move has ended. */
+  /** Runs `work`, which changes files. If the log is paused for a move, waits until it resumes. */
   whenUnpaused<T>(work: (log: LogState) => Promise<T>): Promise<T> {
     if (this.#movePause !== null) return this.#movePause.ended.then(() => this.whenUnpaused(work))
     return work(this.#usableState)
@@ -507,7 +530,7 @@ export class PartitionLog {
     )
   }
 
-  /** Waits for the repair, and then adds what has become readable to the producer state. */
+  /** Waits for the repair, and then rebuilds the producer state to include the repaired batches. */
   async #rescanProducersAfter<T>(repair: Promise<T>): Promise<T> {
     this.#runningRepairs += 1
     try {
@@ -522,14 +545,15 @@ export class PartitionLog {
     }
   }
 
-  async #runSearch<T>(steps: (log: LogState) => ReadSteps<T>): Promise<T> {
+  /** Performs the file reads of `search`. Restarts it if the log's files change in the meantime. */
+  async #runSearch<T>(search: (log: LogState) => ReadSteps<T>): Promise<T> {
     for (;;) {
       while (this.#movePause?.isRenaming) await this.#movePause.ended
       const log = this.#usableState
       const { segments } = log
       try {
-        const found = await runReadsAsync(restartOnTruncation(log, () => steps(log)))
-        if (log === this.#state) return found
+        const result = await runReadsAsync(restartOnTruncation(log, () => search(log)))
+        if (log === this.#state) return result
       } catch (error) {
         // The log has moved to another log dir during the search.
         if (log !== this.#state) continue

@@ -14,7 +14,8 @@ export interface Appended {
 }
 
 /**
- * The batch is one of the last five of its producer: it is in the log already, at these offsets.
+ * The batch duplicates one of its producer's last five batches, which is in the log at these
+ * offsets.
  */
 export interface DuplicateAppend {
   readonly kind: 'duplicate'
@@ -53,7 +54,10 @@ export type FollowerAppendResult =
 export interface ReadOptions {
   /** At most this many bytes, except for {@link minOneBatch}. */
   readonly maxBytes: number
-  /** Nothing at or beyond this offset: the high watermark, last stable offset or log end. */
+  /**
+   * The exclusive upper bound of the read: the high watermark, last stable offset or log end
+   * offset.
+   */
   readonly offsetEndMax: number
   /** Return the first batch with a record even if it is larger than `maxBytes` (KIP-74). */
   readonly minOneBatch: boolean
@@ -70,8 +74,9 @@ export interface ReadOptions {
    */
   readonly isConsumer?: boolean
   /**
-   * For a reader that uses only this many of `maxBytes` now, and reads the rest later. The read
-   * cache keeps the result of such a read, and may serve it with as few bytes as this.
+   * Set by a reader that needs only this many bytes now, and uses the rest of `maxBytes` as
+   * read-ahead. The read cache keeps the result of such a read, and counts it as a hit if at least
+   * this many bytes are cached.
    */
   readonly enoughBytes?: number | undefined
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
@@ -85,8 +90,8 @@ export interface ReadBatches {
   /** The size of a first batch that was not read, because of `firstBatchBytesMax`. */
   readonly oversizedBatchBytes?: number | undefined
   /**
-   * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when
-   * there is nothing below `offsetEndMax`, or nothing that fits.
+   * Whole batches, from the one that holds the offset, or the next one after an offset gap. Empty
+   * if there is no batch below `offsetEndMax`, or the first batch exceeds the size limit.
    */
   readonly buffer: Buffer
   /** Offset after the last batch of `buffer`; the requested offset when it is empty. */
@@ -104,7 +109,8 @@ export interface ReadOutOfRange {
 }
 
 /**
- * The bytes at this offset are damaged or cannot be read. What lies before and after may be fine.
+ * The bytes at this offset are corrupt or cannot be read. Earlier and later batches may still be
+ * readable.
  */
 export interface ReadCorrupt {
   readonly kind: 'corrupt'
@@ -152,10 +158,11 @@ export interface RecoveryOutcome {
   readonly verifiedBytes: number
   /** What recovery truncated at the end; null if it truncated nothing. */
   readonly cut: CutTail | null
-  /** Messages about rebuilt indexes, removed excess bytes and damage. */
+  /** Messages about rebuilt indexes, removed trailing bytes, and corrupt ranges. */
   readonly rebuilt: readonly string[]
 }
 
+/** The invalid tail that recovery truncated: where it began, its size, and why it was invalid. */
 export interface CutTail {
   /** The new log end: offset after the last good batch. */
   readonly offset: number
@@ -181,7 +188,7 @@ export interface Damage {
   readonly problem: string
 }
 
-/** Damaged bytes of a log, and the file they are in. */
+/** A corrupt range, and the path of the segment file that it is in. */
 export interface LogDamage extends Damage {
   readonly file: string
 }

@@ -2,9 +2,9 @@
  * The clock for retention and compaction, which guards against forward jumps of the wall clock.
  *
  * When the wall clock jumps ahead of the monotonic clock, either the machine was suspended or the
- * clock is wrong, and a process cannot tell which. So a jump alone does not age any record: it
- * counts only as far as elapsed monotonic time confirms the age. Records that are written after a
- * jump then expire on time, and older records expire as if the clock had not jumped.
+ * clock is wrong, and a process cannot tell which. So a jump adds to a record's age only up to the
+ * monotonic time that has elapsed since the last append to its segment. Records that are written
+ * after a jump then expire on time, and older records expire as if the clock had not jumped.
  */
 import type { Clock } from '../io/index.ts'
 
@@ -36,18 +36,19 @@ export function ageOf(timestampMs: number, msSinceLastAppend: number, now: WallT
 export class RetentionClock {
   readonly #clock: Clock
   /** The wall-clock time minus the monotonic time at startup. */
-  readonly #offsetMs: number
-  /** When `clockJumpMs` was seen to change (monotonic), oldest first. */
+  readonly #wallMinusMonotonicMs: number
+  /** Each observed change of `clockJumpMs`, with its monotonic time, oldest first. */
   readonly #jumps: { readonly atMs: number; readonly clockJumpMs: number }[] = []
 
   constructor(clock: Clock) {
     this.#clock = clock
-    this.#offsetMs = clock.wallMs() - clock.monotonicMs()
+    this.#wallMinusMonotonicMs = clock.wallMs() - clock.monotonicMs()
   }
 
   now(): Required<WallTime> {
     const nowMs = this.#clock.wallMs()
-    const expectedMsMax = this.#clock.monotonicMs() + this.#offsetMs + DRIFT_TOLERANCE_MS
+    const expectedMsMax =
+      this.#clock.monotonicMs() + this.#wallMinusMonotonicMs + DRIFT_TOLERANCE_MS
     return { nowMs, clockJumpMs: Math.max(0, nowMs - expectedMsMax) }
   }
 
@@ -63,8 +64,8 @@ export class RetentionClock {
       this.#jumps.push({ atMs, clockJumpMs })
       if (this.#jumps.length > JUMPS_MAX) this.#jumps.shift()
     }
-    const confirmedJumpMs =
+    const jumpBeforeWaitMs =
       this.#jumps.findLast((jump) => atMs - jump.atMs >= waitMs)?.clockJumpMs ?? 0
-    return nowMs - Math.max(0, clockJumpMs - confirmedJumpMs)
+    return nowMs - Math.max(0, clockJumpMs - jumpBeforeWaitMs)
   }
 }

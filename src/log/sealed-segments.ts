@@ -52,8 +52,8 @@ export function unflushedBytesOf(log: LogState): number {
 class SealedSegments {
   readonly sizeBytes: number
   /**
-   * The array of producer snapshots as of the last pruning. That array is copy-on-write, so pruning
-   * is skipped while it is the identical object.
+   * The list of producer snapshot files when a flush last deleted the obsolete ones. The list is
+   * copy-on-write, so the next flush skips that cleanup if the list is still the same object.
    */
   prunedSnapshots: unknown = null
   readonly #sealed: readonly Segment[]
@@ -71,7 +71,7 @@ class SealedSegments {
     this.sizeBytes = sizeOfSegments({ segments: this.#sealed })
   }
 
-  /** How many segments at the front are wholly durable, with their indexes. */
+  /** The number of leading segments that are completely fsynced, including their indexes. */
   countFullySynced(): number {
     while (this.#sealed[this.#fullySyncedCount]?.isFullySynced === true) this.#fullySyncedCount += 1
     return this.#fullySyncedCount
@@ -80,17 +80,17 @@ class SealedSegments {
   /** The first segment that begins after `offset` and may list an aborted transaction. */
   nextWithAborts(offset: number): Segment | null {
     for (;;) {
-      const list = this.#segmentsWithAborts
-      const next = list[countWhile(list, ({ baseOffset }) => baseOffset <= offset)]
+      const candidates = this.#segmentsWithAborts
+      const next = candidates[countWhile(candidates, ({ baseOffset }) => baseOffset <= offset)]
       if (next === undefined || next.indexes.mayHaveAborts) return next ?? null
       // Filter again: an index is known to be empty only after it was read.
-      this.#segmentsWithAborts = list.filter(({ indexes }) => indexes.mayHaveAborts)
+      this.#segmentsWithAborts = candidates.filter(({ indexes }) => indexes.mayHaveAborts)
     }
   }
 
-  /** How many segments at the front are known to have only timestamps below this one. */
+  /** The number of leading segments whose largest timestamp is known and is below `timestampMs`. */
   countOlderThan(timestampMs: number): number {
-    return countWhile(this.#timestamps(), (largestMs) => largestMs < timestampMs)
+    return countWhile(this.#updateRunningMaxTimestamps(), (largestMs) => largestMs < timestampMs)
   }
 
   /**
@@ -98,7 +98,7 @@ class SealedSegments {
    * first of them that has the overall maximum. Null if there are none.
    */
   findMaxTimestampSegment(): { readonly count: number; readonly segment: Segment } | null {
-    const timestamps = this.#timestamps()
+    const timestamps = this.#updateRunningMaxTimestamps()
     const largestMs = timestamps.at(-1)
     const segment =
       largestMs === undefined ? undefined : this.#sealed[this.countOlderThan(largestMs)]
@@ -109,14 +109,14 @@ class SealedSegments {
    * Returns the running maxima, after extending them with the segments whose largest timestamp a
    * search has read and validated since the last call.
    */
-  #timestamps(): readonly number[] {
-    const list = this.#runningMaxTimestamps
+  #updateRunningMaxTimestamps(): readonly number[] {
+    const maxima = this.#runningMaxTimestamps
     for (;;) {
-      const segment = this.#sealed[list.length]
+      const segment = this.#sealed[maxima.length]
       const largestMs =
         segment?.sizeBytes === 0 ? -Infinity : segment?.indexes.verifiedMaxTimestampMs
-      if (largestMs === undefined || largestMs === null) return list
-      list.push(Math.max(largestMs, list.at(-1) ?? -Infinity))
+      if (largestMs === undefined || largestMs === null) return maxima
+      maxima.push(Math.max(largestMs, maxima.at(-1) ?? -Infinity))
     }
   }
 }
