@@ -141,7 +141,7 @@ export function newMoveId(random: Buffer): string {
   return MOVE_ID_PREFIX + random.toString('hex').slice(MOVE_ID_PREFIX.length)
 }
 
-/** The id in a name made by {@link suffixedDirName}, if {@link newMoveId} has made it; else null. */
+/** The id in a {@link suffixedDirName}, if it is a move id ({@link newMoveId}); else null. */
 export function moveIdOf(name: string): string | null {
   const id = /\.([0-9a-f]{32})-[a-z]+$/.exec(name)?.[1]
   return id?.startsWith(MOVE_ID_PREFIX) === true ? id : null
