@@ -6,15 +6,18 @@ import type { Clock } from '../src/io/index.ts'
 import { DirWriter } from '../src/log/disk/dir-writer.ts'
 
 const crowded = new WeakSet<Clock>()
-const currentTurn: (this: DirWriter) => number = Reflect.get(DirWriter.prototype, 'currentTurn')
+const eventLoopIterationId: (this: DirWriter) => number = Reflect.get(
+  DirWriter.prototype,
+  'eventLoopIterationId',
+)
 
 function crowdedTurn(this: DirWriter): number {
-  return crowded.has(this.clock) ? 0 : currentTurn.call(this)
+  return crowded.has(this.clock) ? 0 : eventLoopIterationId.call(this)
 }
 
 /** Affects half of the seeds that have a reserve (`journal-size.ts`): without one, nothing is gathered. */
 export function gatherOften(seed: number, clock: Clock): void {
   if (seed % 8 !== 7) return
   crowded.add(clock)
-  Object.assign(DirWriter.prototype, { currentTurn: crowdedTurn })
+  Object.assign(DirWriter.prototype, { eventLoopIterationId: crowdedTurn })
 }

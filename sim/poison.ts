@@ -8,7 +8,7 @@ import { BufferPool, POOLED_BYTES_MIN } from '../src/base/index.ts'
 const POISON = 0xdb
 
 type Take = (this: BufferPool, sizeBytes: number) => Buffer
-type Give = (this: BufferPool, buffer: Buffer) => void
+type Release = (this: BufferPool, buffer: Buffer) => void
 
 let isPoisoning = false
 
@@ -19,8 +19,8 @@ export function poisonReturnedMemory(): void {
   /** The number of users of each block. */
   const lent = new WeakMap<BufferPool, WeakMap<ArrayBufferLike, number>>()
   const take: Take = Reflect.get(BufferPool.prototype, 'take')
-  const share: Give = Reflect.get(BufferPool.prototype, 'share')
-  const give: Give = Reflect.get(BufferPool.prototype, 'give')
+  const share: Release = Reflect.get(BufferPool.prototype, 'share')
+  const release: Release = Reflect.get(BufferPool.prototype, 'release')
   function takePoisoned(this: BufferPool, sizeBytes: number): Buffer {
     const buffer = take.call(this, sizeBytes)
     // Smaller buffers share their memory with others: see buffer-pool.ts.
@@ -40,13 +40,13 @@ export function poisonReturnedMemory(): void {
     addUsers(this, buffer, 1)
     share.call(this, buffer)
   }
-  function givePoisoned(this: BufferPool, buffer: Buffer): void {
+  function releasePoisoned(this: BufferPool, buffer: Buffer): void {
     if (addUsers(this, buffer, -1) === 1) new Uint8Array(buffer.buffer).fill(POISON)
-    give.call(this, buffer)
+    release.call(this, buffer)
   }
   Object.assign(BufferPool.prototype, {
     take: takePoisoned,
     share: sharePoisoned,
-    give: givePoisoned,
+    release: releasePoisoned,
   })
 }

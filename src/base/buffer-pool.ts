@@ -45,7 +45,7 @@ export class BufferPool {
   }
 
   /**
-   * Returns an uninitialized buffer. The caller may {@link give} it back once nothing refers to it.
+   * Returns an uninitialized buffer. The caller may {@link release} it back once nothing refers to it.
    */
   take(sizeBytes: number): Buffer {
     if (sizeBytes < this.#pooledBytesMin || sizeBytes > POOLED_BYTES_MAX) {
@@ -58,7 +58,7 @@ export class BufferPool {
     return Buffer.from(memory, 0, sizeBytes)
   }
 
-  /** Adds a user to a buffer from {@link take}. Each user may {@link give} it back only once. */
+  /** Adds a user to a buffer from {@link take}. Each user may {@link release} it back only once. */
   share({ buffer: memory }: Buffer): void {
     const users = this.#lent.get(memory)
     if (users !== undefined) this.#lent.set(memory, users + 1)
@@ -68,7 +68,7 @@ export class BufferPool {
    * Takes back a buffer from {@link take}, given the buffer or a slice of it, if the caller was its
    * last user. Ignores other buffers.
    */
-  give({ buffer: memory }: Buffer): void {
+  release({ buffer: memory }: Buffer): void {
     const users = this.#lent.get(memory)
     if (users === undefined || !(memory instanceof ArrayBuffer)) return
     if (users > 1) return void this.#lent.set(memory, users - 1)

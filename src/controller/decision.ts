@@ -97,7 +97,7 @@ export interface RequestInfo {
   readonly session: Pick<Session, 'principal'> & Partial<Pick<Session, 'clientHost'>>
   readonly clientId?: string
   /** The client has sent the request to a controller's listener, so no broker has checked it. */
-  readonly skipsBroker?: boolean
+  readonly isDirectToController?: boolean
   /** Charges partitions to the client's mutation quota. False: refuse them. Absent: no quota. */
   readonly admit?: (partitionCount: number) => boolean
 }

@@ -1,5 +1,5 @@
 /** Reads and flushes this node's own logs for the routes, in short turns of the event loop. */
-import { Budget } from '../io/index.ts'
+import { TimeSlice } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog, StoredLog } from '../log/index.ts'
@@ -51,7 +51,7 @@ async function* logsOf(
 ): AsyncGenerator<StoredLog> {
   const { clock, logs } = node
   const wanted = topics === null ? null : new Set(topics)
-  const budget = new Budget(clock, 'console')
+  const budget = new TimeSlice(clock, 'console')
   for (const log of logs.list()) {
     if (wanted?.has(log.topic) !== false) yield log
     if (budget.isSpent()) await budget.yield()
@@ -90,7 +90,7 @@ export async function logCopies(
     const sizeBytes = log.offsetsAndSize?.sizeBytes ?? null
     copies.push({ topic, partition, logDir, sizeBytes, isFuture: false })
   }
-  for (const { topic, partition, logDir, sizeBytes } of node.logs.moves.futures()) {
+  for (const { topic, partition, logDir, sizeBytes } of node.logs.moves.futureLogs()) {
     if (sees(topic)) copies.push({ topic, partition, logDir, sizeBytes, isFuture: true })
   }
   return copies
@@ -106,7 +106,7 @@ export async function flushLogs(
   const work = async (): Promise<void> => {
     for await (const stored of queue) {
       // After a crash, a log that is not open yet may have records in the page cache.
-      const log = stored.isRecovered ? stored.opened : await stored.open()
+      const log = stored.isRecovered ? stored.openedLog : await stored.open()
       if (log === null) continue
       records += log.logEnd - log.durableEnd
       await log.flush()
@@ -143,7 +143,7 @@ function newestEpochs(log: PartitionLog): LogFacts['epochs'] {
 
 /** Null if the log is not open on this node. */
 export function logEnds({ logs }: LocalNode, topic: string, partition: number): LogEnds | null {
-  const log = logs.get(topic, partition)?.opened ?? null
+  const log = logs.get(topic, partition)?.openedLog ?? null
   if (log === null) return null
   try {
     return { logEnd: log.logEnd, highWatermark: log.highWatermark, durableEnd: log.durableEnd }

@@ -1,6 +1,6 @@
 /** Builds the answers of `reports.ts` from the node's parts, without what the visitor may not see. */
 import manifest from '../../package.json' with { type: 'json' }
-import { Budget, openFilesMax } from '../io/index.ts'
+import { TimeSlice, openFilesMax } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
@@ -163,7 +163,7 @@ export function seesEvent(visitor: Visitor | null, { event, fields }: NodeEvent)
 
 /** Encodes the items into chunks, one for each turn of the event loop. */
 export async function* inTurns(items: Iterable<string>, clock: Clock): AsyncGenerator<Buffer> {
-  const budget = new Budget(clock, 'background')
+  const budget = new TimeSlice(clock, 'background')
   let text = ''
   for (const item of items) {
     text += item

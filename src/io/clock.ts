@@ -31,7 +31,7 @@ export function sleep(clock: Pick<Clock, 'after'>, delayMs: number): Promise<voi
   return new Promise((resolve) => clock.after(delayMs, resolve))
 }
 
-/** {@link Clock.soon} as a promise. Long work yields through a `Budget` (turns.ts). */
+/** {@link Clock.soon} as a promise. Long work yields through a `Budget` (time-slices.ts). */
 export function nextTurn(clock: Pick<Clock, 'soon'>): Promise<void> {
   return new Promise((resolve) => clock.soon(resolve))
 }

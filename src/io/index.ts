@@ -58,8 +58,8 @@ export type {
   TlsVersion,
 } from './tls.ts'
 export type { LogFields, Metric, Metrics, Sample, Samples, Telemetry } from './telemetry.ts'
-export { Budget, Yielder, Turns } from './turns.ts'
-export type { TurnSource } from './turns.ts'
+export { TimeSlice, Yielder, TimeSliceScheduler } from './time-slices.ts'
+export type { TimeSliceSource } from './time-slices.ts'
 export type { Usage } from './usage.ts'
 export { aborted, pause, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {

@@ -3,7 +3,7 @@ export type { AppendedAtEnd } from './append-at-end.ts'
 export { PartitionHistories } from './histories.ts'
 export {
   authorizeTopicRef,
-  findLeader,
+  findLeaderEvenIfRestoring,
   findPartition,
   findLeaderAfterRecovery,
   findTopic,

@@ -57,7 +57,7 @@ export function findPartition(
   gate?: TopicAuthorizer,
   image = findTopic(node, topic),
 ): PartitionOrError | Promise<PartitionOrError> {
-  const found = findLeader(node, topic, index, gate, image)
+  const found = findLeaderEvenIfRestoring(node, topic, index, gate, image)
   return found instanceof Promise ? found.then(hideIfRestoring) : hideIfRestoring(found)
 }
 
@@ -67,7 +67,7 @@ export function hideIfRestoring(found: PartitionOrError): PartitionOrError {
 }
 
 /** As {@link findPartition}, but also finds a partition under restore, which followers must copy. */
-export function findLeader(
+export function findLeaderEvenIfRestoring(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
@@ -115,9 +115,9 @@ export function findWritableLeader(
   gate?: TopicAuthorizer,
   image?: TopicImage,
 ): PartitionOrError | Promise<PartitionOrError> {
-  const found = findLeader(node, topic, index, gate, image)
+  const found = findLeaderEvenIfRestoring(node, topic, index, gate, image)
   const pause = typeof found === 'number' || found instanceof Promise ? null : found.log.movePause
-  return pause?.then(() => findLeader(node, topic, index, gate)) ?? found
+  return pause?.then(() => findLeaderEvenIfRestoring(node, topic, index, gate)) ?? found
 }
 
 /** Calls `use` with the result of {@link findPartition}: at once, or when the log is open. */

@@ -127,7 +127,7 @@ export function isDiskFull({ code, cause }: LogError): boolean {
  * Thrown internally when a read finds corrupt bytes. The caller of the read gets a `corrupt` result
  * instead.
  */
-export class DamagedLog extends Error {
+export class CorruptLogError extends Error {
   override readonly name = 'DamagedLog'
 
   constructor(offset: number, position: number, problem: string) {

@@ -180,7 +180,7 @@ describe('a failed write', () => {
     expect(failures.map(([dir, error]) => [dir.path, dir.failure === error, error.code])).toEqual([
       [log.logDir, true, 'FAILED'],
     ])
-    expect([manager.get('t', 0), manager.get('u', 0)?.opened]).toEqual([null, other])
+    expect([manager.get('t', 0), manager.get('u', 0)?.openedLog]).toEqual([null, other])
     expect(other.append(batch(), EPOCH)).toMatchObject({ baseOffset: 1 })
     await other.flush()
     expect((await manager.openOrCreate('v', 0, freshUuid(), SMALL)).logDir).toBe(other.logDir)

@@ -21,7 +21,7 @@ import { OffsetIndex } from './segments/offset-index.ts'
 import { readPartitionMetadata, writePartitionMetadata } from './dirs/partition-metadata.ts'
 import { newProducerEntry } from './producers/producer-entry.ts'
 import { decodeSnapshot, encodeSnapshot } from './producers/producer-snapshot.ts'
-import { runReadsSync } from './disk/steps.ts'
+import { runReadsSync } from './disk/read-steps.ts'
 import {
   BY_COORDINATOR,
   batch,

@@ -5,11 +5,11 @@ export type { LogConfig } from './config.ts'
 export {
   EMBEDDED_IDENTITY,
   EMBEDDED_TOPIC,
-  LINEAGE_FILE,
+  BACKUP_STATE_FILE,
   LOG_INTERNALS,
   TRUNCATED_FILE,
-} from './embedded/inside.ts'
-export type { LogInternals } from './embedded/inside.ts'
+} from './embedded/internals.ts'
+export type { LogInternals } from './embedded/internals.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
 export {
   decodeSnapshot,
@@ -55,7 +55,7 @@ export {
 export { LogBuilder } from './restore/log-builder.ts'
 export type { LogSpec } from './restore/log-builder.ts'
 export {
-  BUILT_FILES,
+  RESTORED_LOG_DIR_FILES,
   finishLogDir,
   checkAllRestoredDirsPresent,
   checkNoUnfinishedRestore,

@@ -25,7 +25,7 @@ afterEach(() => void vi.restoreAllMocks())
 
 /** Every flush claims more than the log has. */
 function breakFlushes(): void {
-  vi.spyOn(LogEnds.prototype, 'flushTarget').mockReturnValue({ logEnd: 999, truncations: 0 })
+  vi.spyOn(LogEnds.prototype, 'flushTarget').mockReturnValue({ logEnd: 999, truncationCount: 0 })
 }
 
 describe('the offsets of a log', () => {
@@ -43,10 +43,13 @@ describe('the offsets of a log', () => {
 
   test.each<[string, (ends: LogEnds) => void]>([
     ['an append that lowers the log end', (ends) => ends.advanceLogEnd(7)],
-    ['a flush beyond the log end', (ends) => ends.advanceDurableEnd({ logEnd: 9, truncations: 0 })],
+    [
+      'a flush beyond the log end',
+      (ends) => ends.advanceDurableEnd({ logEnd: 9, truncationCount: 0 }),
+    ],
     [
       'a flush from another history',
-      (ends) => ends.advanceDurableEnd({ logEnd: 8, truncations: 1 }),
+      (ends) => ends.advanceDurableEnd({ logEnd: 8, truncationCount: 1 }),
     ],
     ['a recovery point above the durable end', (ends) => ends.advanceRecoveryPoint(5)],
     ['a high watermark above the log end', (ends) => ends.setHighWatermark(9)],

@@ -30,11 +30,11 @@ export function checkLogInvariants(log: LogState): void {
  * identity detects every change.
  */
 function fingerprintOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
-  const { logStart, highWatermark, durableEnd, logEnd, truncations } = ends
+  const { logStart, highWatermark, durableEnd, logEnd, truncationCount } = ends
   const offsets = [logStart, highWatermark, durableEnd, logEnd]
   return [
     ...offsets,
-    truncations,
+    truncationCount,
     segments,
     epochs.entries,
     producers.missingRanges,

@@ -6,7 +6,7 @@ import type { DirHealth } from './dirs/dir-health.ts'
 /** The log end offset that a flush covers, captured when the flush begins. */
 export interface FlushTarget {
   readonly logEnd: number
-  readonly truncations: number
+  readonly truncationCount: number
 }
 
 /**
@@ -33,7 +33,7 @@ export class LogEnds {
   #durableEnd = 0
   #highWatermark: number
   #logEnd: number
-  #truncations = 0
+  #truncationCount = 0
 
   /** The log counts as empty until {@link initFromRecovery}. */
   constructor(
@@ -75,8 +75,8 @@ export class LogEnds {
   }
 
   /** Counts truncations, so that a reader can tell that one happened while it waited. */
-  get truncations(): number {
-    return this.#truncations
+  get truncationCount(): number {
+    return this.#truncationCount
   }
 
   /**
@@ -98,17 +98,17 @@ export class LogEnds {
 
   /** Capture this before the fsync, which may not cover records that are appended while it runs. */
   flushTarget(): FlushTarget {
-    return { logEnd: this.#logEnd, truncations: this.#truncations }
+    return { logEnd: this.#logEnd, truncationCount: this.#truncationCount }
   }
 
   /**
    * Call it after the fsync. The log must not have been truncated since `flushTarget`, because the
    * target's offsets would then refer to other records.
    */
-  advanceDurableEnd({ logEnd, truncations }: FlushTarget): void {
-    if (truncations !== this.#truncations || logEnd > this.#logEnd) {
+  advanceDurableEnd({ logEnd, truncationCount }: FlushTarget): void {
+    if (truncationCount !== this.#truncationCount || logEnd > this.#logEnd) {
       throw this.failAssertion(
-        `count a flush up to ${logEnd} that began after ${truncations} truncations`,
+        `count a flush up to ${logEnd} that began after ${truncationCount} truncations`,
       )
     }
     this.#durableEnd = Math.max(this.#durableEnd, logEnd)
@@ -160,7 +160,7 @@ export class LogEnds {
    */
   truncateTo(logEnd: number): void {
     if (!(logEnd >= this.#logStart)) throw this.failAssertion(`truncate to ${logEnd}`)
-    this.#truncations += 1
+    this.#truncationCount += 1
     this.#logEnd = logEnd
     this.#durableEnd = Math.min(this.#durableEnd, logEnd)
     this.#recoveryPoint = Math.min(this.#recoveryPoint, logEnd)
@@ -182,7 +182,7 @@ export class LogEnds {
    */
   failAssertion(action: string): Error {
     return this.#health.failAssertion(
-      `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, ${this.#truncations} truncations`,
+      `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, ${this.#truncationCount} truncations`,
     )
   }
 }

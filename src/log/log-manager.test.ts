@@ -141,7 +141,7 @@ describe('the log manager', () => {
     await manager.close()
     const again = await open(path)
     for (const log of again.list()) {
-      expect([log.topicId === null, log.config, log.opened]).toEqual([false, SMALL, null])
+      expect([log.topicId === null, log.config, log.openedLog]).toEqual([false, SMALL, null])
     }
     expect(again.openFileCount).toBe(0)
     const log = await again.get('t', 1)?.open()

@@ -137,8 +137,8 @@ export class LogManager {
    * For the simulation tests. Throws AssertionError if an open log breaks a rule of invariants.ts.
    */
   checkInvariants(): void {
-    for (const { opened } of this.list()) opened?.checkInvariants()
-    for (const { opened } of this.#metadataLogs.values()) opened?.checkInvariants()
+    for (const { openedLog } of this.list()) openedLog?.checkInvariants()
+    for (const { openedLog } of this.#metadataLogs.values()) openedLog?.checkInvariants()
   }
 
   /** Null when this node has no such log, or its log dir is offline. */
@@ -152,7 +152,7 @@ export class LogManager {
 
   /** The open logs, without the metadata log. */
   *opened(): Generator<PartitionLog> {
-    for (const { opened } of this.list()) if (opened !== null) yield opened
+    for (const { openedLog } of this.list()) if (openedLog !== null) yield openedLog
   }
 
   /** The compacted logs whose last compaction has failed. */
@@ -311,15 +311,15 @@ export class LogManager {
   }
 
   #onDamage(name: string): void {
-    const log = this.#catalog.get(name)?.opened ?? null
+    const log = this.#catalog.get(name)?.openedLog ?? null
     if (log !== null) this.onDamage(log)
   }
 
   #onFailure(dir: LogDir, error: LogError): void {
     this.#catalog.dropDir(dir, error)
     this.moves.cancelMovesOfDir(dir)
-    for (const { parentDir, opened } of this.#metadataLogs.values()) {
-      if (parentDir === dir && opened !== null) rejectFlushWaiters(opened.state, error)
+    for (const { parentDir, openedLog } of this.#metadataLogs.values()) {
+      if (parentDir === dir && openedLog !== null) rejectFlushWaiters(openedLog.state, error)
     }
     this.#options.onDirFailure?.(dir, error)
   }

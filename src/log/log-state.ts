@@ -126,7 +126,7 @@ export interface LogEnv {
    * How many stale producers (whose last batch timestamp is older than the expiration time) a log
    * may keep in memory. This is the log's share of a node-wide limit.
    */
-  staleProducersKept(): number
+  staleProducersMax(): number
   /**
    * Asks the background flusher for a full flush: an fsync of the log's records, indexes, leader
    * epochs and producer snapshots, which advances the recovery point. Set `flushState.dirtySinceMs`
@@ -202,10 +202,10 @@ export function checkUsable(log: LogState): void {
  * count as changes.
  */
 export function watchChanges(log: LogState): IsUnchanged {
-  const { truncations } = log.ends
+  const { truncationCount } = log.ends
   return (segments = []) =>
     log.phase === 'open' &&
-    log.ends.truncations === truncations &&
+    log.ends.truncationCount === truncationCount &&
     !segments.some((segment) => segment.isRemoved)
 }
 
@@ -227,13 +227,13 @@ export function mayHaveGapsIn(log: LogState): boolean {
   return log.config.cleanupCompact || log.compaction.firstDirtyOffset !== null
 }
 
-export function producerTimeOf({ env }: LogState): ProducerExpiryContext {
+export function producerExpiryContextOf({ env }: LogState): ProducerExpiryContext {
   const { clock } = env
   return {
     monotonicMs: clock.monotonicMs(),
     wallMs: clock.wallMs(),
     expirationMs: env.producerExpirationMs(),
-    staleProducersMax: env.staleProducersKept(),
+    staleProducersMax: env.staleProducersMax(),
   }
 }
 

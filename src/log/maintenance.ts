@@ -4,7 +4,7 @@
  * serves), and closing. `partition-log.ts` has the operations that serve requests.
  *
  * If the log is paused for a move to another log dir, work that changes files waits until the log
- * resumes. Closing takes the log's lock in its exclusive mode, `end`. Functions reject with
+ * resumes. Closing takes the log's lock in the mode `exclusive`. Functions reject with
  * LogError.
  */
 import { compact } from './compaction/round.ts'
@@ -95,7 +95,7 @@ export function rejectFlushWaiters(log: LogState, error: LogError): void {
 export async function closeLog({ state: log }: PartitionLog): Promise<void> {
   if (log.phase !== 'open') return
   log.phase = 'closing'
-  await log.lock.run('end', async () => {
+  await log.lock.run('exclusive', async () => {
     try {
       if (log.env.health.failure === null) await flushForClose(log)
     } finally {
@@ -109,7 +109,7 @@ export async function closeLogWithoutFlush({ state: log }: PartitionLog): Promis
   const { journal, health, writer } = log.env
   log.phase = 'closed'
   rejectFlushWaiters(log, closedError(log.name))
-  await log.lock.run('end', () => {
+  await log.lock.run('exclusive', () => {
     journal?.forget(log)
     closeFiles(log)
     return health.awaitOrFailDir(writer.whenWritten())

@@ -10,7 +10,7 @@ import {
 } from './write/append.ts'
 import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
-import { deleteBefore, expiredEndOf, deleteRecordsBefore } from './write/drop-front.ts'
+import { deleteBefore, retentionDeletedEndOf, deleteRecordsBefore } from './write/log-start.ts'
 import { LogError } from './errors.ts'
 import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
@@ -40,10 +40,10 @@ import type {
 import { unflushedBytesOf, sizeOfLog } from './sealed-segments.ts'
 import { CoalescingTask } from './tasks/coalescing-task.ts'
 import { rollUnlessEmpty } from './write/roll.ts'
-import { restartOnTruncation, runReadsAsync } from './disk/steps.ts'
-import type { ReadSteps } from './disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from './disk/read-steps.ts'
+import type { ReadSteps } from './disk/read-steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
-import { syncStartAndEnd, truncateFullyAndStartAt, truncateEnd } from './write/truncate.ts'
+import { syncOpenedLog, truncateFullyAndStartAt, truncateEnd } from './write/truncate.ts'
 import { compactionStatus, planCompaction, compactionUpperBoundOf } from './compaction/plan.ts'
 import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 
@@ -236,7 +236,7 @@ export class PartitionLog {
    * Appends several non-idempotent batches as leader, with a single write. Appends only the leading
    * batches that fit into one segment, and returns their count (at least 1).
    */
-  appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
+  appendLeaderBatches(batches: readonly Buffer[], options: AppendOptions): number {
     return appendLeaderBatches(this.#writableState, batches, options)
   }
 
@@ -382,8 +382,8 @@ export class PartitionLog {
    * now if the log is empty, and a truncation that a killed process may have left in the page cache
    * only.
    */
-  syncStartAndEnd(): Promise<void> {
-    return this.whenUnpaused(syncStartAndEnd)
+  syncOpenedLog(): Promise<void> {
+    return this.whenUnpaused(syncOpenedLog)
   }
 
   /**
@@ -409,7 +409,7 @@ export class PartitionLog {
    * deleted by DeleteRecords.
    */
   get retentionDeletedEnd(): number {
-    return expiredEndOf(this.#state)
+    return retentionDeletedEndOf(this.#state)
   }
 
   /** Starts a new segment, unless the active one is empty. */
@@ -465,7 +465,7 @@ export class PartitionLog {
     producers.expire(lastSeenMsMin)
     // Evict stale producers (whose batch timestamps are past the expiration time) above this log's
     // limit. All logs of the node share one limit, so this log's share shrinks when logs are added.
-    producers.evictExcess(env.staleProducersKept())
+    producers.evictExcess(env.staleProducersMax())
   }
 
   // Only code in src/log calls the methods from here on.

@@ -4,8 +4,8 @@ import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
 import { countExpired } from './write/retain.ts'
 import { CoalescingTask } from './tasks/coalescing-task.ts'
-import { runReads, runReadsAsync, runReadsSync } from './disk/steps.ts'
-import type { ReadSteps } from './disk/steps.ts'
+import { runReads, runReadsAsync, runReadsSync } from './disk/read-steps.ts'
+import type { ReadSteps } from './disk/read-steps.ts'
 import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './logs.fixture.ts'
 
 const dir = temporaryDirectory()

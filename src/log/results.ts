@@ -78,7 +78,7 @@ export interface ReadOptions {
    * read-ahead. The read cache keeps the result of such a read, and counts it as a hit if at least
    * this many bytes are cached.
    */
-  readonly enoughBytes?: number | undefined
+  readonly neededNowBytes?: number | undefined
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
   readonly buffers?: BufferPool | undefined
 }

@@ -87,7 +87,7 @@ test('a lookup in a log with many leader epochs visits few of them', () => {
   const epochs = new LeaderEpochs(entries)
   const visited = new Set<(typeof entries)[number]>()
   watch(entries, ['epoch', 'startOffset'], visited)
-  expect([epochs.epochAt(5005), epochs.endAt(5005)]).toEqual([500, 5010])
+  expect([epochs.epochAt(5005), epochs.epochEndOffsetAt(5005)]).toEqual([500, 5010])
   expect(epochs.endOffsetFor(500, 10_000)).toEqual({ leaderEpoch: 500, endOffset: 5010 })
   expect(visited.size).toBeLessThan(VISITED_MAX)
 })

@@ -55,7 +55,7 @@ class SealedSegments {
    * The list of producer snapshot files when a flush last deleted the obsolete ones. The list is
    * copy-on-write, so the next flush skips that cleanup if the list is still the same object.
    */
-  prunedSnapshots: unknown = null
+  snapshotFilesAtLastCleanup: unknown = null
   readonly #sealed: readonly Segment[]
   #fullySyncedCount = 0
   /** A superset of the segments whose transaction index lists an aborted transaction. */

@@ -4,7 +4,7 @@ import type { BrokerAccess } from '../backup/service/index.ts'
 import { StoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
 import { ANONYMOUS } from '../security/index.ts'
-import { archiverHandlers, withDelegation } from '../server/index.ts'
+import { archiverHandlers, withImpersonation } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
 import { backupSettingsOf } from './config/backup-settings.ts'
 import { liesIn } from './config/node-config.ts'
@@ -74,7 +74,7 @@ async function openPrivatePort(
       listeners: [{ name: interBrokerName, host, port: 0 }],
       handlers: archiverHandlers,
       services: Object.create(broker, { authorizer: { value: null } }) as Broker,
-      middleware: (next) => withDelegation(next, { secret, authorizer: null, interBrokerName }),
+      middleware: (next) => withImpersonation(next, { secret, authorizer: null, interBrokerName }),
     },
     { deferUntilServing: true },
   )

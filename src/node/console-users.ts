@@ -1,9 +1,9 @@
-/** Connects the web console of a secured node to the brokers; see server/connections/delegated.ts. */
+/** Connects the web console of a secured node to the brokers; see server/connections/impersonation.ts. */
 import { present } from '../base/index.ts'
 import type { BrokerLink } from '../console/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import type { VisitorHandler } from '../http/index.ts'
-import { withDelegation } from '../server/index.ts'
+import { withImpersonation } from '../server/index.ts'
 import type { Broker, Endpoint } from '../server/index.ts'
 import { httpAddress } from './config/node-config.ts'
 import type { NodeCore } from './node-core.ts'
@@ -76,6 +76,6 @@ export class ConsoleUsers {
     const { authorizer, config } = this.#core
     const { interBrokerName } = config.listeners
     const routes: VisitorHandler = (...call) => this.#routes(...call)
-    return (next) => withDelegation(next, { ...proof, authorizer, interBrokerName, routes })
+    return (next) => withImpersonation(next, { ...proof, authorizer, interBrokerName, routes })
   }
 }

@@ -244,8 +244,8 @@ function makeBroker(
   const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
   core.teardown.push(() => deadLetterProducer.close())
   core.teardown.push(() => shares.close())
-  const summaryPool = openSummaryPool(io)
-  core.teardown.push(() => summaryPool?.close())
+  const batchScanPool = openSummaryPool(io)
+  core.teardown.push(() => batchScanPool?.close())
   const { tls, sasl } = core.security
   return {
     io,
@@ -262,7 +262,7 @@ function makeBroker(
     quotas: core.quotas,
     authorizer: core.authorizer,
     servedApis: handlers,
-    checkSecurity:
+    validateSecurityConfigs:
       tls.isUsed || sasl.isUsed
         ? async (changes) => sasl.check(changes) ?? tls.check(changes)
         : null,
@@ -270,7 +270,7 @@ function makeBroker(
     isShuttingDown: () => lifecycle.isLeaving,
     logs,
     readCache,
-    summaryPool,
+    batchScanPool,
     partitions,
     fetchSessions: new FetchSessions(
       config.settings.get('max.incremental.fetch.session.cache.slots'),
@@ -281,7 +281,7 @@ function makeBroker(
     transactionVerifier,
     markerWriter,
     shares,
-    shareStates,
+    shareStateClient: shareStates,
     isUnreachable: (brokerId) => watch.isLost(brokerId),
     wasRecentlyFenced: (brokerId) => watch.hasJustLeft(brokerId),
   }

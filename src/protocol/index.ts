@@ -10,7 +10,7 @@ export {
 } from './frame.ts'
 export type {
   OutgoingRequest,
-  Refusal,
+  UndecodableRequest,
   RequestFrame,
   RequestFrameHeader,
   ResponseFrame,

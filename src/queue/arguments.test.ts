@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ADD_OPTIONS, checkOptions, QUEUE_OPTIONS, WORK_OPTIONS } from './arguments.ts'
 import { QueueError } from './errors.ts'
-import { layoutOf, queuesAmong } from './storage/layout.ts'
+import { layoutOf, findQueueNames } from './storage/layout.ts'
 
 const RULES = { ...QUEUE_OPTIONS, ...ADD_OPTIONS, ...WORK_OPTIONS }
 const login = { mechanism: 'PLAIN', username: 'alice', password: 'secret' }
@@ -73,5 +73,5 @@ it('a queue name is rejected if its topics could collide with those of another q
   }
   // The dead letters of 'delayed' and the delayed jobs of 'dlq' would both be in 'dlq.delayed'.
   expect(() => layoutOf('dlq')).toThrow(/^Cannot name a queue/)
-  expect(queuesAmong([...Object.values(layoutOf('a.b-c')), 'd', 'dlq.d'])).toEqual(['a.b-c'])
+  expect(findQueueNames([...Object.values(layoutOf('a.b-c')), 'd', 'dlq.d'])).toEqual(['a.b-c'])
 })

@@ -2,7 +2,7 @@
  * Validates the application's arguments. An unknown option is rejected, because a misspelt one
  * could lose or repeat jobs.
  */
-import { CONNECTION_OPTIONS, isText, ofType, whole } from '../client/options/index.ts'
+import { CONNECTION_OPTIONS, isText, ofType, integerBetween } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
 import type { AddOptions, CloseOptions, QueueOptions, Timing, WorkOptions } from './api.ts'
 import { QueueError } from './errors.ts'
@@ -12,11 +12,11 @@ const YEAR_MS = 366 * 86_400_000
 
 export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   ...CONNECTION_OPTIONS,
-  topic: { wanted: 'the name of a topic', allows: isText },
+  topic: { expected: 'the name of a topic', allows: isText },
   allowRetention: ofType('boolean'),
-  partitions: whole(1, 1_000),
+  partitions: integerBetween(1, 1_000),
   codec: {
-    wanted: 'an object with the functions encode and decode',
+    expected: 'an object with the functions encode and decode',
     allows: (value) => {
       const { encode, decode } = Object(value) as Record<string, unknown>
       return typeof encode === 'function' && typeof decode === 'function'
@@ -28,7 +28,7 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
 
 export const JOB_ID = textRule(ID_LENGTH_MAX)
 export const JOB_STATE: Rule = {
-  wanted: "'waiting' or 'delayed'",
+  expected: "'waiting' or 'delayed'",
   allows: (value) => value === 'waiting' || value === 'delayed',
 }
 export const SCHEDULE_NAME = textRule(200)
@@ -36,40 +36,41 @@ export const SCHEDULE_NAME = textRule(200)
 export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
   cron: textRule(1_000),
   timeZone: textRule(100),
-  everyMs: whole(1_000, 10 * YEAR_MS),
+  everyMs: integerBetween(1_000, 10 * YEAR_MS),
 }
 
 export const ADD_OPTIONS: Rules<AddOptions> = {
   id: JOB_ID,
-  uniqueForMs: whole(1, 10 * YEAR_MS),
+  uniqueForMs: integerBetween(1, 10 * YEAR_MS),
   // Negative values are allowed: a caller gets one from `dueMs - Date.now()` when the job is
   // overdue.
   delayMs: {
-    wanted: 'a number of milliseconds, up to ten years',
+    expected: 'a number of milliseconds, up to ten years',
     allows: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
   },
   signal: {
-    wanted: 'an AbortSignal',
+    expected: 'an AbortSignal',
     allows: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
   },
 }
 
 export const WORK_OPTIONS: Rules<WorkOptions> = {
-  concurrency: whole(1, 1_000),
-  attempts: whole(1, 1_000),
-  pauseMs: whole(0, YEAR_MS),
-  timeoutMs: whole(1, YEAR_MS),
+  concurrency: integerBetween(1, 1_000),
+  attempts: integerBetween(1, 1_000),
+  pauseMs: integerBetween(0, YEAR_MS),
+  timeoutMs: integerBetween(1, YEAR_MS),
   rateLimit: {
-    wanted: 'an object with the whole numbers jobs, from 1 to 1000000, and perMs, from 1',
+    expected: 'an object with the whole numbers jobs, from 1 to 1000000, and perMs, from 1',
     allows: (value) => {
       const { jobs, perMs, ...unknownOptions } = Object(value) as Record<string, unknown>
-      const isValid = whole(1, 1_000_000).allows(jobs) && whole(1, YEAR_MS).allows(perMs)
+      const isValid =
+        integerBetween(1, 1_000_000).allows(jobs) && integerBetween(1, YEAR_MS).allows(perMs)
       return isValid && Object.keys(unknownOptions).length === 0
     },
   },
 }
 
-export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: whole(0, YEAR_MS) }
+export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: integerBetween(0, YEAR_MS) }
 
 /**
  * Throws QueueError for an unknown or invalid option. The message begins with "Cannot <action>",
@@ -77,24 +78,26 @@ export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: whole(0, YEAR_MS)
  */
 export function checkOptions(action: string, options: unknown, rules: Rules<object>): void {
   if (typeof options !== 'object' || options === null) {
-    throw invalid(`Cannot ${action}: its options must be an object`)
+    throw invalidArgumentError(`Cannot ${action}: its options must be an object`)
   }
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(rules, key)) {
       const allowedKeys = Object.keys(rules).join(', ')
-      throw invalid(`Cannot ${action} with the option '${key}': allowed are ${allowedKeys}`)
+      throw invalidArgumentError(
+        `Cannot ${action} with the option '${key}': allowed are ${allowedKeys}`,
+      )
     }
     const rule = (rules as Record<string, Rule>)[key]
     if (value === undefined || rule?.allows(value)) continue
     const description = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`
-    throw invalid(`Cannot ${action} with ${description}: wanted ${rule?.wanted}`)
+    throw invalidArgumentError(`Cannot ${action} with ${description}: wanted ${rule?.expected}`)
   }
 }
 
 /** Throws QueueError. */
 export function checkArgument(action: string, name: string, value: unknown, rule: Rule): void {
   if (!rule.allows(value))
-    throw invalid(`Cannot ${action} with this ${name}: wanted ${rule.wanted}`)
+    throw invalidArgumentError(`Cannot ${action} with this ${name}: wanted ${rule.expected}`)
 }
 
 /**
@@ -103,12 +106,12 @@ export function checkArgument(action: string, name: string, value: unknown, rule
  */
 function textRule(lengthMax: number): Rule {
   return {
-    wanted: `a text of 1 to ${lengthMax} characters`,
+    expected: `a text of 1 to ${lengthMax} characters`,
     allows: (value) =>
       isText(value) && String(value).length <= lengthMax && !/\p{Surrogate}/u.test(String(value)),
   }
 }
 
-export function invalid(message: string, cause?: unknown): QueueError {
+export function invalidArgumentError(message: string, cause?: unknown): QueueError {
   return new QueueError('INVALID_ARGUMENT', message, { cause })
 }

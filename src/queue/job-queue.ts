@@ -24,7 +24,7 @@ import {
   checkArgument,
   checkOptions,
   CLOSE_OPTIONS,
-  invalid,
+  invalidArgumentError,
   JOB_ID,
   JOB_STATE,
   SCHEDULE_NAME,
@@ -32,7 +32,7 @@ import {
 } from './arguments.ts'
 import { plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
-import { asQueueError } from './explain.ts'
+import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { newDedupClaim, newJob } from './storage/job-record.ts'
@@ -100,7 +100,7 @@ export class JobQueue<T> implements Queue<T> {
     try {
       const layout = layoutOf(name)
       if (options.topic !== undefined && topicsOf(layout).includes(options.topic)) {
-        throw invalid(
+        throw invalidArgumentError(
           `Cannot give queue '${name}' the topic '${options.topic}': that is the name of one of its own. Give the queue another name`,
         )
       }
@@ -124,7 +124,7 @@ export class JobQueue<T> implements Queue<T> {
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
     if (options?.id === undefined && options?.uniqueForMs !== undefined) {
-      throw invalid(`Cannot ${action} with uniqueForMs: that needs the option id`)
+      throw invalidArgumentError(`Cannot ${action} with uniqueForMs: that needs the option id`)
     }
     const id = options?.id ?? `${this.#idPrefix}.${++this.#addedCount}`
     try {
@@ -142,7 +142,8 @@ export class JobQueue<T> implements Queue<T> {
   work(handler: Handler<T>, options: WorkOptions = {}): void {
     const action = `work on queue '${this.name}'`
     if (this.#isClosing) throw closed(action)
-    if (typeof handler !== 'function') throw invalid(`Cannot ${action}: wanted a function`)
+    if (typeof handler !== 'function')
+      throw invalidArgumentError(`Cannot ${action}: wanted a function`)
     checkOptions(action, options, WORK_OPTIONS)
     const { concurrency = 1, attempts = 10, pauseMs = 1_000, timeoutMs = 300_000 } = options
     const queue = this.#options
@@ -252,7 +253,7 @@ export class JobQueue<T> implements Queue<T> {
     const { client } = this.#store
     const isClosed = this.closed.then(() => true)
     if (await within(client.io.clock, timeoutMs, isClosed)) return
-    for (const worker of this.#workers) worker.handBack()
+    for (const worker of this.#workers) worker.requeueRunningJobs()
     if (await within(client.io.clock, REQUEUE_TIMEOUT_MS, isClosed)) return
     void this.#sharedState.close(0)
     void client.end()
@@ -282,15 +283,15 @@ export class JobQueue<T> implements Queue<T> {
   async #addDeduplicated(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
     const { entropy, clock } = this.#store.client.io
     const claimed = { ...job, claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
-    await this.#sharedState.prepareClaims()
+    await this.#sharedState.prepareDeduplication()
     await this.#store.add(claimed, signal)
-    await this.#sharedState.claim(claimed)
+    await this.#sharedState.recordDedupClaim(claimed)
   }
 
   #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
     return this.#call(`${operation} dead letters of`, async (action) => {
       if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
-        throw invalid(`Cannot ${action}: wanted an array of ids, or nothing for all`)
+        throw invalidArgumentError(`Cannot ${action}: wanted an array of ids, or nothing for all`)
       }
       const selection = { ids: ids === undefined ? null : [...ids] }
       // Serialize the calls here too, because ACLs may deny access to the distributed lock in the
@@ -327,13 +328,13 @@ export class JobQueue<T> implements Queue<T> {
     try {
       encoded = this.#codec.encode(value)
     } catch (error) {
-      throw invalid(`Cannot ${action}: ${describeFailure(error).error}`, error)
+      throw invalidArgumentError(`Cannot ${action}: ${describeFailure(error).error}`, error)
     }
     if (typeof encoded === 'string') return Buffer.from(encoded)
     if (ArrayBuffer.isView(encoded)) {
       return Buffer.from(new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength))
     }
-    throw invalid(
+    throw invalidArgumentError(
       `Cannot ${action}: its value is encoded as ${typeof encoded}, not as text or bytes`,
     )
   }

@@ -1,7 +1,10 @@
 /** Runs this node's replicas: leads or follows each partition, and maintains its ISR. */
 export { PendingAcks } from './requests/acks.ts'
 export type { PendingAck } from './requests/acks.ts'
-export { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from './leader/exposure.ts'
+export {
+  countRecordsLostOnPowerLoss,
+  countRecordsOnFewerDisks,
+} from './leader/unflushed-records.ts'
 export { FetchSessions } from './requests/fetch-session.ts'
 export type { FetchPlan } from './requests/fetch-session.ts'
 export type { FetchTarget } from './requests/session-partitions.ts'

@@ -33,7 +33,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   check(partition, hasNoCommittedWaiter, 'an append still waits although it is committed')
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
-  for (const { nodeId, ackedEnd, idleSessionTimes } of state.rawFollowers) {
+  for (const { nodeId, ackedEnd, idleSessionTimes } of state.followersWithoutRefresh) {
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')
     const isMemberWithoutFetch = ackedEnd < 0 && isr.committed.includes(nodeId)

@@ -5,7 +5,7 @@
  */
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
-import type { Telemetry, Turns } from '../io/index.ts'
+import type { Telemetry, TimeSliceScheduler } from '../io/index.ts'
 import { isDiskFull, LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
@@ -28,7 +28,7 @@ interface PartitionOwner {
   /**
    * A FIFO task queue that is shared with log deletions, so that opens and deletions stay ordered.
    */
-  readonly logTaskQueue: Turns
+  readonly logTaskQueue: TimeSliceScheduler
   isOpen(topicId: Uuid, index: number): boolean
   addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
   onDiskFull(topicId: Uuid, index: number): void
@@ -148,7 +148,7 @@ export class ReplicaOpener {
    */
   #hasRecordsAboveHighWatermark(topic: string, index: number): boolean {
     try {
-      const log = this.#env.logs.get(topic, index)?.opened ?? null
+      const log = this.#env.logs.get(topic, index)?.openedLog ?? null
       return log !== null && log.highWatermark < log.logEnd
     } catch (error) {
       ignoreLogError(error)

@@ -107,7 +107,7 @@ describe('a partition', () => {
   test('neither commits nor replicates buffered appends before they reach the page cache', async () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
     const { log } = partition
-    vi.spyOn(log.state.env.writer.budget, 'fitsInReserve').mockReturnValue(true)
+    vi.spyOn(log.state.env.writer.writeAdmission, 'isCoveredByReserve').mockReturnValue(true)
     partition.append(batchOf('a'), 1)
     await log.advanceAckableOffset()
     partition.append(batchOf('b'), 1)
@@ -233,7 +233,7 @@ describe('a partition', () => {
     const { telemetry } = io
     const options = { leaderId: 2, leaderEpoch: 5, telemetry }
     partition.makeFollower(options, partition.policy, () => {})
-    await partition.follower?.pendingWork
+    await partition.follower?.pendingLogOperation
     expect(partition.log.latestEpoch).toBe(3)
   })
 
@@ -250,7 +250,7 @@ describe('a partition', () => {
     const { telemetry } = io
     const options = { leaderId: 2, leaderEpoch: 4, telemetry }
     partition.makeFollower(options, policy, () => {})
-    await partition.follower?.pendingWork
+    await partition.follower?.pendingLogOperation
     isFull = true
     const diverged = { errorCode: 0, records: null, highWatermark: 1, logStartOffset: 0 }
     partition.follower?.applyResponse(

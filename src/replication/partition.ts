@@ -69,7 +69,7 @@ export class Partition {
   #startNextRole: (() => void) | null = null
   /** Resolves when the truncation has finished and the next role has started. */
   #truncation: Promise<void> | null = null
-  /** Set while this node is elected but must verify its log first: see {@link awaitVetting}. */
+  /** Set while this node is elected but must verify its log first: see {@link enterVetting}. */
   #vetting: PromiseWithResolvers<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
@@ -172,7 +172,7 @@ export class Partition {
    * flush, so that wait has no timeout.
    */
   awaitRecovery(clock: Clock): Promise<void> | null {
-    const recovery = this.#leader?.recovery ?? null
+    const recovery = this.#leader?.highWatermarkRecovery ?? null
     if (recovery === null || this.#leader?.state.followers.length === 0) return recovery
     const waitMs = this.#recoveryDeadlineMs - clock.monotonicMs()
     if (waitMs <= 0) return null
@@ -275,7 +275,7 @@ export class Partition {
    * without a role during vetting, in which this log is compared with those of the other replicas
    * (see `vetting/`).
    */
-  awaitVetting(leaderEpoch: number, policy: TopicPolicy): void {
+  enterVetting(leaderEpoch: number, policy: TopicPolicy): void {
     this.#applyPolicy(policy)
     this.becomeLeaderless(leaderEpoch)
     this.#vetting ??= Promise.withResolvers()
@@ -338,7 +338,7 @@ export class Partition {
     this.#vetting = null
     leader?.resign(leadsNextEpoch)
     follower?.stop()
-    return follower?.pendingWork ?? null
+    return follower?.pendingLogOperation ?? null
   }
 
   /** Appends one validated batch as leader. */

@@ -5,7 +5,7 @@
  */
 import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
-import { Budget, Turns } from '../io/index.ts'
+import { TimeSlice, TimeSliceScheduler } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { Probation } from '../liveness/index.ts'
 import type { FailureDetector } from '../liveness/index.ts'
@@ -53,7 +53,7 @@ import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
 import type { FetchTarget } from './requests/session-partitions.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
-import { answerProbe } from './vetting/probes.ts'
+import { respondToProbe } from './vetting/probes.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
 
 /**
@@ -118,9 +118,9 @@ export class Partitions {
   /** The time of each broker's last replica fetch, for any partition. */
   readonly #lastFetchMsByBroker = new Map<number, number>()
   /** Runs the opens and deletions of logs in FIFO order, a few per event loop iteration. */
-  readonly #logTaskQueue: Turns
+  readonly #logTaskQueue: TimeSliceScheduler
   /** A separate queue for metadata changes, which must not wait behind thousands of opens. */
-  readonly #metadataTaskQueue: Turns
+  readonly #metadataTaskQueue: TimeSliceScheduler
   /** Open partitions whose metadata change is still queued in {@link #metadataTaskQueue}. */
   readonly #stalePartitions = new Set<Partition>()
   /** How many partitions the latest metadata delta has affected so far. */
@@ -131,8 +131,8 @@ export class Partitions {
   constructor(options: PartitionsOptions) {
     const { nodeId, clock, telemetry, detector } = options
     this.#options = options
-    this.#logTaskQueue = new Turns(clock, 'urgent')
-    this.#metadataTaskQueue = new Turns(clock, 'urgent')
+    this.#logTaskQueue = new TimeSliceScheduler(clock, 'urgent')
+    this.#metadataTaskQueue = new TimeSliceScheduler(clock, 'urgent')
     this.#fetchers = new Fetchers({
       nodeId,
       clock,
@@ -287,7 +287,7 @@ export class Partitions {
   answerLogEndProbe(probe: FetchTarget): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
     const partition = this.getIfFollower(topicId, name, index)
-    if (partition?.isUsable === true) return answerProbe(partition, probe)
+    if (partition?.isUsable === true) return respondToProbe(partition, probe)
     const topic = this.#options.image().topics.byId(topicId)
     const isOffline =
       topic === undefined ||
@@ -426,7 +426,7 @@ export class Partitions {
 
   async #checkAll(): Promise<void> {
     this.#opener.startAllIfStalled()
-    const timeSlice = new Budget(this.#options.clock, 'background')
+    const timeSlice = new TimeSlice(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
       for (const { index } of partitions) {
         if (timeSlice.isSpent()) await timeSlice.yield()
@@ -571,7 +571,7 @@ export class Partitions {
     if (leader === nodeId) {
       if (this.#vetting.mayLead(partition, image))
         partition.makeLeader(image, policy, this.#leaderEnv)
-      else partition.awaitVetting(leaderEpoch, policy)
+      else partition.enterVetting(leaderEpoch, policy)
     } else if (leader < 0) partition.becomeLeaderless(leaderEpoch)
     else {
       // An unclean election means that the loss of the missing records was accepted.

@@ -87,7 +87,7 @@ export class ReplicaDirectories {
   reportMoves({ topics, features }: MetadataImage): void {
     const { logs, nodeId } = this.#env
     logs.moves.onMoved = (log) => this.#onLogMoved(log)
-    for (const log of logs.moves.unconfirmed()) this.#onLogMoved(log)
+    for (const log of logs.moves.logsAwaitingControllerAck()) this.#onLogMoved(log)
     if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     // The target log dir of an unreported move may have failed since startup checked for replicas
     // whose logs are missing.

@@ -141,7 +141,7 @@ export class FrameReader {
       const wanted = this.#isExpected ? this.#frameLength : Math.max(frame.length * growth, needed)
       const grown = this.#allocate(Math.min(this.#frameLength, wanted, needed + this.spareBytesMax))
       frame.copy(grown, 0, 0, this.#frameBytes)
-      this.#buffers?.give(frame)
+      this.#buffers?.release(frame)
       frame = this.#frame = grown
     }
     chunk.copy(frame, this.#frameBytes, position, position + take)

@@ -414,7 +414,7 @@ export class NodeConnection {
         waiting.reject(new RpcError('BAD_RESPONSE', (error as Error).message, error))
         throw error
       }
-      if (waiting.isTransient) this.#options.buffers?.give(frame)
+      if (waiting.isTransient) this.#options.buffers?.release(frame)
     } catch (error) {
       this.#fail(new RpcError('BAD_RESPONSE', (error as Error).message, error))
     }

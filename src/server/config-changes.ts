@@ -18,15 +18,15 @@ import { withCordonValidation } from './cordon-change.ts'
 import type { RequestContext } from './handler.ts'
 import { inRequestOrder, resourceKeyOf } from './resource-order.ts'
 import type { NodeServices } from './services.ts'
-import { forwardWithSecurityCheck } from './tls/checked-change.ts'
-import type { ConfigChange } from './tls/checked-change.ts'
+import { forwardWithSecurityCheck } from './tls/config-validation.ts'
+import type { ConfigChangeOperations } from './tls/config-validation.ts'
 
 interface Resource {
   readonly resourceType: number
   readonly resourceName: string
 }
 
-type Response = Awaited<ReturnType<ConfigChange<Resource>['forwardToController']>>
+type Response = Awaited<ReturnType<ConfigChangeOperations<Resource>['forwardToController']>>
 
 /**
  * The protocol allows an error message with error code NONE, but Sarama before 1.46.3 treats any
@@ -47,7 +47,7 @@ export function acceptsWarnings(
 export async function changeConfigs<R extends Resource>(
   services: NodeServices,
   request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
-  change: ConfigChange<R> & { readonly addsWarnings: boolean },
+  change: ConfigChangeOperations<R> & { readonly addsWarnings: boolean },
 ): Promise<Response> {
   const { forwardable, errorResponses } = splitOffOtherBrokers(request.resources, services.nodeId)
   const warnings = new Map(
@@ -78,7 +78,7 @@ export async function changeConfigs<R extends Resource>(
 function warningFor<R extends Resource>(
   services: NodeServices,
   resource: R,
-  change: ConfigChange<R>,
+  change: ConfigChangeOperations<R>,
 ): string | null {
   const { resourceType, resourceName } = resource
   const { BROKER, TOPIC } = configResourceTypes

@@ -8,8 +8,8 @@ import { errorFields } from '../controller/index.ts'
 import { sleep } from '../io/index.ts'
 import { BrokerSettings, configResourceTypes, CORDONED_LOG_DIRS } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import type { Cordon, NodeServices } from './services.ts'
-import type { ConfigChange } from './tls/checked-change.ts'
+import type { LogDirCordon, NodeServices } from './services.ts'
+import type { ConfigChangeOperations } from './tls/config-validation.ts'
 
 interface ConfigResource {
   readonly resourceType: number
@@ -25,8 +25,8 @@ const WAIT_MS_MAX = 10_000
  */
 export function withCordonValidation<R extends ConfigResource>(
   services: NodeServices,
-  change: ConfigChange<R>,
-): ConfigChange<R> {
+  change: ConfigChangeOperations<R>,
+): ConfigChangeOperations<R> {
   const { nodeId, cordon } = services
   if (cordon === undefined) return change
   const isThisBroker = ({ resourceType, resourceName }: ConfigResource): boolean =>
@@ -37,7 +37,7 @@ export function withCordonValidation<R extends ConfigResource>(
     ...errorFields({ code, message }),
   })
 
-  const forwardToController: ConfigChange<R>['forwardToController'] = async (
+  const forwardToController: ConfigChangeOperations<R>['forwardToController'] = async (
     resources,
     validateOnly,
   ) => {
@@ -69,7 +69,7 @@ export function withCordonValidation<R extends ConfigResource>(
   return { ...change, forwardToController }
 }
 
-function validateCordonedDirs(cordon: Cordon, value: string): string | null {
+function validateCordonedDirs(cordon: LogDirCordon, value: string): string | null {
   const problem = cordon.validate(new BrokerSettings(new Map([[CORDONED_LOG_DIRS, value]])))
   return problem && `Cannot set ${CORDONED_LOG_DIRS}: ${problem}`
 }
@@ -80,7 +80,7 @@ function validateCordonedDirs(cordon: Cordon, value: string): string | null {
  */
 async function waitForController(
   services: NodeServices,
-  cordon: Cordon,
+  cordon: LogDirCordon,
   value: string | null,
 ): Promise<boolean> {
   const { clock } = services.io

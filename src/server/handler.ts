@@ -3,7 +3,7 @@
  * authorization in front of a handler.
  */
 import type { VisitorHandler } from '../http/index.ts'
-import type { TurnSource } from '../io/index.ts'
+import type { TimeSliceSource } from '../io/index.ts'
 import { errorMessage } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
 import type { Session } from '../security/index.ts'
@@ -28,7 +28,7 @@ export interface RequestOrigin {
    */
   readonly identifyCaller: (caller: CallerKind) => void
   /** The scheduler through which a long-running request yields to the event loop. */
-  readonly turns: TurnSource
+  readonly scheduler: TimeSliceSource
   /** Charges the response's large buffers to the node's memory limit for requests and responses. */
   readonly memory: ResponseMemory
   /**

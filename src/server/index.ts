@@ -9,13 +9,13 @@ export { readCacheMemoryOf } from './admission/response-memory.ts'
 export { KafkaServer } from './kafka-server.ts'
 export type { OpenEndpoint } from './kafka-server.ts'
 export type { Endpoint } from './kafka-server.ts'
-export { withDelegation } from './connections/delegated.ts'
+export { withImpersonation } from './connections/impersonation.ts'
 export { hasNotControllerError } from './not-controller.ts'
 export { ProducerIds } from './producer-ids.ts'
 export type { ProducerIdBlock } from './producer-ids.ts'
 export type {
   Broker,
-  Cordon,
+  LogDirCordon,
   ListenerAddress,
   NodeServices,
   QuorumAdmin,

@@ -255,14 +255,14 @@ export class KafkaServer {
         return (frame, request) =>
           dispatch.start(frame, {
             session: client.session,
-            turns: client.turns,
+            scheduler: client.scheduler,
             identifyCaller,
             onDisconnect,
             memory: request.memory,
             order: request,
             // No throttling before authentication, or all authenticating clients would share the
             // quota of the user ANONYMOUS.
-            throttle: client.isLoggingIn ? null : client.throttle,
+            throttle: client.isAuthenticating ? null : client.throttle,
             unsupportedLog,
             refusedWrites: this.refusedWrites,
           })

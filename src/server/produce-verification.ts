@@ -14,7 +14,7 @@ import type { Partition } from '../replication/index.ts'
 import type { Decoded } from '../wire/index.ts'
 import type { RequestContext } from './handler.ts'
 import type { Broker } from './services.ts'
-import { downgradeTransactionAbortable } from './old-clients.ts'
+import { downgradeTransactionAbortable } from './error-downgrades.ts'
 
 /**
  * From this version on, the leader adds the partition to the transaction itself (transaction
@@ -39,12 +39,12 @@ export async function verifyProduce(
   broker: Broker,
   transactionalId: string,
   topicData: Decoded<typeof ProduceRequest>['topicData'],
-  { apiVersion, turns, authorizeTopic }: RequestContext,
+  { apiVersion, scheduler, authorizeTopic }: RequestContext,
   append: (check: TransactionCheck) => Promise<void>,
 ): Promise<void> {
   let producer: TransactionalProducer = { transactionalId, producerId: -1, producerEpoch: -1 }
   const partitions = new Set<Partition>()
-  const yielder = new Yielder(turns)
+  const yielder = new Yielder(scheduler)
   for (const { name, topicId, partitionData } of topicData) {
     await yielder.map(partitionData, async ({ index, records }) => {
       if (records === null || records.length < BATCH_HEADER_SIZE) return

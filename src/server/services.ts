@@ -61,7 +61,7 @@ export interface ListenerAddress {
 }
 
 /** The log dirs of this broker that take no new replicas (KIP-1066). */
-export interface Cordon {
+export interface LogDirCordon {
   /**
    * Returns an error message if `cordoned.log.dirs` in these settings is invalid, otherwise null.
    */
@@ -92,11 +92,11 @@ export interface NodeServices {
    * Only on a broker with TLS or SASL. Validates changes to dynamic configs; a null value deletes
    * the key. Resolves with an error message, or with null if they are valid.
    */
-  readonly checkSecurity?:
+  readonly validateSecurityConfigs?:
     | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
     | null
   /** Only on a broker. */
-  readonly cordon?: Cordon
+  readonly cordon?: LogDirCordon
   /** Only on a broker: true during its controlled shutdown. */
   readonly isShuttingDown?: () => boolean
   /** The APIs served on the listeners that use these services. */
@@ -125,7 +125,7 @@ export interface Broker extends NodeServices {
   readonly logs: LogManager
   readonly readCache: ReadCache
   /** Worker threads that decompress and scan produced batches. */
-  readonly summaryPool: JobPool | null
+  readonly batchScanPool: JobPool | null
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions
   /** Remembers the idempotent producers' batches that this broker has recently rejected. */
@@ -142,7 +142,7 @@ export interface Broker extends NodeServices {
   /** Manages the share-partitions (KIP-932) that this broker leads. */
   readonly shares: ShareLeader
   /** The client of the share coordinator, which may run on any broker. */
-  readonly shareStates: ShareStateCalls
+  readonly shareStateClient: ShareStateCalls
   /**
    * True if our connection to the broker has just broken. Metadata and FindCoordinator responses
    * then do not direct clients to it, even if the metadata still lists it as alive.

@@ -24,7 +24,7 @@ const STRING_TOO_LONG = `Cannot take a string that is not UTF-8, and has more th
  * @param reader the reader that decoded `request`
  */
 export function validateRequest(api: Api, request: unknown, reader: Reader): unknown {
-  if (!reader.hasCutString) return null
+  if (!reader.hasTruncatedString) return null
   if (api.key === ProduceApi.key && (request as Decoded<typeof ProduceRequest>).acks === 0) {
     throw new WireError(STRING_TOO_LONG)
   }

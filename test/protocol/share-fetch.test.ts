@@ -158,7 +158,7 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       const held: Buffer[] = []
       const caller = {
         onDisconnect: () => () => {},
-        turns: { hasTimeLeft: () => true, wait: () => {} },
+        scheduler: { hasTimeLeft: () => true, wait: () => {} },
         memory: {
           reserveForRead: () => Infinity,
           reserveFirstBatch: async () => {},

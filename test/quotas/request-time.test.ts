@@ -1,7 +1,7 @@
 /** Simulated requests take no time, so here a handler moves the clock by hand. */
 import { expect, test } from 'vitest'
 import { MetricRegistry, Yielder } from '../../src/io/index.ts'
-import type { Clock, TurnSource } from '../../src/io/index.ts'
+import type { Clock, TimeSliceSource } from '../../src/io/index.ts'
 import * as m from '../../src/protocol/index.ts'
 import { anonymousSession } from '../../src/security/index.ts'
 import { Admission } from '../../src/server/admission/admission.ts'
@@ -27,8 +27,8 @@ const session = anonymousSession('PLAINTEXT', '127.0.0.1')
 async function serve(work: (yielder: Yielder) => unknown, version = 1) {
   const handler = defineHandler(m.ListGroupsApi, {
     authorize: allowEveryone,
-    async handle(_broker, _request, { turns }) {
-      await work(new Yielder(turns))
+    async handle(_broker, _request, { scheduler }) {
+      await work(new Yielder(scheduler))
       return { errorCode: 0, groups: [] }
     },
   })
@@ -42,13 +42,16 @@ async function serve(work: (yielder: Yielder) => unknown, version = 1) {
     ledger,
   )
   const throttle = new Throttle(clock, () => {})
-  const turns: TurnSource = { hasTimeLeft: () => true, wait: (resume) => void setImmediate(resume) }
+  const scheduler: TimeSliceSource = {
+    hasTimeLeft: () => true,
+    wait: (resume) => void setImmediate(resume),
+  }
   const frame = unframed(
     m.encodeRequest(m.ListGroupsRequest, version, { correlationId: 1, clientId: 'a' }, {}),
   )
   const sent = await dispatcher.start(frame, {
     session,
-    turns,
+    scheduler,
     throttle,
     identifyCaller: () => {},
   } as unknown as RequestOrigin).response

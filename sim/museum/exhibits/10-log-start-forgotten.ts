@@ -11,7 +11,7 @@ export const logStartForgotten: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/write/drop-front.ts',
+      file: 'src/log/write/log-start.ts',
       find: "if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')",
       replace: 'void persistLogStart(log).catch(() => undefined)',
     },

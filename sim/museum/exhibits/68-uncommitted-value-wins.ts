@@ -10,7 +10,7 @@ export const uncommittedValueWins: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/plan.ts',
-      find: 'Math.min(log.ends.highWatermark, ',
+      find: 'Math.min(\n    log.ends.highWatermark,',
       replace: 'Math.min(',
     },
   ],

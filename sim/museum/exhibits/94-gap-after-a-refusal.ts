@@ -12,7 +12,7 @@ export const gapAfterARefusal: Exhibit = {
   patches: [
     {
       file: 'src/replication/leader/refused-batches.ts',
-      find: 'return isGap && followsRefused ? retriableRefusal(partition, header) : outcome',
+      find: 'return isGap && isAfterRefusedBatch ? retriableRefusal(partition, header) : outcome',
       replace: 'return outcome',
     },
   ],

@@ -11,8 +11,8 @@ export const anybodyIsAFollower: Exhibit = {
   patches: [
     {
       file: 'src/server/admission/caller.ts',
-      find: "registered?.epoch === replica.brokerEpoch ? 'follower' : 'node'",
-      replace: "registered === undefined ? 'node' : 'follower'",
+      find: "registration?.epoch === replica.brokerEpoch ? 'follower' : 'node'",
+      replace: "registration === undefined ? 'node' : 'follower'",
     },
   ],
 }

@@ -13,14 +13,14 @@ export const sharedBytesOutliveACut: Exhibit = {
   patches: [
     {
       file: 'src/log/read/cached-range.ts',
-      find: 'log.ends.truncations === this.#truncations',
+      find: 'log.ends.truncationCount === this.#truncationCount',
       replace: 'true',
     },
     {
       // A cut also gives the segment a new list of damage.
       file: 'src/log/read/cached-range.ts',
-      find: 'segment.damage === this.#damage',
-      replace: 'segment.damage.length === this.#damage.length',
+      find: 'segment.damage === this.#corruptRanges',
+      replace: 'segment.damage.length === this.#corruptRanges.length',
     },
   ],
 }

@@ -1,6 +1,6 @@
 /** Fetches for many logs at once, so that each gets its turn and memory stays bounded. */
 import { AssertionError } from '../../base/index.ts'
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { Fetched, Source, FetchRange } from '../source.ts'
 
@@ -33,7 +33,7 @@ export async function runJobs(
   queue: Map<string, Job>,
   mustPause: (fetchedBytes: number) => boolean,
 ): Promise<number> {
-  const budget = new Budget(clock, 'urgent')
+  const budget = new TimeSlice(clock, 'urgent')
   let fetchedBytes = 0
   while (queue.size > 0) {
     const answers = await fetchNext(source, queue)

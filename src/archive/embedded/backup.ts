@@ -1,7 +1,7 @@
 /** Implements {@link Backup}, where the members are documented. */
 import type { ObjectStore, Timer } from '../../io/index.ts'
 import type { Log } from '../../log/embedded/index.ts'
-import { LINEAGE_FILE, LOG_INTERNALS } from '../../log/index.ts'
+import { BACKUP_STATE_FILE, LOG_INTERNALS } from '../../log/index.ts'
 import type { LogInternals } from '../../log/index.ts'
 import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
@@ -234,7 +234,7 @@ class RunningBackup implements Backup {
     if (event.kind === 'failure') {
       const { error } = event
       const isLost = error instanceof ArchiveError && error.code === 'NO_ARCHIVE'
-      const advice = isLost ? `. To begin a new archive, delete ${path}/${LINEAGE_FILE}` : ''
+      const advice = isLost ? `. To begin a new archive, delete ${path}/${BACKUP_STATE_FILE}` : ''
       this.#fails(error.message + advice)
     }
   }

@@ -5,7 +5,7 @@
  */
 import { writeDurably } from '../../io/index.ts'
 import type { LogIo } from '../../log/embedded/index.ts'
-import { LINEAGE_FILE } from '../../log/index.ts'
+import { BACKUP_STATE_FILE } from '../../log/index.ts'
 import { isArchiveId } from '../format/identity.ts'
 import { BackupError } from './errors.ts'
 
@@ -19,7 +19,7 @@ export interface Lineage {
 
 /** Gives the log an archive's id if it has none. */
 export async function loadLineage({ disk, entropy }: LogIo, path: string): Promise<Lineage> {
-  const file = `${path}/${LINEAGE_FILE}`
+  const file = `${path}/${BACKUP_STATE_FILE}`
   if (!disk.exists(file)) {
     const lineage = {
       archive: `log-${entropy.randomBytes(8).toString('hex')}`,
@@ -39,7 +39,7 @@ export function saveLineage(
   path: string,
   lineage: Lineage,
 ): Promise<void> {
-  return writeDurably(disk, path, LINEAGE_FILE, `${JSON.stringify(lineage)}\n`)
+  return writeDurably(disk, path, BACKUP_STATE_FILE, `${JSON.stringify(lineage)}\n`)
 }
 
 function parse(text: string): Lineage | null {

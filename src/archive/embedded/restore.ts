@@ -3,7 +3,7 @@ import { randomUuid } from '../../base/index.ts'
 import { nodeDisk, nodeEntropy, writeDurably } from '../../io/index.ts'
 import type { Disk, Entropy } from '../../io/index.ts'
 import {
-  BUILT_FILES,
+  RESTORED_LOG_DIR_FILES,
   EMBEDDED_DEFAULTS,
   EMBEDDED_IDENTITY,
   encodeMetaProperties,
@@ -102,7 +102,7 @@ function markerIn(disk: Disk, path: string): string {
 }
 
 function isRestored(name: string): boolean {
-  const names = [RESTORING_MARKER_FILE, LOG_NAME, META_PROPERTIES, ...BUILT_FILES]
+  const names = [RESTORING_MARKER_FILE, LOG_NAME, META_PROPERTIES, ...RESTORED_LOG_DIR_FILES]
   return names.includes(name) || snapshotOffsetOf(name) !== null
 }
 

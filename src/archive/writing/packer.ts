@@ -120,7 +120,7 @@ export class Packer {
       if (!isFree) throw writtenByTwin(folder.pathOf(key))
       // An attempt that has failed may still send these bytes, so they must never change.
       const isUnshared = await folder.put(key, parts)
-      if (isUnshared) for (const part of parts) this.#pool.give(part)
+      if (isUnshared) for (const part of parts) this.#pool.release(part)
     } catch (error) {
       if (!isFree) this.#unprovenNumber = Math.min(this.#unprovenNumber, number)
       this.#failure ??= { error }

@@ -8,7 +8,7 @@ import { writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import {
   BEFORE_RESTORE_PREFIX,
-  BUILT_FILES,
+  RESTORED_LOG_DIR_FILES,
   LOCK_FILE,
   parsePartitionDirName,
   RESTORED_MARKER_FILE,
@@ -57,7 +57,7 @@ const NO_DATA = new Set([
 const OWN_FILES = [
   ...['meta.properties', BOOTSTRAP_FILE].flatMap((name) => [name, `${name}.part`]),
   METADATA_LOG_DIRECTORY,
-  ...BUILT_FILES,
+  ...RESTORED_LOG_DIR_FILES,
 ]
 
 /**

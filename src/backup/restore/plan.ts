@@ -217,7 +217,7 @@ function replicasOf(
     )
   }
   const settings = settingsOf(node, image)
-  const producersSinceMs = point.timeMs - settings.get('producer.id.expiration.ms')
+  const expireProducersBeforeMs = point.timeMs - settings.get('producer.id.expiration.ms')
   return topics.flatMap(({ topic: { name: topic, id: topicId }, replicas }) => {
     const config = topicSettings(image.configs.ofTopic(topic), settings)
     return replicas.flatMap((holders, partition) => {
@@ -237,7 +237,7 @@ function replicasOf(
         start,
         end,
         config,
-        producersSinceMs,
+        expireProducersBeforeMs,
         sizeBytes: sizeOf(archived.extents),
       }
     })

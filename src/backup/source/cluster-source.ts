@@ -86,7 +86,7 @@ export class ClusterSource implements Source {
 
   async fetch(wants: readonly FetchRange[], bytesMax: number): Promise<readonly Fetched[]> {
     for (const answer of this.#answers) {
-      if (answer.kind === 'batches') this.#brokers.buffers.give(answer.bytes)
+      if (answer.kind === 'batches') this.#brokers.buffers.release(answer.bytes)
     }
     this.#answers = []
     const { view, partitions } = present(this.#layout, 'A reading comes before a fetch')

@@ -1,4 +1,4 @@
-export { CONNECTION_OPTIONS, isText, ofType, whole } from './rules.ts'
+export { CONNECTION_OPTIONS, isText, ofType, integerBetween } from './rules.ts'
 export type { Rule, Rules } from './rules.ts'
 export { securityOf } from './security.ts'
 export { TEST_CLOCK } from './test-clock.ts'

@@ -2,26 +2,26 @@
 import type { ConnectionOptions } from './types.ts'
 
 export interface Rule {
-  readonly wanted: string
+  readonly expected: string
   allows(value: unknown): boolean
 }
 
 export type Rules<Options> = { readonly [Key in keyof Options]-?: Rule }
 
-export function whole(min: number, max: number): Rule {
+export function integerBetween(min: number, max: number): Rule {
   return {
-    wanted: `a whole number from ${min} to ${max}`,
+    expected: `a whole number from ${min} to ${max}`,
     allows: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
   }
 }
 
 export function ofType(type: 'boolean' | 'function' | 'string'): Rule {
-  return { wanted: `a ${type}`, allows: (value) => typeof value === type }
+  return { expected: `a ${type}`, allows: (value) => typeof value === type }
 }
 
-function objectOf(wanted: string, allows: (object: Record<string, unknown>) => boolean): Rule {
+function objectOf(expected: string, allows: (object: Record<string, unknown>) => boolean): Rule {
   return {
-    wanted,
+    expected,
     allows: (value) => typeof value === 'object' && value !== null && allows({ ...value }),
   }
 }
@@ -38,10 +38,13 @@ const pems = objectOf('true, or an object with ca, cert and key in PEM', (tls) =
 
 export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
   brokers: {
-    wanted: "one or more addresses such as 'localhost:9092'",
+    expected: "one or more addresses such as 'localhost:9092'",
     allows: (value) => [value].flat().length > 0 && [value].flat().every(isText),
   },
-  tls: { wanted: pems.wanted, allows: (value) => typeof value === 'boolean' || pems.allows(value) },
+  tls: {
+    expected: pems.expected,
+    allows: (value) => typeof value === 'boolean' || pems.allows(value),
+  },
   sasl: objectOf(
     'an object with mechanism, username and password',
     (sasl) =>

@@ -1,4 +1,4 @@
-/** On a secured cluster: how the console reaches the brokers with the rights of one user; see server/connections/delegated.ts. */
+/** On a secured cluster: how the console reaches the brokers with the rights of one user; see server/connections/impersonation.ts. */
 import { ClusterClient, parseBootstrap } from '../../client/index.ts'
 import type { Address, ClientIo } from '../../client/index.ts'
 import { HttpCallRequest, HttpCallResponse } from '../../protocol/own/index.ts'

@@ -10,7 +10,7 @@ import {
   checkQueueExists,
   countDeadLetters,
   layoutOf,
-  queuesAmong,
+  findQueueNames,
   topicsOf,
 } from '../../queue/index.ts'
 import type { Layout, QueueAdmin } from '../../queue/index.ts'
@@ -188,5 +188,5 @@ export async function checkIsNoQueueGroup(
 }
 
 async function queueNames(cluster: Cluster): Promise<string[]> {
-  return queuesAmong((await cluster.topics.get()).map(({ topic }) => topic))
+  return findQueueNames((await cluster.topics.get()).map(({ topic }) => topic))
 }

@@ -49,14 +49,21 @@ describe('a broker whose log dirs are all cordoned', () => {
 describe(CORDONED_LOG_DIRS, () => {
   const resource = { resourceType: BROKER, resourceName: '1' }
 
-  function change(level: number, stored: string | null, value: string | null, skipsBroker = false) {
+  function change(
+    level: number,
+    stored: string | null,
+    value: string | null,
+    isDirectToController = false,
+  ) {
     const image = applyRecords(clusterOf(1), [
       metadataRecord('featureLevel', { name: 'metadata.version', featureLevel: level }),
       metadataRecord('config', { ...resource, name: CORDONED_LOG_DIRS, value: stored }),
     ])
     const configs = [{ name: CORDONED_LOG_DIRS, configOperation: value === null ? 1 : 0, value }]
     const request = { resources: [{ ...resource, configs }], validateOnly: false }
-    const { response } = incrementalAlterConfigs(image, request, contextOf(), { skipsBroker })
+    const { response } = incrementalAlterConfigs(image, request, contextOf(), {
+      isDirectToController,
+    })
     const [answer] = response.responses
     return `${errorName(answer?.errorCode ?? -1)} ${answer?.errorMessage ?? ''}`.trim()
   }

@@ -18,13 +18,13 @@ export function isCordoned({ directories, cordonedDirectories }: BrokerImage): b
 /**
  * Why a broker's `cordoned.log.dirs` cannot change in this way, or null. It can always be removed.
  *
- * @param skipsBroker no broker has checked the paths, so the change may only take entries away
+ * @param isDirectToController no broker has checked the paths, so the change may only take entries away
  */
 export function cordonChangeError(
   { features }: MetadataImage,
   current: ReadonlyMap<string, string>,
   changes: ConfigChanges,
-  skipsBroker: boolean,
+  isDirectToController: boolean,
 ): ApiError | null {
   const value = changes.get(CORDONED_LOG_DIRS) ?? null
   const stored = current.get(CORDONED_LOG_DIRS) ?? null
@@ -35,7 +35,7 @@ export function cordonChangeError(
     return refusal(`it needs metadata.version ${needed}, and the cluster has ${found}`)
   }
   const present = itemsOf(stored)
-  if (!skipsBroker || itemsOf(value).every((entry) => present.includes(entry))) return null
+  if (!isDirectToController || itemsOf(value).every((entry) => present.includes(entry))) return null
   return refusal(
     'a controller can only take entries away. Ask the broker, which knows its log directories',
   )

@@ -39,7 +39,7 @@ export function* fence(
  * Fences dead brokers: usually one, or several that died in unknown order.
  *
  * With ELR off, a partition that lost its whole ISR waits for its last leader, because the reports
- * of what a power cut would lose count on that broker's disk (`replication/leader/exposure.ts`).
+ * of what a power cut would lose count on that broker's disk (`replication/leader/unflushed-records.ts`).
  * This applies only if the leader has already restarted. Otherwise it may never return, so the
  * first ISR member to return may lead.
  */

@@ -41,7 +41,7 @@ type LegacyRequest = RequestOf<typeof AlterConfigsRequest>
 type IncrementalRequest = RequestOf<typeof IncrementalAlterConfigsRequest>
 /** IncrementalAlterConfigs answers in the same shape. */
 type Response = ResponseOf<typeof AlterConfigsResponse>
-type Route = Pick<RequestInfo, 'skipsBroker'>
+type Route = Pick<RequestInfo, 'isDirectToController'>
 type Values = ReadonlyMap<string, string>
 
 /** The limit of a string in the protocol and in a record. Repeated APPENDs can reach it. */
@@ -157,7 +157,7 @@ function changesError(
   current: Values,
   changes: ConfigChanges,
   context: ControllerContext,
-  { skipsBroker = false }: Route,
+  { isDirectToController = false }: Route,
 ): ApiError | null {
   for (const [key, value] of changes) {
     if (value !== null && Buffer.byteLength(value) > VALUE_SIZE_MAX) return tooLong(key)
@@ -168,7 +168,7 @@ function changesError(
     case configResourceTypes.BROKER:
       return (
         brokerError(image, resource.name, current, changes) ??
-        cordonChangeError(image, current, changes, skipsBroker)
+        cordonChangeError(image, current, changes, isDirectToController)
       )
     case configResourceTypes.GROUP:
       return groupError(image, resource.name, current, changes, context)

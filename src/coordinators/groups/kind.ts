@@ -2,7 +2,7 @@
  * What a kind of group must provide, and what it gets to work with. The kinds are listed in
  * `kinds.ts`. All other code reaches a group through {@link findGroup}.
  */
-import type { Entropy, TurnSource } from '../../io/index.ts'
+import type { Entropy, TimeSliceSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type {
   DescribeGroupsResponse,
@@ -276,7 +276,7 @@ export type GroupCoordinator = Coordinator<GroupStep, GroupOptions>
 /** The client that sent a request, and the API version it used. */
 export interface CallContext {
   /** The time of the event loop that the caller's class has. */
-  readonly turns?: TurnSource
+  readonly scheduler?: TimeSliceSource
   /** From the request header; empty if the client sent none. */
   readonly clientId: string
   readonly session: { readonly clientHost: string }

@@ -1,6 +1,6 @@
 /** A running coordinator: its shards, and how a request reaches them. */
 import { partitionName } from '../../base/index.ts'
-import { Turns } from '../../io/index.ts'
+import { TimeSliceScheduler } from '../../io/index.ts'
 import { coordinatorPartition } from '../../metadata/index.ts'
 import type { CoordinatorTopic } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -50,7 +50,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
   readonly #descriptor: Descriptor<S>
   readonly #shards = new Map<number, Shard<S>>()
   /** Spreads the loading of many shards over several turns of the event loop. */
-  readonly #loads: Turns
+  readonly #loads: TimeSliceScheduler
   readonly #totals = new Map<Counted, number>()
   #isClosed = false
 
@@ -58,7 +58,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     this.topic = descriptor.topic
     this.options = options
     this.#descriptor = descriptor
-    this.#loads = new Turns(options.clock, 'urgent')
+    this.#loads = new TimeSliceScheduler(options.clock, 'urgent')
   }
 
   /**

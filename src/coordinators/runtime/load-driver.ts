@@ -1,4 +1,4 @@
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { offsetEndOf, wholeBatches } from '../../records/index.ts'
 import { applyBatch } from './batches.ts'
@@ -32,7 +32,7 @@ export async function replayLog(
   const offsetEnd = log.logEnd
   let offset = log.logStart
   let recordCount = 0
-  const budget = new Budget(clock, 'urgent')
+  const budget = new TimeSlice(clock, 'urgent')
   while (offset < offsetEnd) {
     const chunk = await log.read(offset)
     if (mustStop()) return null

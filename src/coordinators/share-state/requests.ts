@@ -181,7 +181,7 @@ const write = stateRequest({}, (step, call: Write, known) => {
   const problem = problemOfWrite(call, value)
   if (problem !== null) return invalid(problem)
   step.count('share state writes')
-  known.usedMs = step.nowMs
+  known.lastWriteMs = step.nowMs
   if (awaitsLetters(step, call.groupId, call.stateBatches)) remindLater(step)
   const startOffset = Math.max(call.startOffset, value.startOffset)
   appendUpdate(step, known, {

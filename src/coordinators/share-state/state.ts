@@ -38,7 +38,7 @@ export interface Stored {
   readonly snapshotOffset: number
   updateCount: number
   /** Not in the log: when a leader last wrote to it under this coordinator; 0 if none has. */
-  usedMs: number
+  lastWriteMs: number
 }
 
 /** What is assumed of a share-partition without a snapshot. */
@@ -83,7 +83,7 @@ export class ShareStates {
         value: NO_STATE,
         snapshotOffset: offset,
         updateCount: 0,
-        usedMs: 0,
+        lastWriteMs: 0,
       }
       one.value = updated(one.value, record.update)
       one.updateCount += 1
@@ -94,8 +94,8 @@ export class ShareStates {
     if (record.snapshot === null) return
     const { stateBatches, startOffset } = record.snapshot
     const value = { ...record.snapshot, stateBatches: mergeBatches([], stateBatches, startOffset) }
-    const usedMs = known?.usedMs ?? 0
-    this.stored.set(name, { key, value, snapshotOffset: offset, updateCount: 0, usedMs })
+    const lastWriteMs = known?.lastWriteMs ?? 0
+    this.stored.set(name, { key, value, snapshotOffset: offset, updateCount: 0, lastWriteMs })
   }
 
   /** A replay from this offset gives the same state as one of the whole log. */

@@ -28,7 +28,7 @@ function onPrepared(step: TransactionStep, id: string, errorCode: number): void 
   // The record is in the log and may still be committed.
   if (errorCode !== 0)
     return step.schedule(`decision ${id}`, RETRY_MS, (next) => awaitDecisions(next, [id]))
-  step.state.unmarked.set(id, txn.partitions)
+  step.state.partitionsAwaitingMarker.set(id, txn.partitions)
   if (txn.partitions.length === 0) scheduleCompletion(step, id, 0)
   else step.emit({ id, txn })
 }
@@ -39,12 +39,12 @@ export function onMarked(
   id: string,
   partitions: readonly TopicPartition[],
 ): void {
-  const { stored, unmarked, parked } = step.state
+  const { stored, partitionsAwaitingMarker, parked } = step.state
   const txn = stored.get(id)
-  const before = unmarked.get(id)
+  const before = partitionsAwaitingMarker.get(id)
   if (txn === undefined || before === undefined) return
   const missing = without(before, partitions)
-  unmarked.set(id, missing)
+  partitionsAwaitingMarker.set(id, missing)
   if (missing.length > 0) return
   step.store(id, {
     ...txn,

@@ -114,6 +114,6 @@ async function listTransactions(
 
 /** A prepared transaction shows only the partitions whose marker is missing (KIP-664). */
 function shown({ state }: TransactionStep, id: string, txn: Transaction): Transaction {
-  const partitions = state.unmarked.get(id)
+  const partitions = state.partitionsAwaitingMarker.get(id)
   return partitions === undefined ? txn : { ...txn, partitions }
 }

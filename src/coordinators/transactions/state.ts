@@ -104,7 +104,7 @@ export class TransactionsState {
   /** For each Ongoing transaction: how many time-out checks it has passed. */
   readonly ongoing = new Map<string, number>()
   /** For each committed Prepare record: the partitions whose marker is missing. */
-  readonly unmarked = new Map<string, readonly TopicPartition[]>()
+  readonly partitionsAwaitingMarker = new Map<string, readonly TopicPartition[]>()
   /** Requests that wait for a prepared transaction to complete. */
   readonly parked = new Map<string, Set<RequestId<Reply>>>()
   /** The producer that last asked for a new epoch, to recognize its retry. Lost in a failover. */
@@ -122,7 +122,7 @@ export class TransactionsState {
     if (isOngoing) this.ongoing.set(id, this.ongoing.get(id) ?? 0)
     else this.ongoing.delete(id)
     if (isOngoing || txn === undefined) this.bumpedBy.delete(id)
-    this.unmarked.delete(id)
+    this.partitionsAwaitingMarker.delete(id)
   }
 }
 
@@ -136,8 +136,8 @@ export class TransactionStep extends Step<TransactionsState, SendMarkers> {
 
   /** Appends the new state of a transactional id. */
   store(id: string, txn: Omit<Transaction, 'updateMs'>): void {
-    const { stored, unmarked } = this.state
-    assertSuccessor(id, stored.get(id), txn, unmarked.get(id))
+    const { stored, partitionsAwaitingMarker } = this.state
+    assertSuccessor(id, stored.get(id), txn, partitionsAwaitingMarker.get(id))
     this.append(transactionRecord(id, { ...txn, updateMs: this.nowMs }, this.config.level()))
   }
 

@@ -67,20 +67,20 @@ const MAY_FOLLOW: Readonly<Record<TransactionState, ReadonlyArray<TransactionSta
  * Checks a record that this coordinator is about to write. It judges only the step from `before`,
  * because another coordinator may have written anything there.
  *
- * @param unmarked if `before` is prepared and committed, the partitions that lack their marker
+ * @param partitionsAwaitingMarker if `before` is prepared and committed, the partitions that lack their marker
  */
 export function assertSuccessor(
   id: string,
   before: Transaction | undefined,
   after: Omit<Transaction, 'updateMs'>,
-  unmarked: readonly TopicPartition[] | undefined,
+  partitionsAwaitingMarker: readonly TopicPartition[] | undefined,
 ): void {
   const from = before?.state ?? 'None'
   const cannot = `Cannot take transaction '${id}' from ${from} to ${after.state}`
   assert(MAY_FOLLOW[after.state].includes(from), cannot)
   if (before === undefined) return
   if (isPrepared(before)) {
-    assert(unmarked?.length === 0, `${cannot}: markers are missing`)
+    assert(partitionsAwaitingMarker?.length === 0, `${cannot}: markers are missing`)
     assert(
       isSameProducer(after, nextProducer(before)),
       `${cannot}: its producer was told otherwise`,

@@ -6,7 +6,7 @@
  * partition that is loading, failing or stalled holds up no other.
  */
 import { Wakeup, Yielder } from '../../io/index.ts'
-import type { TurnSource } from '../../io/index.ts'
+import type { TimeSliceSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ShareFetchRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
@@ -36,7 +36,7 @@ const RECORDS_MAX = 10_000
 export interface Caller {
   readonly authorizeTopic?: TopicAuthorizer | undefined
   readonly onDisconnect: (handler: () => void) => () => void
-  readonly turns: TurnSource
+  readonly scheduler: TimeSliceSource
   /** The most bytes that a quota allows now. */
   readonly quotaBytesMax?: number | undefined
   readonly memory: {
@@ -99,7 +99,7 @@ export class Fetching {
     this.#caller = caller
     this.#arrivedMs = node.io.clock.monotonicMs()
     this.#wakeup = new Wakeup(node.io.clock)
-    this.#yielder = new Yielder(caller.turns)
+    this.#yielder = new Yielder(caller.scheduler)
     this.#recordsMax = Math.min(request.maxRecords, RECORDS_MAX)
     const brokerBytesMax = node.brokerSettings().get('fetch.max.bytes')
     this.#bytesMax = Math.max(

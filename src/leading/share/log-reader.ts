@@ -56,7 +56,7 @@ export class LogReader {
       offset,
       maxBytes: Math.min(Math.max(neededBytes, READ_BYTES_MIN), bytesMax, READ_BYTES_MAX),
       // With few records in each fetch, a read from the disk would be most of its cost.
-      enoughBytes: 2 * neededBytes <= READ_BYTES_MIN ? neededBytes : undefined,
+      neededNowBytes: 2 * neededBytes <= READ_BYTES_MIN ? neededBytes : undefined,
       minOneBatch: true,
       firstBatchBytesMax: roomBytes,
       readCommitted,
@@ -90,7 +90,7 @@ export class LogReader {
       copy = this.#buffers.take(slice.length)
       slice.copy(copy)
     }
-    this.#buffers.give(records)
+    this.#buffers.release(records)
     return copy
   }
 }

@@ -186,7 +186,7 @@ export class SharePartitionDriver {
       this.#changed()
     }
     if (isRefused || selection.recordCount === 0) {
-      this.#env.buffers.give(records)
+      this.#env.buffers.release(records)
       return isFailed ? refusal(errorCode) : null
     }
     for (const range of selection.ranges) {

@@ -130,7 +130,7 @@ export class CleanedSegment {
   async writeIndexes(): Promise<Segment> {
     const { baseOffset } = this
     const { env, path } = this.#log
-    const { offsets, times } = this.#indexes.contents()
+    const { offsets, times } = this.#indexes.finish()
     await this.#writeIndex(INDEX_SUFFIX, encodeOffsetEntries(offsets, baseOffset))
     await this.#writeIndex(TIME_INDEX_SUFFIX, encodeTimeEntries(times, baseOffset))
     if (this.#abortedTxns.length > 0) {

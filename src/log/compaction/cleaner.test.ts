@@ -361,7 +361,7 @@ describe('repair of a compacted log', () => {
     expect(await rig.text()).toBe(await source.text())
     await rig.sleep(2 * RETENTION_MS)
     expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['1:b=1 2:c=1 4:d=1 5:e=1', []])
-    return outcome?.kind === 'ended' ? outcome.sizeBytes : 0
+    return outcome?.kind === 'attempted' ? outcome.sizeBytes : 0
   }
 
   scenario(

@@ -4,7 +4,7 @@
  * logs and runs rounds on the dirty ones, until a scan leads to no successful round.
  */
 import { AssertionError, partitionName } from '../../base/index.ts'
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
@@ -103,7 +103,7 @@ export class Cleaner {
     const { clock } = this.#deps
     const scan = { atMs: clock.monotonicMs(), dirtyRatio: 0, compactionDelayMs: 0 }
     const logsToClean: { log: PartitionLog; dirtyRatio: number }[] = []
-    const timeSlice = new Budget(clock, 'background')
+    const timeSlice = new TimeSlice(clock, 'background')
     for (const stored of this.#deps.logs()) {
       if (timeSlice.isSpent()) await timeSlice.yield()
       if (this.#isStopped) return []
@@ -160,7 +160,7 @@ export class Cleaner {
     const startedMs = clock.monotonicMs()
     const result = await runCompaction(log, {
       ...this.#compactionContextOf(log),
-      offsetEnd: plan.offsetEnd,
+      firstUncleanableOffset: plan.firstUncleanableOffset,
       dedupeBufferBytes: dedupeBufferBytes / threads,
       dedupeBufferLoadFactor,
       chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBufferBytes / threads / 2)),

@@ -1,7 +1,7 @@
 /** Decides whether a log needs compaction, and how far (LogCleanerManager in Apache Kafka). */
 import { INT32_MAX } from '../../base/index.ts'
 import { BATCH_HEADER_SIZE, readBatchHeader } from '../../records/index.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { activeSegment, offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { largestTimestampOf } from '../read/timestamps.ts'
@@ -29,10 +29,10 @@ export interface CompactionContext {
 export interface CompactionPlan {
   readonly needsCompaction: boolean
   /** The first uncleanable offset: the cleaner may compact the segments below it. */
-  readonly offsetEnd: number
-  /** The share of the bytes below `offsetEnd` that was never compacted. */
+  readonly firstUncleanableOffset: number
+  /** The share of the bytes below `firstUncleanableOffset` that was never compacted. */
   readonly dirtyRatio: number
-  /** By how much the oldest dirty record below `offsetEnd` has exceeded `max.compaction.lag.ms`. */
+  /** By how much the oldest dirty record below `firstUncleanableOffset` has exceeded `max.compaction.lag.ms`. */
   readonly compactionDelayMs: number
 }
 
@@ -71,7 +71,7 @@ export function* planCompaction(
   const hasCleanableRange = offsetEnd >= firstDirtyOffset && clean.length + dirty.length > 0
   return {
     needsCompaction: isTriggered && hasCleanableRange && !compaction.isSuspended,
-    offsetEnd,
+    firstUncleanableOffset: offsetEnd,
     dirtyRatio,
     compactionDelayMs,
   }

@@ -2,13 +2,13 @@
  * Reads segments for the log cleaner. It validates each batch, obeys the I/O throttle, and yields
  * to the event loop regularly.
  */
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { FileWindow } from '../disk/file-window.ts'
-import { runReadsAsync } from '../disk/steps.ts'
-import { DamagedLog } from '../errors.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
+import { CorruptLogError } from '../errors.ts'
 import { offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -38,13 +38,13 @@ export interface IoLimits {
 export class SegmentReader {
   readonly #log: LogState
   readonly #limits: IoLimits
-  readonly #timeSlice: Budget
+  readonly #timeSlice: TimeSlice
   #bytesSinceClockCheck = 0
 
   constructor(log: LogState, limits: IoLimits) {
     this.#log = log
     this.#limits = limits
-    this.#timeSlice = new Budget(log.env.clock, 'background')
+    this.#timeSlice = new TimeSlice(log.env.clock, 'background')
   }
 
   /**
@@ -107,7 +107,7 @@ export class SegmentReader {
         // Scan the segment to record the corrupt range, which triggers its repair from another
         // replica.
         await runReadsAsync(checkAndReindex(this.#log, segment))
-        throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
+        throw new CorruptLogError(walker.offsetEnd, walker.sizeBytes, problem)
       }
       yield { buffer, headers }
     }

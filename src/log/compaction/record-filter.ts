@@ -81,7 +81,7 @@ export class RecordFilter {
     if (header.baseOffset >= offsetMapEnd) return 'unchanged'
     if (header.recordCount === 0) return retainEmpty ? 'unchanged' : null
     if (isControl(header)) return this.#filterMarker(buffer, header, retainEmpty)
-    const filtered = abortedTransactions.includes(header)
+    const filtered = abortedTransactions.isAbortedBatch(header)
       ? null
       : await this.#filterDataBatch(buffer, header)
     return filtered ?? (retainEmpty ? emptiedBatch(buffer, header) : null)
@@ -169,7 +169,7 @@ export class RecordFilter {
     const shouldSetHorizon =
       needsDeleteHorizon &&
       existingHorizonMs === null &&
-      filter.takesHorizon(this.#newDeleteHorizonMs)
+      filter.canSetDeleteHorizon(this.#newDeleteHorizonMs)
     const addedHorizonMs = shouldSetHorizon ? this.#newDeleteHorizonMs : null
     const horizonMs = needsDeleteHorizon ? (existingHorizonMs ?? addedHorizonMs) : null
     if (horizonMs !== null)

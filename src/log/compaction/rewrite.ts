@@ -5,7 +5,7 @@
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
  * step that creates or renames a file takes the log's lock, and aborts with LogError CLOSED if the
  * log has changed. The lock modes are named after the operations that normally take them: `flush`
- * blocks truncation and closing, `start` also blocks advancing the log start offset, and `end` is
+ * blocks truncation and closing, `advanceLogStart` also blocks advancing the log start offset, and `exclusive` is
  * exclusive.
  */
 import { AssertionError } from '../../base/index.ts'
@@ -87,7 +87,7 @@ export class SegmentRewrite {
   async replace(oldSegments: readonly Segment[]): Promise<void> {
     const log = this.#log
     await this.#outputs.at(-1)?.finish()
-    await this.#withLock('start', async () => {
+    await this.#withLock('advanceLogStart', async () => {
       this.checkUnchanged(oldSegments)
       const newSegments: Segment[] = []
       for (const output of this.#outputs) newSegments.push(await output.writeIndexes())
@@ -143,7 +143,7 @@ export class SegmentRewrite {
     await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
     // Detach the log from the commit journal (the log dir's write-ahead file): replaying it would
     // write old batches into the new files.
-    if (journal !== null) await this.#withLock('end', () => journal.release(log))
+    if (journal !== null) await this.#withLock('exclusive', () => journal.release(log))
   }
 
   async #swap(

@@ -7,7 +7,7 @@
  * transaction marker has been removed before the records that it deletes or aborts.
  */
 import { BatchFilter, isControl, isTransactional } from '../../records/index.ts'
-import { DamagedLog, LogError } from '../errors.ts'
+import { CorruptLogError, LogError } from '../errors.ts'
 import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -27,7 +27,7 @@ const KEY_GROUP_BYTES = 8 * 1024
 
 export interface RoundOptions extends CompactionContext, IoLimits {
   /** The first uncleanable offset, from the CompactionPlan. */
-  readonly offsetEnd: number
+  readonly firstUncleanableOffset: number
   readonly dedupeBufferBytes: number
   readonly dedupeBufferLoadFactor: number
 }
@@ -48,10 +48,13 @@ export interface RoundResult {
  */
 export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
   return log.env.health.withErrorHandling(() => {
-    const segments = segmentsBelow(log, Math.min(options.offsetEnd, firstUncleanableOffsetOf(log)))
+    const segments = segmentsBelow(
+      log,
+      Math.min(options.firstUncleanableOffset, firstUncleanableOffsetOf(log)),
+    )
     const [corruptRange] = segments.flatMap((segment) => segment.damage)
     if (corruptRange !== undefined)
-      throw new DamagedLog(corruptRange.offset, corruptRange.position, corruptRange.problem)
+      throw new CorruptLogError(corruptRange.offset, corruptRange.position, corruptRange.problem)
     return SegmentRewrite.run(log, options, (rewrite) =>
       new CompactionRound(log, rewrite, segments, options).run(),
     )
@@ -132,7 +135,7 @@ class CompactionRound {
     const dirty = this.#segments.slice(segmentsBelow(this.#log, firstDirtyOffset).length)
     for await (const { buffer, headers } of this.#chunks(dirty)) {
       for (const header of headers) {
-        if (isControl(header) || this.#abortedTransactions.includes(header)) continue
+        if (isControl(header) || this.#abortedTransactions.isAbortedBatch(header)) continue
         const records = new BatchFilter(buffer, header)
         while (records.hasNext) {
           const start = records.record.end

@@ -57,7 +57,7 @@ export class AbortedTransactions {
   }
 
   /** True for the data of an aborted transaction. False for its marker. */
-  includes(header: BatchHeader): boolean {
+  isAbortedBatch(header: BatchHeader): boolean {
     const bounds = isTransactional(header) ? this.#bounds.get(header.producerId) : undefined
     if (bounds === undefined) return false
     let [low, high] = [0, bounds.length]

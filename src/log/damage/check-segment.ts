@@ -16,8 +16,8 @@ import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { restartOnTruncation, runReadsThrottled } from '../disk/steps.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsThrottled } from '../disk/read-steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { scanForDamage } from './damage-scan.ts'
 import { TxnIndexCheck } from './txn-check.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
@@ -174,6 +174,6 @@ function* reindex(
     from = scan.position
   }
   invalidateSealedSegmentCache(log)
-  segment.indexes.replace(builder.contents())
+  segment.indexes.replace(builder.finish())
   segment.indexes.isOffsetIndexVerified = true
 }

@@ -14,7 +14,7 @@ import type { Damage } from '../results.ts'
 import type { FileWindow } from '../disk/file-window.ts'
 import { findNextBatch, scanBatches, createScanWindow } from '../segments/scan.ts'
 import type { ScanRange, BatchVisitor, BatchCallback } from '../segments/scan.ts'
-import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/read-steps.ts'
 
 const VERIFY_CRC_ASYNC = { verify: true, inPageCache: false } as const
 

@@ -17,7 +17,7 @@ export function damageAt(segment: Segment, offset: number): Damage | null {
 }
 
 /** The first recorded damaged range that ends after the file position `position`, or null. */
-export function damageFrom(segment: Segment, position: number): Damage | null {
+export function firstDamageAfter(segment: Segment, position: number): Damage | null {
   for (const damage of segment.damage) if (damage.positionEnd > position) return damage
   return null
 }

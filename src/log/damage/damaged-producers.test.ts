@@ -88,7 +88,7 @@ async function repair(): Promise<void> {
       const from = batches.findIndex((bytes) => readBatchHeader(bytes, 0).baseOffset === offset)
       return Promise.resolve(batches[from] ?? { problem: 'not there' })
     })
-    expect(outcome).toMatchObject({ kind: 'ended', problem: null })
+    expect(outcome).toMatchObject({ kind: 'attempted', problem: null })
   }
 }
 

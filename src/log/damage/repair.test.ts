@@ -19,7 +19,7 @@ import {
 import { scrub } from '../maintenance.ts'
 
 const CONFIG = { ...SMALL, segmentBytes: 1000, indexIntervalBytes: 300 }
-const REPAIRED = { kind: 'ended', problem: null }
+const REPAIRED = { kind: 'attempted', problem: null }
 const AT_ONCE = (): Promise<void> => Promise.resolve()
 
 let path = ''
@@ -139,7 +139,7 @@ test('a repair writes no unverified bytes, and keeps its progress if the other r
     return bytes
   }
   expect(await repairAll(strangers)).toMatchObject([
-    { kind: 'ended', offsetEnd: Number.parseInt(middle, 10) },
+    { kind: 'attempted', offsetEnd: Number.parseInt(middle, 10) },
   ])
   expect(filesOf(path).get(middle)).toEqual(spoilt)
   let calls = 0
@@ -150,7 +150,7 @@ test('a repair writes no unverified bytes, and keeps its progress if the other r
   const [outcome] = await repairAll(leaving)
   const [left] = log.damage
   expect(log.damage).toHaveLength(1)
-  expect(outcome).toMatchObject({ kind: 'ended', offsetEnd: left?.offset, problem: 'gone' })
+  expect(outcome).toMatchObject({ kind: 'attempted', offsetEnd: left?.offset, problem: 'gone' })
   expect(left?.position).toBeGreaterThan(0)
   expect(await repairAll(replica())).toMatchObject([REPAIRED])
   expect(filesOf(path)).toEqual(right)
@@ -195,9 +195,9 @@ test('a repair does not write to a range that was truncated or deleted meanwhile
     await log.truncateTo(batches.length > 0 ? Number.parseInt(middle, 10) : 0)
     return replica()(offset, maxBytes)
   }
-  expect(await log.repair(damage, cutting)).toEqual({ kind: 'gone' })
+  expect(await log.repair(damage, cutting)).toEqual({ kind: 'obsolete' })
   expect(log.damage).toEqual([])
-  expect(await log.repair(damage, replica())).toEqual({ kind: 'gone' })
+  expect(await log.repair(damage, replica())).toEqual({ kind: 'obsolete' })
 })
 
 test('a scrub that read the damaged bytes before their repair does not report them again', async () => {

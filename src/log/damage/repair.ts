@@ -14,12 +14,12 @@ import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runReadsAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 
 export type RepairOutcome =
   /** The repair has run, and has restored all, part or none of the range. */
   | {
-      readonly kind: 'ended'
+      readonly kind: 'attempted'
       /** The range is repaired below this offset. */
       readonly offsetEnd: number
       readonly sizeBytes: number
@@ -30,7 +30,7 @@ export type RepairOutcome =
    * The range is no longer in the log, or a later scan found it valid, so there is nothing to
    * repair.
    */
-  | { readonly kind: 'gone' }
+  | { readonly kind: 'obsolete' }
 
 /** Rejects with LogError. */
 export async function repairDamage(
@@ -42,7 +42,7 @@ export async function repairDamage(
   // Look up the current range: a truncation may have shortened it since the caller saw it.
   const damage = segment?.damage.find(({ position }) => position === requestedDamage.position)
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.ends.logStart) {
-    return { kind: 'gone' }
+    return { kind: 'obsolete' }
   }
   const repair = new Repair(log, segment, damage)
   let problem: string | null = null
@@ -51,15 +51,15 @@ export async function repairDamage(
     const sizeBytes = await log.env.health.withErrorHandling(() =>
       replaceLogFromReplica(log, fetch),
     )
-    return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem }
+    return { kind: 'attempted', offsetEnd: damage.offsetEnd, sizeBytes, problem }
   }
   await repair.syncAndRecheck()
-  if (!repair.isStillValid) return { kind: 'gone' }
+  if (!repair.isStillValid) return { kind: 'obsolete' }
   const { remainingDamage, sizeBytes } = repair
   if (remainingDamage === null)
-    return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
+    return { kind: 'attempted', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
   return {
-    kind: 'ended',
+    kind: 'attempted',
     offsetEnd: remainingDamage.offset,
     sizeBytes,
     problem: problem ?? remainingDamage.problem,
@@ -172,7 +172,7 @@ class Repair {
     try {
       invalidateSealedSegmentCache(this.#log)
       this.#segment.sizeBytes = this.#position
-      this.#segment.cut()
+      this.#segment.truncateLogFile()
     } catch (error) {
       throw this.#log.env.health.handleError(error)
     }

@@ -23,10 +23,10 @@ function sizeOf(count: number): number {
 }
 
 test('a repair accepts batches that fill the damaged range or its beginning, and ignores later ones', () => {
-  const whole = { kind: 'fits', sizeBytes: ALL.length, offsetEnd: 16 }
+  const whole = { kind: 'valid', sizeBytes: ALL.length, offsetEnd: 16 }
   expect(validateReplacement(ALL, GAP, epochAt)).toEqual(whole)
   expect(validateReplacement(Buffer.concat([ALL, ALL]), GAP, epochAt)).toEqual(whole)
-  const part = { kind: 'fits', sizeBytes: sizeOf(1), offsetEnd: 12 }
+  const part = { kind: 'valid', sizeBytes: sizeOf(1), offsetEnd: 12 }
   expect(validateReplacement(ALL.subarray(0, sizeOf(1)), GAP, epochAt)).toEqual(part)
   // As Apache Kafka cuts off the last batch.
   expect(validateReplacement(ALL.subarray(0, sizeOf(2) - 1), GAP, epochAt)).toEqual(part)
@@ -38,7 +38,7 @@ test('a repair refuses a fetched batch in which any bit has changed', () => {
     wrong[at] = (wrong[at] ?? 0) ^ (1 << (at % 8))
     const found = validateReplacement(wrong, GAP, epochAt)
     // A length that is too large looks like a batch that was cut off.
-    if (found.kind === 'fits') expect(found.sizeBytes, `byte ${at}`).toBeLessThanOrEqual(at)
+    if (found.kind === 'valid') expect(found.sizeBytes, `byte ${at}`).toBeLessThanOrEqual(at)
   }
 })
 
@@ -72,7 +72,7 @@ test('a repair refuses batches at offsets whose leader epoch is unknown', () => 
 
 test('at the end of a file, a replacement may be smaller than the available space, but not larger', () => {
   const roomy = { ...GAP, availableBytes: ALL.length + 100, mustFillExactly: false }
-  expect(validateReplacement(ALL, roomy, epochAt)).toMatchObject({ kind: 'fits', offsetEnd: 16 })
+  expect(validateReplacement(ALL, roomy, epochAt)).toMatchObject({ kind: 'valid', offsetEnd: 16 })
   const tight = { ...roomy, availableBytes: ALL.length - 1 }
   expect(validateReplacement(ALL, tight, epochAt)).toMatchObject({ kind: 'refused' })
 })

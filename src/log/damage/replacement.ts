@@ -29,7 +29,7 @@ export interface RangeToReplace {
 export type ReplacementCheck =
   /** The batches are valid, and may be written. */
   | {
-      readonly kind: 'fits'
+      readonly kind: 'valid'
       /**
        * The size of the complete batches, at the start of the fetched bytes, that belong in the
        * range.
@@ -83,7 +83,7 @@ export function validateReplacement(
       `${validBytes} bytes for the offsets ${range.offset} to ${offset - 1} where there are ${range.availableBytes} for all up to ${range.offsetEnd - 1}`,
     )
   }
-  return { kind: 'fits', sizeBytes: validBytes, offsetEnd: offset }
+  return { kind: 'valid', sizeBytes: validBytes, offsetEnd: offset }
 }
 
 function refused(message: string): ReplacementCheck {

@@ -9,12 +9,12 @@
  */
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { LogError } from '../errors.ts'
 import {
   offsetEndOfSegment,
-  producerTimeOf,
+  producerExpiryContextOf,
   segmentAfter,
   segmentAt,
   watchChanges,
@@ -97,7 +97,7 @@ class ProducerStateRebuild {
   constructor(log: LogState) {
     this.#log = log
     this.#isUnchanged = watchChanges(log)
-    this.#expiryContext = producerTimeOf(log)
+    this.#expiryContext = producerExpiryContextOf(log)
   }
 
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */

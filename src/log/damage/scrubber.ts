@@ -3,7 +3,7 @@
  * data while another replica still has a good copy.
  */
 import { partitionName } from '../../base/index.ts'
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { Throttler } from '../tasks/throttler.ts'
@@ -85,7 +85,7 @@ export class Scrubber {
     const beganMs = this.#clock.monotonicMs()
     // Yield to the event loop explicitly: empty logs need no disk read, so a long series of them
     // would block it.
-    const timeSlice = new Budget(this.#clock, 'background')
+    const timeSlice = new TimeSlice(this.#clock, 'background')
     for (const log of this.#options.logs()) {
       if (timeSlice.isSpent()) await timeSlice.yield()
       if (this.#isStopped) return

@@ -20,7 +20,7 @@ import { rejectFlushWaiters } from '../maintenance.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
-import { MoveDirRegistry } from '../moves/traces.ts'
+import { MoveDirRegistry } from '../moves/move-dir-registry.ts'
 import { finishDeletion, renamePartitionDir } from './move-dir.ts'
 import { originalNameMatcher, parseSuffixedDirName, parseReplicaDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -96,7 +96,7 @@ export class Catalog {
       else if (suffix !== undefined) dir.addStray(name)
       const topicPartition = parseReplicaDirName(name)
       if (topicPartition === null) continue
-      const stored = new StoredLog(dir, topicPartition, 'found', this.#options)
+      const stored = new StoredLog(dir, topicPartition, 'existing', this.#options)
       names.add(stored.name)
       if (dir.failure === null) this.#registerExistingLog(stored)
     }
@@ -109,12 +109,12 @@ export class Catalog {
    */
   async finishInterruptedChanges(): Promise<void> {
     const isNameInUse = (name: string): boolean => this.#logDirOf(name) !== undefined
-    for (const { dir, name, ...topicPartition } of await this.moveLeftovers.finishCommitted(
+    for (const { dir, name, ...topicPartition } of await this.moveLeftovers.finishCommittedMoves(
       isNameInUse,
     )) {
       this.#namesByDir.get(dir)?.add(name)
       if (dir.failure === null)
-        this.#registerExistingLog(new StoredLog(dir, topicPartition, 'found', this.#options))
+        this.#registerExistingLog(new StoredLog(dir, topicPartition, 'existing', this.#options))
     }
     this.moveLeftovers.classifyFutures((name) => this.get(name))
     // Finish deletions only now, because a write of the checkpoints drops the entries of all
@@ -165,7 +165,7 @@ export class Catalog {
     for (const stored of this.#logs.values()) {
       if (stored.parentDir !== dir) continue
       this.#logs.delete(stored.name)
-      if (stored.opened !== null) rejectFlushWaiters(stored.opened.state, error)
+      if (stored.openedLog !== null) rejectFlushWaiters(stored.openedLog.state, error)
     }
   }
 
@@ -210,7 +210,7 @@ export class Catalog {
       // old directory name, and the log in it would lack some segments.
       await this.#releaseName(parentDir, name)
       await finishDeletion(parentDir, [name], [newName], config.fileDeleteDelayMs)
-      if (this.moveLeftovers.has(name)) await this.moveLeftovers.release(name, 'deleted')
+      if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'deleted')
     })
   }
 
@@ -291,7 +291,7 @@ export class Catalog {
       await this.#runSerialized(topicPartition, async (name) => {
         const parentDir = this.#logDirOf(name)
         if (directoryId !== null && parentDir?.directoryId !== directoryId) return
-        await this.moveLeftovers.release(name, parentDir ?? 'unknown')
+        await this.moveLeftovers.retireMoveDirs(name, parentDir ?? 'unknown')
       })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -383,7 +383,7 @@ export class Catalog {
       await this.#forgetMissing(name)
     }
     await this.#renameConflictingDirs(name)
-    if (this.moveLeftovers.has(name)) await this.moveLeftovers.release(name, 'unknown')
+    if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
     stored.endBeforeLoss = endBeforeLoss
@@ -405,7 +405,7 @@ export class Catalog {
     parentDir.health.throwIfFailed()
     if (this.#isClosed) throw closedError(name)
     try {
-      parentDir.writer.budget.checkSpaceForData(NEW_PARTITION_BYTES, path)
+      parentDir.writer.writeAdmission.checkSpaceForData(NEW_PARTITION_BYTES, path)
       await parentDir.disk.makeDirectoryAsync(path)
       await writePartitionMetadata(parentDir.disk, path, topicId)
     } catch (error) {
@@ -454,7 +454,7 @@ export class Catalog {
    * since startup.
    */
   #reloadStray(stray: StoredLog): StoredLog {
-    return new StoredLog(stray.parentDir, stray, 'found', this.#options)
+    return new StoredLog(stray.parentDir, stray, 'existing', this.#options)
   }
 
   /**

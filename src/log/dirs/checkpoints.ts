@@ -9,7 +9,7 @@
  * Startup calls `load`, and then `retainEntries` for each partition directory that exists or should
  * exist. Opening a log calls `track`. A write drops the entries of all other partitions.
  */
-import { Budget, writeDurably } from '../../io/index.ts'
+import { TimeSlice, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 import { decodeOffsets, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
@@ -276,7 +276,7 @@ export class Checkpoints {
     const offsets = new Map<string, number>()
     const lines: string[] = []
     const names = [...this.#logs.keys()]
-    const timeSlice = new Budget(clock, 'background')
+    const timeSlice = new TimeSlice(clock, 'background')
     for (const name of names) {
       if (timeSlice.isSpent()) {
         await timeSlice.yield()

@@ -1,6 +1,6 @@
 import { AssertionError, describeBug } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import { DamagedLog, LogError } from '../errors.ts'
+import { CorruptLogError, LogError } from '../errors.ts'
 
 /**
  * Decides whether an error takes a log dir offline (compare Kafka's LogDirFailureChannel). An I/O
@@ -31,7 +31,7 @@ export class DirHealth {
    */
   handleError(error: unknown): LogError {
     if (error instanceof LogError) return error
-    if (error instanceof DamagedLog) return new LogError('UNREADABLE', error.message, error)
+    if (error instanceof CorruptLogError) return new LogError('UNREADABLE', error.message, error)
     if (error instanceof AssertionError) this.takeOffline(error)
     if (!(error instanceof DiskError)) throw error
     if (this.failure !== null) return this.failure

@@ -232,7 +232,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   }
 
   /** How many producers that look expired each log may keep in memory. */
-  staleProducersKept(): number {
+  staleProducersMax(): number {
     return staleProducersKept(this.#options.logCount())
   }
 

@@ -87,7 +87,7 @@ export interface LogDirContents {
   /** The directories that have the name of a partition, sorted. */
   readonly partitions: readonly string[]
   /** The partitions for which a node has checkpointed a recovery point or a high watermark. */
-  readonly checkpointed: readonly string[]
+  readonly checkpointedPartitions: readonly string[]
   /** True if a node has ever opened this log dir, judging by its checkpoint files. */
   readonly wasOpened: boolean
   readonly lastShutdown: CleanShutdown
@@ -107,7 +107,9 @@ export function inspectLogDir(disk: AsyncDisk, path: string): LogDirContents {
       .filter(({ name, kind }) => kind === 'directory' && parseReplicaDirName(name) !== null)
       .map(({ name }) => name)
       .sort(),
-    checkpointed: [...new Set(checkpoints.flatMap((offsets) => [...(offsets?.keys() ?? [])]))],
+    checkpointedPartitions: [
+      ...new Set(checkpoints.flatMap((offsets) => [...(offsets?.keys() ?? [])])),
+    ],
     wasOpened: checkpoints.length > 0,
     lastShutdown: readCleanShutdown(disk, path),
   }

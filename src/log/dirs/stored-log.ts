@@ -20,10 +20,10 @@ import {
 } from './partition-metadata.ts'
 
 /**
- * How a log came to be registered: `found` on disk at startup, `created` by this process, or opened
+ * How a log came to be registered: `existing` on disk at startup, `created` by this process, or opened
  * as the KRaft `metadataLog`.
  */
-export type Origin = 'found' | 'created' | 'metadataLog'
+export type LogOrigin = 'existing' | 'created' | 'metadataLog'
 
 const NO_PENDING_WRITES = Promise.resolve()
 
@@ -43,14 +43,14 @@ export class StoredLog {
    */
   parentDir: LogDir
   /** The log, once it is open. */
-  opened: PartitionLog | null = null
+  openedLog: PartitionLog | null = null
   /**
    * If the log has lost records: the end offset that the checkpoints had recorded for it. 0
    * otherwise, and after {@link clearLoss}.
    */
   endBeforeLoss = 0
   readonly #options: LogManagerOptions
-  readonly #origin: Origin
+  readonly #origin: LogOrigin
   #topicId: Uuid | null = null
   #opening: Promise<PartitionLog> | null = null
   /** Cached until the log opens, because its files do not change before that. */
@@ -61,7 +61,7 @@ export class StoredLog {
   constructor(
     parentDir: LogDir,
     topicPartition: TopicPartition,
-    origin: Origin,
+    origin: LogOrigin,
     options: LogManagerOptions,
   ) {
     this.topic = topicPartition.topic
@@ -105,7 +105,7 @@ export class StoredLog {
   }
 
   get config(): LogConfig {
-    return this.opened?.config ?? this.#options.configOf(this.topic)
+    return this.openedLog?.config ?? this.#options.configOf(this.topic)
   }
 
   /**
@@ -113,7 +113,7 @@ export class StoredLog {
    * used, or waits for its recovery after a crash.
    */
   get offsetsAndSize(): LogOffsetsAndSize | null {
-    const { opened, parentDir } = this
+    const { openedLog: opened, parentDir } = this
     if (opened !== null) return opened.isUsable ? opened : null
     if (!this.#needsNoRecovery || this.#isClosed || parentDir.failure !== null) return null
     if (this.#opening === null)
@@ -133,7 +133,7 @@ export class StoredLog {
    * directory that is not a replica of this node), which is never recovered.
    */
   get isRecovered(): boolean {
-    return this.opened !== null || this.#needsNoRecovery || this.parentDir.hasStray(this.name)
+    return this.openedLog !== null || this.#needsNoRecovery || this.parentDir.hasStray(this.name)
   }
 
   /**
@@ -147,7 +147,7 @@ export class StoredLog {
    */
   prepareCleanShutdown(): boolean {
     const { parentDir, name } = this
-    if (this.opened !== null || this.#needsNoRecovery) return true
+    if (this.openedLog !== null || this.#needsNoRecovery) return true
     if (parentDir.failure !== null || !parentDir.hasStray(name)) return false
     try {
       if (this.content !== 'log') return true
@@ -209,9 +209,9 @@ export class StoredLog {
 
   async #closeWith(close: (log: PartitionLog) => Promise<void>): Promise<void> {
     this.cancelOpening()
-    if (this.opened === null) await this.#opening?.catch(() => undefined)
+    if (this.openedLog === null) await this.#opening?.catch(() => undefined)
     if (this.#lostMarkerWrites !== NO_PENDING_WRITES) await this.#lostMarkerWrites
-    if (this.opened !== null) await close(this.opened)
+    if (this.openedLog !== null) await close(this.openedLog)
   }
 
   get #needsNoRecovery(): boolean {
@@ -252,7 +252,7 @@ export class StoredLog {
 
   /** The promise of the open that is running or has succeeded; null if there is none. */
   #existingOpen(): Promise<PartitionLog> | null {
-    return this.opened === null ? this.#opening : Promise.resolve(this.opened)
+    return this.openedLog === null ? this.#opening : Promise.resolve(this.openedLog)
   }
 
   #open(topicId: Uuid | null, config?: LogConfig): Promise<PartitionLog> {
@@ -293,14 +293,15 @@ export class StoredLog {
         this.#needsNoRecovery &&
         this.#options.isOnlyMetadataCopy?.() === true,
     })
-    this.opened = new PartitionLog(this, loaded, config === undefined ? configOf : null)
+    this.openedLog = new PartitionLog(this, loaded, config === undefined ? configOf : null)
     this.#offsetsAndSizeWhileClosed = null
-    if (this.opened.logEnd < previousEnd) this.#reportLostRecords(this.opened.logEnd, previousEnd)
+    if (this.openedLog.logEnd < previousEnd)
+      this.#reportLostRecords(this.openedLog.logEnd, previousEnd)
     if (this.endBeforeLoss !== lostMarkerEnd) await this.#persistLostMarker()
     this.#checkUsable()
     // `damage` lists the ranges of flushed records that were found corrupt.
-    if (this.opened.damage.length > 0) parentDir.notifyDamage(name)
-    return this.opened
+    if (this.openedLog.damage.length > 0) parentDir.notifyDamage(name)
+    return this.openedLog
   }
 
   /**

@@ -162,7 +162,7 @@ test('at most 64 MiB of queued writes wait in memory', () => {
     ...realDisk,
     space: () => ({ freeBytes: 1e12, totalBytes: 1e12 }),
   })
-  writer.budget.admit(64 * 1024 * 1024, a.path)
+  writer.writeAdmission.admit(64 * 1024 * 1024, a.path)
   expect(() => a.append(X, 0)).toThrow('the device is slow')
 })
 
@@ -213,10 +213,12 @@ test('a lone append after an idle time needs no macrotask, and the next append s
   const writer = writerOn(realDisk, { clock: { ...realIo.clock, soon, idleMs: () => idleMs } })
   const turnAfterIdling = (): number => {
     idleMs += 1
-    return writer.currentTurn()
+    return writer.eventLoopIterationId()
   }
   expect([turnAfterIdling(), turnAfterIdling(), macrotasks.length]).toEqual([1, 2, 0])
-  expect([writer.currentTurn(), writer.currentTurn(), macrotasks.length]).toEqual([2, 2, 1])
+  expect([writer.eventLoopIterationId(), writer.eventLoopIterationId(), macrotasks.length]).toEqual(
+    [2, 2, 1],
+  )
   macrotasks.pop()?.()
-  expect(writer.currentTurn()).toBe(3)
+  expect(writer.eventLoopIterationId()).toBe(3)
 })

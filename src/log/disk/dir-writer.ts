@@ -21,7 +21,7 @@ import type { Clock, Disk } from '../../io/index.ts'
 import { Device } from './device.ts'
 import { FileCache } from './file-cache.ts'
 import type { DiskReserve } from './reserve.ts'
-import { WriteBudget } from './write-budget.ts'
+import { WriteAdmission } from './write-admission.ts'
 import { WriteQueue } from './write-queue.ts'
 
 export interface DirWriterOptions {
@@ -68,7 +68,7 @@ export class DirWriter {
   readonly device: Device
   readonly queue: WriteQueue
   /** Admission control: rejects a write if there is no memory or disk space for it. */
-  readonly budget: WriteBudget
+  readonly writeAdmission: WriteAdmission
   readonly files: FileCache
   readonly buffers: BufferPool
   readonly clock: Clock
@@ -77,12 +77,12 @@ export class DirWriter {
   /** How many of the queued changes are coalesced appends. */
   #coalescedCount = 0
   #coalescedWrite: Promise<void> | null = null
-  #turnId = 0
+  #iterationId = 0
   /**
-   * `open`: no macrotask is scheduled to detect the end of the current turn. `ending`: one is
-   * scheduled. `over`: it has run, so the next {@link currentTurn} returns a new id.
+   * `endNotScheduled`: no macrotask is scheduled to detect the end of the current turn. `endScheduled`: one is
+   * scheduled. `ended`: it has run, so the next {@link eventLoopIterationId} returns a new id.
    */
-  #turnState: 'open' | 'ending' | 'over' = 'over'
+  #iterationState: 'endNotScheduled' | 'endScheduled' | 'ended' = 'ended'
   /**
    * The event loop's total idle time at its last reading. An increase means that the loop was idle.
    */
@@ -92,7 +92,7 @@ export class DirWriter {
     const { disk, clock } = options
     this.device = new Device(clock)
     this.queue = new WriteQueue(clock, options.onFailure)
-    this.budget = new WriteBudget(disk, clock, options.path, options.reserve ?? null)
+    this.writeAdmission = new WriteAdmission(disk, clock, options.path, options.reserve ?? null)
     this.files = new FileCache(disk, options.openFilesMax)
     this.buffers = options.buffers ?? new BufferPool(0)
     this.clock = clock
@@ -109,7 +109,7 @@ export class DirWriter {
    * Like {@link mustQueue}, for appending record batches to a segment that has no queued change.
    * Ignores other segments' coalesced appends, which such an append may overtake.
    */
-  mustQueueBatches(nowMs: number): boolean {
+  mustQueueSegmentAppend(nowMs: number): boolean {
     const { addedCount, doneCount } = this.queue
     return (
       !this.#synchronousWrites &&
@@ -122,7 +122,7 @@ export class DirWriter {
    * disk space covers it, so that it cannot fail with ENOSPC.
    */
   mayCoalesce(sizeBytes: number): boolean {
-    return !this.#synchronousWrites && this.budget.fitsInReserve(sizeBytes)
+    return !this.#synchronousWrites && this.writeAdmission.isCoveredByReserve(sizeBytes)
   }
 
   /**
@@ -130,15 +130,15 @@ export class DirWriter {
    * The first call after the event loop was idle skips that macrotask, so its id stays current
    * until the event loop is idle again, or until the end of the iteration of the next call.
    */
-  currentTurn(): number {
-    if (this.#turnState === 'ending') return this.#turnId
+  eventLoopIterationId(): number {
+    if (this.#iterationState === 'endScheduled') return this.#iterationId
     const idleMs = this.clock.idleMs?.() ?? 0
     const wasIdle = idleMs !== this.#lastIdleMs
     this.#lastIdleMs = idleMs
-    if (wasIdle || this.#turnState === 'over') this.#turnId += 1
-    this.#turnState = wasIdle ? 'open' : 'ending'
-    if (!wasIdle) this.clock.soon(() => (this.#turnState = 'over'))
-    return this.#turnId
+    if (wasIdle || this.#iterationState === 'ended') this.#iterationId += 1
+    this.#iterationState = wasIdle ? 'endNotScheduled' : 'endScheduled'
+    if (!wasIdle) this.clock.soon(() => (this.#iterationState = 'ended'))
+    return this.#iterationId
   }
 
   /**
@@ -156,7 +156,7 @@ export class DirWriter {
   ): void {
     const { queue, device, clock } = this
     if (createsPath !== undefined)
-      this.budget.checkNewFile(createsPath, queue.addedCount - queue.doneCount)
+      this.writeAdmission.checkNewFile(createsPath, queue.addedCount - queue.doneCount)
     // Return to synchronous writes as soon as the device is idle: under load, the slower thread
     // pool would never drain the queue.
     const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? runAsync() : runSync())

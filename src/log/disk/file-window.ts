@@ -1,6 +1,6 @@
 /** Buffered reading of segment files, for sequential scans. */
 import type { LogFile } from './log-file.ts'
-import type { ReadableFile, ReadSteps } from './steps.ts'
+import type { ReadableFile, ReadSteps } from './read-steps.ts'
 
 /** A sliding read buffer over a file, so that a scan over many small batches needs few reads. */
 export class FileWindow {
@@ -29,7 +29,7 @@ export class FileWindow {
 
   /**
    * Moves the window to `position`. It then holds at least `minBytes`, unless the file ends first.
-   * A generator that yields the read request for its caller to perform (see steps.ts).
+   * A generator that yields the read request for its caller to perform (see read-steps.ts).
    */
   *load(position: number, minBytes: number): ReadSteps<void> {
     const buffer = this.#buffer

@@ -11,8 +11,8 @@ import { LogFile } from './log-file.ts'
 
 /** Overwrites returned memory, so that any later use of it shows. */
 class PoisonedPool extends BufferPool {
-  override give(buffer: Buffer): void {
-    super.give(buffer.fill(0xee))
+  override release(buffer: Buffer): void {
+    super.release(buffer.fill(0xee))
   }
 }
 

@@ -33,7 +33,7 @@ export class LogFile {
    * move sets it to Infinity when it begins a copy pass, and every change lowers it to the position
    * of that change.
    */
-  bytesCopiedByMove = 0
+  firstUncopiedPosition = 0
   readonly #writer: DirWriter
   readonly #cached: CachedFile
   #queuedChanges = 0
@@ -104,7 +104,7 @@ export class LogFile {
   appendBatches(bytes: Buffer, position: number, nowMs: number, expectsMore: boolean): void {
     this.#beginChange(position)
     const writer = this.#writer
-    if (writer.mustQueueBatches(nowMs)) return this.#enqueueAppend(bytes, position, false)
+    if (writer.mustQueueSegmentAppend(nowMs)) return this.#enqueueAppend(bytes, position, false)
     // Only an immediate write can report its error to the producer. So coalesce only if the
     // deferred write cannot fail with EMFILE or ENOSPC.
     const shouldCoalesce =
@@ -192,7 +192,7 @@ export class LogFile {
 
   #beginChange(position: number): void {
     this.#checkOpen()
-    if (position < this.bytesCopiedByMove) this.bytesCopiedByMove = position
+    if (position < this.firstUncopiedPosition) this.firstUncopiedPosition = position
   }
 
   /** Returns false, without writing, when the write must be queued. */
@@ -222,11 +222,11 @@ export class LogFile {
    * fit into the previous block.
    */
   #enqueueWrite(bytes: Buffer, position: number, kind: WriteKind): Buffer | null {
-    const { budget, buffers } = this.#writer
+    const { writeAdmission, buffers } = this.#writer
     const needsSpace = kind !== 'rewrite'
     // Count the bytes against the log dir's limits on queued memory and disk space.
-    if (kind === 'coalesced') budget.admitUnchecked(bytes.length)
-    else budget.admit(bytes.length, this.path, needsSpace)
+    if (kind === 'coalesced') writeAdmission.admitUnchecked(bytes.length)
+    else writeAdmission.admit(bytes.length, this.path, needsSpace)
     if (this.#mergeableWrite?.end !== position || this.#mergeableWrite.needsSpace !== needsSpace) {
       this.#mergeableWrite = this.#enqueueNewWrite(position, kind)
     }
@@ -281,8 +281,8 @@ export class LogFile {
       if (this.#queuedChanges === 0) this.#tail = null
       if (write !== null) {
         this.#tail?.release(write.blocks)
-        writer.budget.release(write.end - write.position, write.needsSpace)
-        for (const block of write.blocks) writer.buffers.give(block)
+        writer.writeAdmission.release(write.end - write.position, write.needsSpace)
+        for (const block of write.blocks) writer.buffers.release(block)
       }
       this.#releaseHandleIfClosed()
     })

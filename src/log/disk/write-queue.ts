@@ -1,5 +1,5 @@
 /** The FIFO queue for the deferred file operations of a log dir. */
-import { Budget, DiskError, sleep } from '../../io/index.ts'
+import { TimeSlice, DiskError, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
 /** A job that fails with ENOSPC or EMFILE is retried for this long. */
@@ -58,7 +58,7 @@ export class WriteQueue {
 
   async #drain(): Promise<void> {
     // Limits how long the jobs run before the loop yields to the event loop.
-    const timeSlice = new Budget(this.#clock, 'urgent')
+    const timeSlice = new TimeSlice(this.#clock, 'urgent')
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
         if (timeSlice.isSpent()) await timeSlice.yield()

@@ -24,8 +24,8 @@ import type {
 import { Truncations } from './truncations.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
-import { LINEAGE_FILE, LOG_INTERNALS, TRUNCATED_FILE } from './inside.ts'
-import type { LogInternals } from './inside.ts'
+import { BACKUP_STATE_FILE, LOG_INTERNALS, TRUNCATED_FILE } from './internals.ts'
+import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
 import { corruptError, outOfRangeError, readChunk, baseOffsetOfValidBatch } from './reading.ts'
@@ -42,7 +42,7 @@ export interface LogParts {
   readonly recovery: Recovery
   readonly io: LogIo
   readonly options: OpenLogOptions
-  readonly watchers: ChangeWaiters
+  readonly changeWaiters: ChangeWaiters
 }
 
 const DEFAULT_READ_BYTES = 1024 * 1024
@@ -76,7 +76,7 @@ export class OpenedLog implements Log {
     this.#clock = parts.io.clock
     this.#disk = parts.io.disk
     this.#options = parts.options
-    this.#changeWaiters = parts.watchers
+    this.#changeWaiters = parts.changeWaiters
     this.#commits = new UnwrittenCommits(parts.partition, {
       append: (batches) => this.#appendTogether(batches),
       failLog: (cause) => this.#failLog(cause),
@@ -150,7 +150,7 @@ export class OpenedLog implements Log {
 
   #appendTogether(batches: readonly Buffer[]): number {
     const { logEnd: offset } = this.#partition
-    const count = this.#partition.appendTogether(batches, APPEND_OPTIONS)
+    const count = this.#partition.appendLeaderBatches(batches, APPEND_OPTIONS)
     let sizeBytes = 0
     for (let index = 0; index < count; index++) sizeBytes += batches[index]?.length ?? 0
     this.#onAppended(offset, sizeBytes)
@@ -504,7 +504,7 @@ export class OpenedLog implements Log {
   async #writeTruncationMarker(): Promise<void> {
     const disk = this.#disk
     const has = (name: string): boolean => disk.exists(`${this.path}/${name}`)
-    if (!has(LINEAGE_FILE) || has(TRUNCATED_FILE)) return
+    if (!has(BACKUP_STATE_FILE) || has(TRUNCATED_FILE)) return
     try {
       await writeDurably(disk, this.path, TRUNCATED_FILE, '')
     } catch (error) {

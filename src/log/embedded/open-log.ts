@@ -10,7 +10,7 @@ import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
-import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
+import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './internals.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
 import { throwIfMoved } from './move-mark.ts'
@@ -112,7 +112,7 @@ export async function openIgnoringMoveMarker(path: string, options: OpenLogOptio
   const telemetry = telemetryForListener(options.onEvent)
   warnOfWeakFlush(io, options)
   warnOfLargeSegments(config, options)
-  const watchers = new ChangeWaiters()
+  const changeWaiters = new ChangeWaiters()
   const snapshots = new SnapshotStore(io.disk, path, options.onEvent)
   const manager = await LogManager.open(
     { ...io, telemetry },
@@ -126,12 +126,12 @@ export async function openIgnoringMoveMarker(path: string, options: OpenLogOptio
       synchronousWrites: true,
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
-      onDirFailure: () => watchers.wake(),
+      onDirFailure: () => changeWaiters.wake(),
       snapshotWithin: (offset, offsetEnd) => snapshots.read(offset, offsetEnd)?.offset ?? null,
     },
   )
   try {
-    return await openPartition({ manager, path, io, options, watchers, snapshots })
+    return await openPartition({ manager, path, io, options, changeWaiters, snapshots })
   } catch (error) {
     await manager.close()
     throw error
@@ -154,7 +154,7 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // so that the state on which the program acts survives a power cut. An empty log needs its first
   // segment on disk before a roll, because with `synchronousWrites` a roll cannot wait for the
   // directory fsync.
-  if (!clean || partition.sizeBytes === 0) await partition.syncStartAndEnd()
+  if (!clean || partition.sizeBytes === 0) await partition.syncOpenedLog()
   await partition.flush()
   // A crash may have interrupted a restart of the log at a snapshot beyond its end. Complete it.
   const { pending } = snapshots

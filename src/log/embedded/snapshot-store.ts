@@ -112,7 +112,7 @@ export class SnapshotStore {
   }
 
   /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
-  async confirmPending(): Promise<void> {
+  async promotePending(): Promise<void> {
     const offset = present(this.#pending, 'a snapshot is pending')
     withLogErrors(() => this.#disk.rename(this.#pathOf(offset), this.#pathOf(offset, '')))
     this.#pending = null
@@ -286,6 +286,6 @@ export async function finishRestart(
     await snapshots.sync()
     await partition.truncateFully(offset)
   }
-  await snapshots.confirmPending()
+  await snapshots.promotePending()
   snapshots.prune(partition.logStart)
 }

@@ -72,7 +72,7 @@ export class LeaderEpochs {
   }
 
   /** The first offset above `offset` that has another epoch; Infinity when none is known. */
-  endAt(offset: number): number {
+  epochEndOffsetAt(offset: number): number {
     return (
       this.#entries[countEpochsStartingAtOrBefore(this.#entries, offset)]?.startOffset ?? Infinity
     )

@@ -2,7 +2,7 @@
  * With this many bytes above its recovery point, a log gets a full flush (see {@link FlushBacklog})
  * immediately, so that recovery stays short. Recovery reads about 2 GB/s from the page cache.
  */
-export const RECOVERY_BYTES_MAX = 64 * 1024 * 1024
+export const BYTES_SINCE_FULL_FLUSH_MAX = 64 * 1024 * 1024
 /**
  * A value for {@link FlushBacklog.dirtySinceMs} that lies so far in the past that the Flusher
  * schedules a full flush of the log at its next tick.
@@ -20,7 +20,7 @@ export class FlushBacklog {
   /**
    * Bytes appended since the last full flush, which recovery would have to verify. Appends increase
    * the count, a full flush decreases it, and a truncation recomputes it. At
-   * {@link RECOVERY_BYTES_MAX} the Flusher starts a full flush immediately.
+   * {@link BYTES_SINCE_FULL_FLUSH_MAX} the Flusher starts a full flush immediately.
    */
   bytesSinceFullFlush = 0
   /**

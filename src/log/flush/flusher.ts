@@ -16,7 +16,7 @@ import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { OVERDUE_DIRTY_SINCE_MS, RECOVERY_BYTES_MAX } from './backlog.ts'
+import { OVERDUE_DIRTY_SINCE_MS, BYTES_SINCE_FULL_FLUSH_MAX } from './backlog.ts'
 
 /**
  * When all logs together have this many bytes above their recovery points, the log with the most
@@ -74,7 +74,8 @@ export class Flusher {
     if (this.#isClosed) return
     if (!this.#dirtyLogs.has(log)) this.#dirtyLogs.set(log, this.#clock.monotonicMs())
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.flushState.bytesSinceFullFlush >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
+    if (log.flushState.bytesSinceFullFlush >= BYTES_SINCE_FULL_FLUSH_MAX)
+      this.#enqueueFullFlush(log)
   }
 
   /** Starts no further work. */

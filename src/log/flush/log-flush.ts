@@ -48,13 +48,13 @@ export async function persistRecoveryPoint(log: LogState, offset: number): Promi
 }
 
 /**
- * Runs a full flush under the log's exclusive lock (mode `end`), and then invalidates the log's
+ * Runs a full flush under the log's exclusive lock, and then invalidates the log's
  * entries in the commit journal (the log dir's shared write-ahead file), so that a replay of the
  * journal after a crash does not write to this log.
  */
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
-  return log.lock.run('end', async () => {
+  return log.lock.run('exclusive', async () => {
     await health.withErrorHandling(() => runFullFlush(log))
     await journal?.release(log)
   })
@@ -62,7 +62,7 @@ export function flushFullyExclusive(log: LogState): Promise<void> {
 
 /**
  * Fully flushes the log, and leaves its files as Apache Kafka leaves them at a clean shutdown. The
- * caller holds the log's lock in the exclusive mode `end`.
+ * caller holds the log's lock in the mode `exclusive`.
  */
 export async function flushForClose(log: LogState): Promise<void> {
   const { flushState, env } = log
@@ -139,11 +139,11 @@ export function removeOldSnapshots(log: LogState): void {
   const { snapshots, segments } = log
   const sealed = sealedSegmentsOf(log)
   // `files` is copy-on-write, so the same array means no change since the last call.
-  if (sealed.prunedSnapshots === snapshots.files) return
+  if (sealed.snapshotFilesAtLastCleanup === snapshots.files) return
   const { latestOffset } = snapshots
   const baseOffsets = new Set(segments.map(({ baseOffset }) => baseOffset))
   snapshots.remove((offset) => offset < latestOffset && !baseOffsets.has(offset))
-  sealed.prunedSnapshots = snapshots.files
+  sealed.snapshotFilesAtLastCleanup = snapshots.files
 }
 
 /**

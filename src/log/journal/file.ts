@@ -43,7 +43,7 @@ export function journalPath(dirPath: string): string {
 }
 
 /** The temp file that replaces the journal at the end of a resize. A replay never reads it. */
-export function resizeTempPath(dirPath: string): string {
+export function resizeTempFilePath(dirPath: string): string {
   return `${journalPath(dirPath)}.part`
 }
 
@@ -157,7 +157,8 @@ export class JournalFile {
     const { clock, device } = this.#writer
     const sync = (): Promise<void> => file.sync().catch(throwSyncError)
     const nowMs = clock.monotonicMs()
-    if (this.#writer.mustQueueBatches(nowMs)) return file.writeAsync([frame], position).then(sync)
+    if (this.#writer.mustQueueSegmentAppend(nowMs))
+      return file.writeAsync([frame], position).then(sync)
     device.recordWrite(nowMs, file.write([frame], position))
     return sync()
   }
@@ -210,7 +211,7 @@ export async function writeEmptyJournal(
 
 /** Removes the temp file of an interrupted resize, if there is one. Rejects with DiskError. */
 export async function removeResizeTempFile(disk: AsyncDisk, dirPath: string): Promise<void> {
-  if (disk.exists(resizeTempPath(dirPath))) await disk.removeAsync(resizeTempPath(dirPath))
+  if (disk.exists(resizeTempFilePath(dirPath))) await disk.removeAsync(resizeTempFilePath(dirPath))
 }
 
 /** Durably removes the journal, if there is one. Rejects with DiskError. */

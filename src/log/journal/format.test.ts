@@ -184,7 +184,7 @@ describe('the ring of a journal', () => {
             )
             if (number === null) continue
             needed.push({ number, mark })
-            const { writes, missing } = planReplay(twin.frames)
+            const { writes, missingFrameCount: missing } = planReplay(twin.frames)
             expect(missing).toBe(0)
             expect(writes.get('a-0')?.map((entry) => entry.bytes[0])).toEqual(
               needed.map((frame) => frame.mark),
@@ -235,6 +235,6 @@ describe('a replay of the journal', () => {
         ?.map(({ bytes }) => bytes[0])
     expect(marks()).toEqual([2, 3, 4])
     twin.file.fill(0, 3 * PAGE_BYTES, 4 * PAGE_BYTES)
-    expect([marks(), planReplay(twin.frames).missing]).toEqual([[2, 4], 1])
+    expect([marks(), planReplay(twin.frames).missingFrameCount]).toEqual([[2, 4], 1])
   })
 })

@@ -306,7 +306,7 @@ export interface ReplayPlan {
   /** For each partition directory name, the writes to apply to its segments, in order. */
   readonly writes: ReadonlyMap<string, readonly DataEntry[]>
   /** How many needed frames were written durably, but are now corrupt and cannot be decoded. */
-  readonly missing: number
+  readonly missingFrameCount: number
   /** The logical position of the oldest frame that a replay reads. */
   readonly oldestNeeded: number
 }
@@ -322,7 +322,7 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
   const neededPositions = new Set(neededFrames.map(({ logicalPosition }) => logicalPosition))
   // A frame is written only after the previous frame is durable, so a missing predecessor was
   // corrupted later.
-  const missing = neededFrames.filter(
+  const missingFrameCount = neededFrames.filter(
     ({ previousPosition }) =>
       previousPosition >= oldestNeeded && !neededPositions.has(previousPosition),
   ).length
@@ -335,5 +335,5 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
       else partitionWrites.push(entry)
     }
   }
-  return { writes, missing, oldestNeeded }
+  return { writes, missingFrameCount, oldestNeeded }
 }

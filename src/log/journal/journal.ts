@@ -249,7 +249,7 @@ export class Journal implements CommitJournal {
       return done(false)
     let frame: Buffer | null = null
     try {
-      file.ring.assertFits(positions, sizeBytes)
+      file.ring.assertValidPlacement(positions, sizeBytes)
       frame = encodeFrame(file.idBytes, positions, entries, (size) => writer.buffers.take(size))
     } catch (error) {
       health.handleBackgroundError(error)
@@ -261,7 +261,7 @@ export class Journal implements CommitJournal {
     }
     const startedMs = clock.monotonicMs()
     file.writeFrame(frame, positions.logicalPosition, isBlocking, (error) => {
-      writer.buffers.give(frame)
+      writer.buffers.release(frame)
       if (error !== null) {
         this.#pendingStep = 'removal'
         // On a copy-on-write file system, even overwriting can run out of space.

@@ -38,9 +38,9 @@ export async function replayJournal(
     return
   }
   const plan = planReplayOfFile(path, disk.readFile(path))
-  if (plan.missing > 0) {
-    const message = `${path}: ${plan.missing} frames that were flushed are damaged; what they held may be missing in the segments`
-    telemetry.log('error', 'log.journal.damaged', message, { frames: plan.missing })
+  if (plan.missingFrameCount > 0) {
+    const message = `${path}: ${plan.missingFrameCount} frames that were flushed are damaged; what they held may be missing in the segments`
+    telemetry.log('error', 'log.journal.damaged', message, { frames: plan.missingFrameCount })
   }
   let bytes = 0
   for (const [name, entries] of plan.writes) {
@@ -208,10 +208,11 @@ export function readJournal(file: Buffer): {
     return { header: null, frames: [], problem }
   }
   const frames = readFrames(file, decoded.header)
-  const { missing, oldestNeeded } = planReplay(frames)
+  const { missingFrameCount, oldestNeeded } = planReplay(frames)
   return {
     header: decoded.header,
     frames: frames.map((frame) => ({ ...frame, isNeeded: frame.logicalPosition >= oldestNeeded })),
-    problem: missing === 0 ? null : `${missing} frames that were flushed are damaged`,
+    problem:
+      missingFrameCount === 0 ? null : `${missingFrameCount} frames that were flushed are damaged`,
   }
 }

@@ -6,7 +6,7 @@ import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, SMALL } from '../logs.fixture.ts'
-import { resizeTempPath } from './file.ts'
+import { resizeTempFilePath } from './file.ts'
 import { initialRingBytes, GROWTH_FACTOR } from './resize.ts'
 
 const KIB = 1024
@@ -30,7 +30,7 @@ class Run {
   }
 
   get isGrowing(): boolean {
-    return this.machine.volume.has(resizeTempPath(DIR))
+    return this.machine.volume.has(resizeTempFilePath(DIR))
   }
 
   get hasGrown(): boolean {

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../base/index.ts'
 import type { LogEnv } from '../log-state.ts'
-import { resizeTempPath, WRITE_BYTES_MAX, writeEmptyJournal } from './file.ts'
+import { resizeTempFilePath, WRITE_BYTES_MAX, writeEmptyJournal } from './file.ts'
 import type { JournalFile } from './file.ts'
 import { PAGE_BYTES, filePositionOf } from './format.ts'
 
@@ -51,7 +51,7 @@ export class JournalResize {
 
   constructor(logDir: LogEnv, oldFile: JournalFile, ringBytes: number) {
     assert(ringBytes % oldFile.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
-    this.path = resizeTempPath(logDir.path)
+    this.path = resizeTempFilePath(logDir.path)
     this.ringBytes = ringBytes
     this.#logDir = logDir
     this.#oldFile = oldFile

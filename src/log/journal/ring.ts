@@ -77,7 +77,7 @@ export class JournalRing {
    * Asserts that a replay will find a frame at these positions, and that it overwrites no needed
    * frame.
    */
-  assertFits({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
+  assertValidPlacement({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
     const { ringBytes, head, replayStart } = this
     assert(logicalPosition >= head, 'a journal frame follows the previous one')
     assert(

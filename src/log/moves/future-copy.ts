@@ -3,7 +3,7 @@
  * a `…-future` directory of the target log dir.
  *
  * The log stays in use while it is copied, and the copy takes no lock. Copying runs in passes. Each
- * `LogFile` tracks the lowest position that has changed since the last pass (`bytesCopiedByMove`;
+ * `LogFile` tracks the lowest position that has changed since the last pass (`firstUncopiedPosition`;
  * Infinity if nothing has changed). The next pass copies from there. So appends, truncations,
  * repairs and index rebuilds need no special handling.
  *
@@ -92,7 +92,7 @@ export class FutureCopy {
     return (
       sources.size === this.#copiedFiles.size &&
       [...sources].every(([name, source]) => this.#copiedFiles.get(name)?.source === source) &&
-      this.#log.segments.flatMap(filesOf).every((file) => file.bytesCopiedByMove === Infinity)
+      this.#log.segments.flatMap(filesOf).every((file) => file.firstUncopiedPosition === Infinity)
     )
   }
 
@@ -159,7 +159,7 @@ export class FutureCopy {
   #copiedBytesOf({ log: file, sizeBytes }: Segment): number {
     const copied = this.#copiedFiles.get(fileNameOf(file))
     return copied?.source === file
-      ? Math.min(copied.sizeBytes, file.bytesCopiedByMove, sizeBytes)
+      ? Math.min(copied.sizeBytes, file.firstUncopiedPosition, sizeBytes)
       : 0
   }
 
@@ -167,14 +167,14 @@ export class FutureCopy {
     const name = fileNameOf(file)
     const previousCopy = this.#copiedFiles.get(name)
     const copied = previousCopy?.source === file ? previousCopy : { source: file, sizeBytes: 0 }
-    if (segment.isRemoved || (copied === previousCopy && file.bytesCopiedByMove === Infinity))
+    if (segment.isRemoved || (copied === previousCopy && file.firstUncopiedPosition === Infinity))
       return
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
-    copied.sizeBytes = Math.min(copied.sizeBytes, file.bytesCopiedByMove, end ?? 0)
+    copied.sizeBytes = Math.min(copied.sizeBytes, file.firstUncopiedPosition, end ?? 0)
     // Reset the lowest changed position before the first `await`, so that any concurrent change
     // lowers it again.
-    file.bytesCopiedByMove = Infinity
+    file.firstUncopiedPosition = Infinity
     this.#copiedFiles.set(name, copied)
     const { disk, health } = this.#target
     await health.withErrorHandling(async () => {
@@ -216,12 +216,12 @@ export class FutureCopy {
         throw this.#toReadError(error)
       }
       // The source has changed below the end of this chunk. The next pass copies from there.
-      if (file.bytesCopiedByMove < position + sizeBytes) return
+      if (file.firstUncopiedPosition < position + sizeBytes) return
       if (bytesRead < sizeBytes) {
         const message = `Cannot copy ${file.path}: it ends at byte ${position + bytesRead}, but had ${end}`
         throw new LogError('UNREADABLE', message)
       }
-      writer.budget.checkSpaceForData(sizeBytes, this.path)
+      writer.writeAdmission.checkSpaceForData(sizeBytes, this.path)
       await output.writeAsync([chunk], position)
       copied.sizeBytes += sizeBytes
       if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
@@ -259,7 +259,7 @@ export class FutureCopy {
     const { disk, health, writer } = this.#target
     const path = `${this.path}/${name}`
     await health.withErrorHandling(async () => {
-      writer.budget.checkSpaceForData(bytes.length, path)
+      writer.writeAdmission.checkSpaceForData(bytes.length, path)
       await writeWholeFile(disk, path, bytes, { sync: true })
     })
   }

@@ -86,7 +86,7 @@ export class Move {
     const { sizeBytes } = this.#log
     checkNameIsFree(target, stored.name)
     await target.health.withErrorHandling(async () =>
-      target.writer.budget.checkSpaceForData(sizeBytes, target.path),
+      target.writer.writeAdmission.checkSpaceForData(sizeBytes, target.path),
     )
     await this.#syncSourceDirectory()
     try {

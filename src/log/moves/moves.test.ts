@@ -20,7 +20,7 @@ function halfway(work: (scene: Scene, log: PartitionLog) => Promise<void>): Prom
     scene.append(log, 20)
     scene.bytesPerSecond = 500
     await moves.request(T0, '/b')
-    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 10)
+    await scene.until(() => (moves.futureLogs()[0]?.offsetLag ?? 0) <= 10)
     await work(scene, log)
   })
 }
@@ -67,7 +67,7 @@ test('the copy of a moving log follows a repair of bytes that it has already', a
     expect(log.damage).toMatchObject([{ offset: 0, file: '/b/t-0/00000000000000000000.log' }])
     scene.bytesPerSecond = 500
     await moves.request(T0, '/a')
-    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 10)
+    await scene.until(() => (moves.futureLogs()[0]?.offsetLag ?? 0) <= 10)
     for (const damage of log.damage) await log.repair(damage, async (at) => good[at] as Buffer)
     expect(await scene.moveEnd()).toBe('log.move.finished')
     expect([log.logDir, await readAll(log)]).toEqual(['/a', good])
@@ -89,16 +89,21 @@ test('the copy of a moving log follows a running compaction, and the log may sti
     log.highWatermark = 30
     await sleep(scene.io.clock, 6000)
     const context = { nowMs: 2, isFullyReplicated: true }
-    const { needsCompaction, offsetEnd } = await log.planCompaction(context)
+    const { needsCompaction, firstUncleanableOffset: offsetEnd } = await log.planCompaction(context)
     scene.bytesPerSecond = 1000
     await moves.request(T0, '/b')
-    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 15)
+    await scene.until(() => (moves.futureLogs()[0]?.offsetLag ?? 0) <= 15)
     expect([needsCompaction, (await log.planCompaction(context)).needsCompaction]).toEqual([
       true,
       false,
     ])
     const limits = { dedupeBufferBytes: 1 << 16, dedupeBufferLoadFactor: 0.9, chunkBytes: 4096 }
-    await runCompaction(log, { ...context, ...limits, offsetEnd, throttle: async () => {} })
+    await runCompaction(log, {
+      ...context,
+      ...limits,
+      firstUncleanableOffset: offsetEnd,
+      throttle: async () => {},
+    })
     expect((await readAll(log)).length).toBeLessThan(15)
     await expectArrival(scene, log)
     expect(scene.disk.readFile('/b/cleaner-offset-checkpoint').toString()).toContain(
@@ -184,12 +189,14 @@ test('no journal replays old records into a log that has moved there and back', 
 test('the throttle limits the rate of a move, and a new rate applies at once', () =>
   halfway(async (scene) => {
     const { moves } = scene.manager
-    const [first] = moves.futures()
+    const [first] = moves.futureLogs()
     await sleep(scene.io.clock, 1000)
-    expect((moves.futures()[0]?.sizeBytes ?? 0) - (first?.sizeBytes ?? 0)).toBeLessThanOrEqual(550)
+    expect((moves.futureLogs()[0]?.sizeBytes ?? 0) - (first?.sizeBytes ?? 0)).toBeLessThanOrEqual(
+      550,
+    )
     scene.bytesPerSecond = 0
     await sleep(scene.io.clock, 60_000)
-    expect(moves.futures()).toMatchObject([{ ...T0, logDir: '/b' }])
+    expect(moves.futureLogs()).toMatchObject([{ ...T0, logDir: '/b' }])
     scene.bytesPerSecond = Infinity
     await sleep(scene.io.clock, 2000)
     expect(scene.manager.get('t', 0)?.logDir).toBe('/b')
@@ -199,9 +206,9 @@ test('repeating a move request changes nothing, and a request for the current lo
   halfway(async (scene, log) => {
     const { moves } = scene.manager
     await moves.request(T0, '/b')
-    expect(moves.futures()[0]?.sizeBytes).toBeGreaterThan(0)
+    expect(moves.futureLogs()[0]?.sizeBytes).toBeGreaterThan(0)
     await moves.request(T0, '/a')
-    expect([moves.futures(), scene.directories(), log.logDir]).toEqual([[], ['/a/t-0'], '/a'])
+    expect([moves.futureLogs(), scene.directories(), log.logDir]).toEqual([[], ['/a/t-0'], '/a'])
   }))
 
 test('a deletion ends the move, and a new log in the target keeps its checkpoint entries', () =>
@@ -370,13 +377,13 @@ test('the source of a move stays until the controller knows the new log dir', ()
     await scene.moveEnd()
     await moves.confirm(T0, dirs[0]?.directoryId ?? '')
     await sleep(scene.io.clock, 100_000)
-    expect([scene.directories(), moves.unconfirmed().length]).toEqual([
+    expect([scene.directories(), moves.logsAwaitingControllerAck().length]).toEqual([
       ['/a/t-0-delete', '/b/t-0'],
       1,
     ])
     await moves.confirm(T0, dirs[1]?.directoryId ?? '')
     await sleep(scene.io.clock, 1000)
-    expect([scene.directories(), moves.unconfirmed()]).toEqual([['/b/t-0'], []])
+    expect([scene.directories(), moves.logsAwaitingControllerAck()]).toEqual([['/b/t-0'], []])
   }))
 
 test.each([

@@ -13,7 +13,7 @@ import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import { removeFuture, tryToRemoveFuture } from './future-copy.ts'
 import { Move } from './move.ts'
 import type { MoveContext } from './move.ts'
-import type { MoveDir } from './traces.ts'
+import type { MoveDir } from './move-dir-registry.ts'
 
 interface ScheduledMove {
   readonly move: Move
@@ -51,7 +51,7 @@ export class Moves {
   }
 
   /** The future replicas of the running and the queued moves. */
-  futures(): FutureLog[] {
+  futureLogs(): FutureLog[] {
     return [...this.#movesByPartition.values()].flatMap(({ move }) => move.future ?? [])
   }
 
@@ -77,8 +77,10 @@ export class Moves {
   /**
    * The moved logs whose new log dir the controller has not acknowledged yet (see {@link confirm}).
    */
-  unconfirmed(): StoredLog[] {
-    return this.#catalog.moveLeftovers.movedNames().flatMap((name) => this.#catalog.get(name) ?? [])
+  logsAwaitingControllerAck(): StoredLog[] {
+    return this.#catalog.moveLeftovers
+      .movedPartitionNames()
+      .flatMap((name) => this.#catalog.get(name) ?? [])
   }
 
   /**
@@ -95,12 +97,12 @@ export class Moves {
    * restarts the moves that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
-    for (const future of this.#catalog.moveLeftovers.takeLeftOver()) {
+    for (const future of this.#catalog.moveLeftovers.takeLeftoverFutures()) {
       void this.#requestQueue.run(future.name, async () => {
         if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, future)
       })
     }
-    for (const future of this.#catalog.moveLeftovers.takeInterrupted()) {
+    for (const future of this.#catalog.moveLeftovers.takeInterruptedFutures()) {
       const resumed = this.#requestQueue.run(future.name, () => this.#resume(future))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error

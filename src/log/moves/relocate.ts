@@ -69,7 +69,7 @@ export class MovePause {
 export function relocate(oldState: LogState, env: LogEnv): LogState {
   const { name, flushState } = oldState
   const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.ends
-  if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('end'))
+  if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('exclusive'))
     throw oldState.ends.failAssertion('move a log in use')
   const path = `${env.path}/${name}`
   const ends = new LogEnds(name, env.health, { logStart, checkpointLogStart: logStart || null })

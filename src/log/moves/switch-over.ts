@@ -9,7 +9,7 @@
  *    the name of the `…-future` directory.
  * 3. The future directory is renamed to `topic-partition`. If a crash prevents that, the next
  *    startup finds the `…-delete` and `…-future` directories with the same id, and does the rename
- *    (traces.ts).
+ *    (move-dir-registry.ts).
  *
  * Nothing is appended from step 1 until step 3 is durable. So both directories have the same
  * records whenever a crash could leave either of them as the log.
@@ -93,8 +93,8 @@ export class SwitchOver {
       const isCopyCurrent = copy.isUpToDate && checkpointFingerprintOf(state) === fingerprintBefore
       if (!isCopyCurrent || !isMaintenanceIdle(state)) return false
       // A flush that was requested before the pause has nothing left to write, but may still hold
-      // the log's lock, which the switch needs in the exclusive mode `end`.
-      if (!state.lock.isAvailable('end')) return false
+      // the log's lock, which the switch needs in the mode `exclusive`.
+      if (!state.lock.isAvailable('exclusive')) return false
       pause.isRenaming = true
       await this.#commit()
       await this.#renameFutureToLog()
@@ -175,8 +175,12 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
  * False during a truncation, a deletion of old records (retention, DeleteRecords) or a compaction.
  */
 function isMaintenanceIdle({ lock, flushState, compaction }: LogState): boolean {
-  // The lock mode `start` is held while the log start offset advances.
-  return lock.isAvailable('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
+  // The lock mode `advanceLogStart` is held while the log start offset advances.
+  return (
+    lock.isAvailable('advanceLogStart') &&
+    !flushState.isTruncationIncomplete &&
+    !compaction.isRewriting
+  )
 }
 
 /**
@@ -184,7 +188,7 @@ function isMaintenanceIdle({ lock, flushState, compaction }: LogState): boolean 
  * watermark, because a checkpointed high watermark may safely lag.
  */
 function checkpointFingerprintOf({ ends, compaction }: LogState): string {
-  return [ends.logStart, ends.logEnd, ends.truncations, compaction.firstDirtyOffset].join()
+  return [ends.logStart, ends.logEnd, ends.truncationCount, compaction.firstDirtyOffset].join()
 }
 
 /**

@@ -121,7 +121,7 @@ test('compaction keeps the headers of forgotten producers', async () => {
   log.highWatermark = log.logEnd
   await lives.rest()
   const round = runCompaction(log, {
-    offsetEnd: log.logEnd,
+    firstUncleanableOffset: log.logEnd,
     nowMs: lives.machine.wallMs,
     isFullyReplicated: true,
     dedupeBufferBytes: 10_000,

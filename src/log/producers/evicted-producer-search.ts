@@ -9,8 +9,8 @@
  */
 import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { BatchCallback } from '../segments/scan.ts'

@@ -1,6 +1,6 @@
 /**
  * Rebuilds a log's producer state (sequence numbers, open transactions) from the newest snapshot
- * and the batches after it. The generators here yield file reads (disk/steps.ts).
+ * and the batches after it. The generators here yield file reads (disk/read-steps.ts).
  */
 import { AssertionError } from '../../base/index.ts'
 import { isControl } from '../../records/index.ts'
@@ -8,13 +8,18 @@ import type { BatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { scanFlushedBatches } from '../recovery/read-flushed.ts'
 import { locateBatch } from '../read/locate.ts'
-import { mayHaveGapsIn, offsetEndOfSegment, producerTimeOf, segmentAt } from '../log-state.ts'
+import {
+  mayHaveGapsIn,
+  offsetEndOfSegment,
+  producerExpiryContextOf,
+  segmentAt,
+} from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import type { Damage } from '../results.ts'
 import type { OffsetRange, Producers } from './producers.ts'
 
@@ -39,7 +44,7 @@ export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | 
  */
 export function createProducerReplayer(log: LogState, highWatermark: number): ReplayBatch {
   const { producers } = log
-  const now = producerTimeOf(log)
+  const now = producerExpiryContextOf(log)
   return (header, buffer) => {
     const aborted = producers.replay(header, buffer, now)
     if (isControl(header)) producers.onHighWatermark(highWatermark)
@@ -101,7 +106,7 @@ export function* loadSnapshot(
   offsetMax: number,
   producers: Producers = log.producers,
 ): ReadSteps<number> {
-  const now = producerTimeOf(log)
+  const now = producerExpiryContextOf(log)
   const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
   producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
   // Without a snapshot, replay from the first segment, even below the log start offset: the
@@ -153,7 +158,7 @@ function* loadEarlierBatchesFrom(
   end: number,
 ): ReadSteps<void> {
   const from =
-    positionMin <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(positionMin, false)
+    positionMin <= 0 ? 0 : yield* segment.indexes.offsets.floorPosition(positionMin, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
   yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header) => {

@@ -7,7 +7,7 @@ import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
 import { EPOCH, numbered } from '../logs.fixture.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { STALE_PRODUCERS_KEPT, STALE_PRODUCERS_KEPT_BY_NODE } from './stale-producers.ts'
+import { STALE_PRODUCERS_KEPT, STALE_PRODUCERS_KEPT_PER_NODE } from './stale-producers.ts'
 import { newProducerEntry } from './producer-entry.ts'
 import { encodeSnapshot } from './producer-snapshot.ts'
 
@@ -79,7 +79,7 @@ test('the logs of a node share one limit of stale producers, also logs that were
   first.expireProducers(-Infinity)
 
   for (const log of [first, ...others.slice(0, 3)]) {
-    expect(log.activeProducers().length * logCount).toBeLessThan(2 * STALE_PRODUCERS_KEPT_BY_NODE)
+    expect(log.activeProducers().length * logCount).toBeLessThan(2 * STALE_PRODUCERS_KEPT_PER_NODE)
     // The retry of a forgotten producer waits for a search, and is then recognized.
     expect(log.append(numbered(100, 0, OLD), EPOCH).kind).toBe('refused')
     await lives.rest()

@@ -13,14 +13,14 @@
 /** How many stale producers a log keeps on a node with few logs. */
 export const STALE_PRODUCERS_KEPT = 1000
 /** How many stale producers all logs of a node keep together. */
-export const STALE_PRODUCERS_KEPT_BY_NODE = 25_000
+export const STALE_PRODUCERS_KEPT_PER_NODE = 25_000
 
 /**
  * How many stale producers each log keeps after an eviction, on a node with `logCount` logs.
  * Between evictions the number grows to just under twice that.
  */
 export function staleProducersKept(logCount: number): number {
-  const share = Math.floor(STALE_PRODUCERS_KEPT_BY_NODE / logCount)
+  const share = Math.floor(STALE_PRODUCERS_KEPT_PER_NODE / logCount)
   return Math.max(1, Math.min(share, STALE_PRODUCERS_KEPT))
 }
 

@@ -46,8 +46,8 @@ export interface BatchExtent {
 
 export class CachedRange {
   readonly log: LogState
-  /** Where the batches came from. `ahead` (read-ahead) becomes `read` at the first use. */
-  origin: 'append' | 'read' | 'ahead'
+  /** Where the batches came from. `readAhead` (read-ahead) becomes `read` at the first use. */
+  origin: 'append' | 'read' | 'readAhead'
   readonly extent: BatchExtent
   /** The size of the block's underlying ArrayBuffer, all of which the block keeps alive. */
   readonly blockBytes: number
@@ -55,7 +55,7 @@ export class CachedRange {
   sizeBytes: number
   offsetEnd: number
   /** True once the range has served a read. */
-  isUsed = false
+  hasServedRead = false
   /** The monotonic time at which the range entered the cache. */
   cachedAtMs = 0
   /** This field and the next two hold the log's values at the time of caching: see `isValid`. */
@@ -80,7 +80,7 @@ export class CachedRange {
     this.blockBytes = extent.block.buffer.byteLength
     this.sizeBytes = extent.sizeBytes
     this.offsetEnd = extent.offsetEnd
-    this.#truncationCount = log.ends.truncations
+    this.#truncationCount = log.ends.truncationCount
     this.#swapCount = log.compaction.swapCount
     this.#corruptRanges = extent.segment.damage
   }
@@ -95,7 +95,7 @@ export class CachedRange {
     const { segment } = this.extent
     return (
       log.phase === 'open' &&
-      log.ends.truncations === this.#truncationCount &&
+      log.ends.truncationCount === this.#truncationCount &&
       log.compaction.swapCount === this.#swapCount &&
       !segment.isRemoved &&
       segment.damage === this.#corruptRanges
@@ -138,7 +138,7 @@ export class CachedRange {
       endsInsideRange ||
       this.offsetEnd === offsetEndMax ||
       start + maxBytes <= extent.examinedBytes ||
-      end - start >= (options.enoughBytes ?? Infinity) ||
+      end - start >= (options.neededNowBytes ?? Infinity) ||
       (options.isConsumer === true &&
         end - start >= Math.max(REMAINDER_BYTES_MIN, maxBytes * REMAINDER_FRACTION_MIN))
     if (!isSufficient) return null

@@ -2,21 +2,21 @@
  * Finds the batch that holds an offset. The index is only a hint: the search checks each entry that
  * it uses against the log, and rebuilds an index that is wrong or too sparse.
  *
- * The functions are generators that yield file reads (disk/steps.ts). No truncation may run between
+ * The functions are generators that yield file reads (disk/read-steps.ts). No truncation may run between
  * two of those reads: hold the log's lock, or use `restartOnTruncation`. `inPageCache` means that
  * the bytes are expected in the page cache, so they may be read on the event loop.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { damageAt, damageFrom } from '../damage/damage.ts'
-import { DamagedLog } from '../errors.ts'
+import { damageAt, firstDamageAfter } from '../damage/damage.ts'
+import { CorruptLogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import type { LogState } from '../log-state.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 
 /**
@@ -62,7 +62,7 @@ export function* locateBatch(
     lookup = yield* lookUpFromIndex(segment, offset, inPageCache)
   }
   if (lookup.problem === null) return lookup.found
-  throw new DamagedLog(offset, lookup.position, lookup.problem)
+  throw new CorruptLogError(offset, lookup.position, lookup.problem)
 }
 
 function* lookUpFromIndex(
@@ -72,7 +72,7 @@ function* lookUpFromIndex(
 ): ReadSteps<LookupResult> {
   const corruptRange = damageAt(segment, offset)
   if (corruptRange !== null)
-    throw new DamagedLog(offset, corruptRange.position, corruptRange.problem)
+    throw new CorruptLogError(offset, corruptRange.position, corruptRange.problem)
   return yield* scanToOffset(
     segment,
     yield* findScanStartInIndex(segment, offset, inPageCache),
@@ -134,7 +134,7 @@ function* scanToOffset(
     return false
   }
   for (;;) {
-    const corruptRange = damageFrom(segment, start)
+    const corruptRange = firstDamageAfter(segment, start)
     const end = corruptRange === null ? segment.sizeBytes : Math.max(start, corruptRange.position)
     const range = { file: segment.log, from: start, end, baseOffset: segment.baseOffset }
     const options = { verify: false, inPageCache, chunkBytes: LOOKUP_READ_BYTES }
@@ -172,5 +172,5 @@ export function* rebuildIndexes(
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
   invalidateSealedSegmentCache(log)
-  segment.indexes.replace(builder.contents())
+  segment.indexes.replace(builder.finish())
 }

@@ -55,14 +55,14 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
     world.settle(begin(offset, options)) as Promise<ReadBatches>
   /** The log's readers share from the second read on. */
   const readTwice = async (offset: number) => {
-    buffers.give((await read(offset)).buffer)
+    buffers.release((await read(offset)).buffer)
     return read(offset)
   }
   const expectSameAsLog = async (offset: number, options: Partial<ReadOptions> = {}) => {
     const found = await read(offset, options)
     const wanted = await world.settle(Promise.resolve(log.read(offset, optionsOf(options))))
     expect(textOf(found), JSON.stringify({ offset, ...options })).toEqual(textOf(wanted))
-    if (found.kind === 'batches') buffers.give(found.buffer)
+    if (found.kind === 'batches') buffers.release(found.buffer)
   }
   /** How many reads of files the work makes. */
   const countReads = async (work: () => Promise<unknown>): Promise<number> => {
@@ -243,11 +243,11 @@ test('only a cached range without transactions skips the search for aborted ones
 test('a cached buffer returns to the pool after its last user, and an idle node holds none', async () => {
   const { world, buffers, memory, read, readTwice } = await readersOf(tenBatches)
   const [first, second] = [await readTwice(0), await read(0)]
-  buffers.give(first.buffer)
+  buffers.release(first.buffer)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([128 * KIB, 0])
   await world.run({ forMs: 1100 })
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 0])
-  buffers.give(second.buffer)
+  buffers.release(second.buffer)
   expect(buffers.heldBytes).toBe(128 * KIB)
 })
 
@@ -292,7 +292,7 @@ test('many consumers of a backlog go on without a search in the index', async ()
 test('the cache keeps nothing while responses need the memory', async () => {
   const { buffers, memory, readTwice } = await readersOf(tenBatches)
   memory.isWanted = true
-  buffers.give((await readTwice(0)).buffer)
+  buffers.release((await readTwice(0)).buffer)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 128 * KIB])
 })
 

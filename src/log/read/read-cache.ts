@@ -128,9 +128,9 @@ export class ReadCache {
     const isView = range.blockBytes <= Math.max(SLAB_BYTES, buffer.length * BLOCK_TO_VIEW_RATIO_MAX)
     if (isView) this.#buffers.share(buffer)
     else slice = { ...slice, buffer: this.#copyOf(buffer, buffer.length) }
-    range.isUsed = true
+    range.hasServedRead = true
     if (range.origin === 'read') entry.readsLeftToCache = READS_CACHED_AFTER_SHARING
-    if (range.origin !== 'ahead') return slice
+    if (range.origin !== 'readAhead') return slice
     this.#readAheadBytes -= range.blockBytes
     range.origin = 'read'
     // Without other readers, evict a consumed range immediately. Reusing the same few buffers keeps
@@ -151,7 +151,10 @@ export class ReadCache {
     const offsetEnd = log.ends.logEnd
     const lastRange = this.#entries.get(log)?.ranges.at(-1)
     if (lastRange?.extend(segment, position, buffer, offsetEnd) === true) return
-    if (sizeBytes > APPEND_BYTES_MAX || (lastRange?.origin === 'append' && !lastRange.isUsed)) {
+    if (
+      sizeBytes > APPEND_BYTES_MAX ||
+      (lastRange?.origin === 'append' && !lastRange.hasServedRead)
+    ) {
       // Stop caching this log's appends until a reader tails it again.
       log.tailCache = null
       return
@@ -174,7 +177,7 @@ export class ReadCache {
         isTail: true,
       }),
     )
-    this.#buffers.give(block)
+    this.#buffers.release(block)
   }
 
   /**
@@ -184,9 +187,10 @@ export class ReadCache {
    */
   offer(log: LogState, extent: BatchExtent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
-    if (options.isReadAhead === true) return this.#insert(new CachedRange(log, 'ahead', extent))
-    // A reader that sets `enoughBytes` uses only a prefix now, and reads the remainder later.
-    if (options.enoughBytes !== undefined) return this.#insert(new CachedRange(log, 'read', extent))
+    if (options.isReadAhead === true) return this.#insert(new CachedRange(log, 'readAhead', extent))
+    // A reader that sets `neededNowBytes` uses only a prefix now, and reads the remainder later.
+    if (options.neededNowBytes !== undefined)
+      return this.#insert(new CachedRange(log, 'read', extent))
     const isShared = isRepeated || entry?.pendingReads.get(extent.offset)?.isAwaited === true
     const readsLeftToCache = isShared
       ? READS_CACHED_AFTER_SHARING
@@ -272,7 +276,7 @@ export class ReadCache {
         isReadAhead: true,
       }
       const result = await source.read(offset, { ...lastOptions, ...overrides })
-      if (result.kind === 'batches') this.#buffers.give(result.buffer)
+      if (result.kind === 'batches') this.#buffers.release(result.buffer)
     } catch (error) {
       // The consumer's own read will get the same error, and report it.
       if (!(error instanceof LogError)) throw error
@@ -312,7 +316,7 @@ export class ReadCache {
     range.cachedAtMs = this.#clock.monotonicMs()
     this.#ranges.add(range)
     this.#buffers.share(range.extent.block)
-    if (range.origin === 'ahead') this.#readAheadBytes += range.blockBytes
+    if (range.origin === 'readAhead') this.#readAheadBytes += range.blockBytes
   }
 
   /**
@@ -336,7 +340,7 @@ export class ReadCache {
     const heldBytesMax = this.#memory.sizeBytesMax - neededBytes
     for (const range of this.#ranges) {
       if (this.#sizeBytes <= heldBytesMax) break
-      if (range.origin !== 'ahead') this.#evict(range)
+      if (range.origin !== 'readAhead') this.#evict(range)
     }
     if (this.#sizeBytes > heldBytesMax) return false
     if (!this.#memory.resize(this.#sizeBytes + neededBytes)) return false
@@ -362,12 +366,12 @@ export class ReadCache {
   #evict(range: CachedRange): void {
     const { ranges } = this.#entries.get(range.log) as LogCacheEntry
     const isLast = range === ranges.at(-1)
-    if (isLast && range.origin === 'append' && !range.isUsed) range.log.tailCache = null
-    if (range.origin === 'ahead') this.#readAheadBytes -= range.blockBytes
+    if (isLast && range.origin === 'append' && !range.hasServedRead) range.log.tailCache = null
+    if (range.origin === 'readAhead') this.#readAheadBytes -= range.blockBytes
     ranges.splice(ranges.indexOf(range), 1)
     this.#ranges.delete(range)
     this.#releaseMemory(range.blockBytes)
-    this.#buffers.give(range.extent.block)
+    this.#buffers.release(range.extent.block)
   }
 
   #releaseMemory(sizeBytes: number): void {

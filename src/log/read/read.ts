@@ -1,6 +1,6 @@
 /**
  * Reads complete batches from a log by offset: from the node's read cache if it has them, otherwise
- * from a segment. The generators here yield file reads (disk/steps.ts). A "damaged" range of a
+ * from a segment. The generators here yield file reads (disk/read-steps.ts). A "damaged" range of a
  * segment holds flushed bytes that fail validation, and is never served. `inPageCache` means that
  * the bytes are expected in the page cache, so they may be read on the event loop.
  */
@@ -12,8 +12,8 @@ import {
   BatchWalker,
   wholeBatches,
 } from '../../records/index.ts'
-import { damageFrom } from '../damage/damage.ts'
-import { DamagedLog, LogError } from '../errors.ts'
+import { firstDamageAfter } from '../damage/damage.ts'
+import { CorruptLogError, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { locateBatch } from './locate.ts'
 import type { BatchLocation } from './locate.ts'
@@ -30,8 +30,8 @@ import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
 import { addReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runReads } from '../disk/steps.ts'
-import type { ReadStep, ReadSteps } from '../disk/steps.ts'
+import { runReads } from '../disk/read-steps.ts'
+import type { ReadStep, ReadSteps } from '../disk/read-steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 /**
@@ -77,12 +77,12 @@ export function readBatches(
   const cached = cache?.find(source, offset, options) ?? null
   if (cached !== null && (options.abortedTransactions !== true || cached.isNonTransactional))
     return cached
-  const { truncations } = log.ends
+  const { truncationCount } = log.ends
   const { swapCount } = log.compaction
   // After a truncation, a compaction or a move between log dirs, the file positions found so far
   // are invalid.
   const isOutdated = () =>
-    log.ends.truncations !== truncations || log.compaction.swapCount !== swapCount
+    log.ends.truncationCount !== truncationCount || log.compaction.swapCount !== swapCount
   const restartIfOutdated = () =>
     isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null
   const read = () => runReads(readSteps(log, offset, options, cached), restartIfOutdated)
@@ -118,7 +118,7 @@ function* readSteps(
     // The segment was deleted or truncated during the read.
     if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
     const isDamage =
-      error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
+      error instanceof CorruptLogError || (error instanceof LogError && error.code === 'UNREADABLE')
     if (!isDamage) throw log.env.health.handleError(error)
     return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
   }
@@ -189,7 +189,7 @@ function* readFromOneSegment(
     const result = yield* readAt(log, start, offset, options, inPageCache)
     if (segment.isRemoved) return null
     if (result.problem === undefined || (isRetry && result.buffer.length > 0)) return result
-    if (isRetry) throw new DamagedLog(offset, position, result.problem)
+    if (isRetry) throw new CorruptLogError(offset, position, result.problem)
     // Scan the segment for damage once, so that all readers know its damaged ranges.
     yield* checkAndReindex(log, segment)
   }
@@ -213,7 +213,7 @@ function startFromHint(log: LogState, offset: number, inPageCache: boolean): Rea
   if (hint === null && !inPageCache) log.readHints?.growCapacity()
   if (hint === null || hint.position >= hint.segment.sizeBytes) return null
   const { segment, position } = hint
-  const damage = damageFrom(segment, position)
+  const damage = firstDamageAfter(segment, position)
   if (damage !== null && damage.position <= position) return null
   return { segment, position, previousEnd: offset, sizeBytes: 0 }
 }
@@ -262,7 +262,8 @@ function* readAt(
   const { segment, position } = start
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
-  const availableBytes = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
+  const availableBytes =
+    (firstDamageAfter(segment, position)?.position ?? segment.sizeBytes) - position
   const emptyRead = batchesResult(NO_BYTES, offset)
   if (minOneBatch && start.sizeBytes > firstBatchBytesMax) {
     return { ...emptyRead, oversizedBatchBytes: start.sizeBytes }
@@ -368,7 +369,7 @@ function nextOffsetOf(
 ): number | null {
   const { segment } = start
   const next = start.position + sizeBytes
-  const damage = damageFrom(segment, next)
+  const damage = firstDamageAfter(segment, next)
   if (damage?.position === next) return damage.offset
   if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
   return bytes.length >= sizeBytes + BATCH_HEADER_SIZE ? baseOffsetAt(bytes, sizeBytes) : null

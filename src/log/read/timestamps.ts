@@ -1,11 +1,11 @@
 /**
  * Looks up offsets by timestamp, for ListOffsets and retention
  * (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734). The
- * generators here yield file reads (disk/steps.ts).
+ * generators here yield file reads (disk/read-steps.ts).
  */
 import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { DamagedLog } from '../errors.ts'
+import { CorruptLogError } from '../errors.ts'
 import { locateBatch, rebuildIndexes } from './locate.ts'
 import type { BatchLocation } from './locate.ts'
 import { mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
@@ -13,7 +13,7 @@ import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import type { TimestampedOffset } from '../results.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
@@ -136,7 +136,8 @@ function* searchSegment(
         return false
       },
     )
-    if (scan.problem !== null) throw new DamagedLog(scan.offsetEnd, scan.position, scan.problem)
+    if (scan.problem !== null)
+      throw new CorruptLogError(scan.offsetEnd, scan.position, scan.problem)
     position = scan.position
     if (candidate === null) continue
     const { sizeBytes } = candidate as BatchHeader

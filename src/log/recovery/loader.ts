@@ -8,8 +8,8 @@ import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { hasContiguousMarker } from '../dirs/markers.ts'
-import { runReadsAsync, runReadsThrottled } from '../disk/steps.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import { runReadsAsync, runReadsThrottled } from '../disk/read-steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
@@ -45,7 +45,7 @@ import { StrayDir } from './stray-dir.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
 import { recover } from './recovery.ts'
-import type { RecoveryInput, Recovered } from './recovery.ts'
+import type { RecoveryInput, RecoveryResult } from './recovery.ts'
 
 /**
  * An index file below this size is never taken for one that Apache Kafka has preallocated. If
@@ -53,7 +53,7 @@ import type { RecoveryInput, Recovered } from './recovery.ts'
  */
 const PREALLOCATED_BYTES_MIN = 4096
 
-const NOTHING_RECOVERED: Omit<Recovered, 'logEnd'> = {
+const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
   outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
   damagedSegments: new Set(),
   tornSegment: null,
@@ -168,20 +168,20 @@ function existingSegment({ env, path }: LoadRequest, baseOffset: number): Segmen
 }
 
 /** Recovers the log's segments, offsets, leader epochs and producer state. */
-async function recoverRecords(log: LogState, request: LoadRequest): Promise<Recovered> {
+async function recoverRecords(log: LogState, request: LoadRequest): Promise<RecoveryResult> {
   const { env, isDataLog, name, isClean } = request
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
   const isEmpty = fileSizes.size === 0
   if (isEmpty) initEmptySegment(log)
-  const hasEpochs = await runReadsAsync(loadEpochs(log, isClean))
-  if (!hasEpochs && !isEmpty) log.epochFile.markStale()
+  const hasEpochCheckpoint = await runReadsAsync(loadEpochs(log, isClean))
+  if (!hasEpochCheckpoint && !isEmpty) log.epochFile.markStale()
 
   const checkpointedRecoveryPoint = isDataLog ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
   const recoveryPoint = checkpointedRecoveryPoint ?? (isClean ? Infinity : 0)
   // Load only a flushed snapshot, with one exception: the snapshot at the start of the first
   // segment, which is the only record of the producers in the deleted segments.
   const snapshotOffsetMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
-  const producersFrom = await runReadsAsync(loadSnapshot(log, snapshotOffsetMax))
+  const producerSnapshotOffset = await runReadsAsync(loadSnapshot(log, snapshotOffsetMax))
   // An operator may have copied the log into the log dir: it has no recovery point after a crash,
   // or the recovery point 0 after a clean shutdown. In that case, preserve whatever recovery
   // truncates in a `…-stray` directory.
@@ -198,9 +198,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
     mustRewriteBatches: !isClean,
     highWatermark,
-    producersFrom,
-    hasEpochs,
-    replayFrom: hasEpochs ? producersFrom : 0,
+    producerSnapshotOffset,
+    hasEpochCheckpoint,
+    replayFrom: hasEpochCheckpoint ? producerSnapshotOffset : 0,
   }
   // After a crash, recovery rewrites each batch that it verifies, because a failed fsync may have
   // left the batch only in the page cache. Wait for those writes before each read, so that the
@@ -211,7 +211,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const { tornSegment } = recovered
   if (tornSegment !== null) {
     await strayDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)
-    tornSegment.cut()
+    tornSegment.truncateLogFile()
   }
   const recoveredEnd = deleteSegmentsBelowLogStart(log, recovered.logEnd)
   const hasLostFlushedRecords =
@@ -222,7 +222,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
       : null) ?? recoveredEnd
   log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
-  if (producersFrom > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
+  if (producerSnapshotOffset > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
   // Fsync the truncation. Otherwise a power loss could bring the removed records back, after new
   // records or in their place.
   if (recovered.outcome.cut !== null) await syncLogEnd(log)

@@ -19,7 +19,7 @@ import {
   SWAP_SUFFIX,
 } from '../names.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
-import { runReadsAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */

@@ -1,7 +1,7 @@
 /**
  * Reads the batches below the recovery point, to rebuild the producer state, leader epochs and
  * indexes. Recovery uses this module, and so does a truncation, for the batches that it keeps. The
- * generator functions yield file reads (disk/steps.ts).
+ * generator functions yield file reads (disk/read-steps.ts).
  *
  * Reading only the headers is enough if the offsets are contiguous, and if each producer's last
  * batch, which determines its next sequence number, has a valid CRC. Otherwise the segment has
@@ -13,7 +13,7 @@ import { offsetEndOf, verifyBatch } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { HEADERS_ONLY_ASYNC, findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { BatchVisitor, BatchCallback } from '../segments/scan.ts'
-import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/read-steps.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 
 /**
@@ -37,7 +37,7 @@ export interface FlushedRange {
 }
 
 /** Where the flushed records of a segment end, and which of them are damaged. */
-export interface FlushedEnd {
+export interface FlushedScanResult {
   /**
    * The file position after the flushed records, at which the batch with `offsetEnd` begins if it
    * exists.
@@ -63,7 +63,7 @@ interface BatchSpan {
 export function* scanFlushedBatches(
   range: FlushedRange,
   visit: BatchCallback,
-): ReadSteps<FlushedEnd> {
+): ReadSteps<FlushedScanResult> {
   const { from, baseOffset } = range
   if (range.offsetEnd <= baseOffset) {
     return { position: from, offsetEnd: baseOffset, damage: [], isEndMissing: false }
@@ -156,7 +156,10 @@ function* areOffsetsInOrder(
 /**
  * Scans the whole segment for damage, and visits its valid flushed batches from `range.from` on.
  */
-function* scanSkippingDamage(range: FlushedRange, visit: BatchCallback): ReadSteps<FlushedEnd> {
+function* scanSkippingDamage(
+  range: FlushedRange,
+  visit: BatchCallback,
+): ReadSteps<FlushedScanResult> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
   let lastOffsetEnd = baseOffset

@@ -2,8 +2,8 @@
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
  * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
- * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must
- * still do. Recovery fsyncs nothing. Its generator functions yield file reads (disk/steps.ts).
+ * and the {@link RecoveryInput} from the checkpoints. {@link RecoveryResult} says what the caller must
+ * still do. Recovery fsyncs nothing. Its generator functions yield file reads (disk/read-steps.ts).
  *
  * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
  * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
@@ -42,7 +42,7 @@ import { findNextBatch, scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan
 import type { ScanResult } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 
 /** The value for `inPageCache` arguments: recovery always reads off the event loop. */
 const OFF_EVENT_LOOP = false
@@ -79,7 +79,7 @@ export interface RecoveryInput {
   /** The checkpointed high watermark. */
   readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
-  readonly producersFrom: number
+  readonly producerSnapshotOffset: number
   /**
    * An fsync may have failed in the previous process. The kernel then marks unwritten pages as
    * clean, and no later fsync writes them ("fsyncgate"). So recovery must rewrite the batches that
@@ -87,12 +87,12 @@ export interface RecoveryInput {
    */
   readonly mustRewriteBatches: boolean
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
-  readonly hasEpochs: boolean
+  readonly hasEpochCheckpoint: boolean
   /** Recovery must read the headers from this offset on, for producers and leader epochs. */
   readonly replayFrom: number
 }
 
-export interface Recovered {
+export interface RecoveryResult {
   readonly outcome: RecoveryOutcome
   /**
    * The offset after the last valid batch. The offset is below the log start offset if the segment
@@ -108,7 +108,7 @@ export interface Recovered {
 }
 
 /** Makes the segments, indexes, epochs and producers of `log` match the valid batches on disk. */
-export function* recover(log: LogState, input: RecoveryInput): ReadSteps<Recovered> {
+export function* recover(log: LogState, input: RecoveryInput): ReadSteps<RecoveryResult> {
   const recovery = new Recovery(log, input)
   const outcome = yield* recovery.run()
   const { logEnd, damagedSegments, tornSegment, endsInDamage } = recovery
@@ -174,8 +174,9 @@ class Recovery {
       this.endsInDamage = false
       offsetEnd = yield* this.#recoverSegment(segment)
     }
-    const { hasEpochs } = this.#input
-    if (this.#unconfirmedEpoch !== null && !hasEpochs) this.#assignEpoch(this.#unconfirmedEpoch)
+    const { hasEpochCheckpoint } = this.#input
+    if (this.#unconfirmedEpoch !== null && !hasEpochCheckpoint)
+      this.#assignEpoch(this.#unconfirmedEpoch)
     this.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     this.#assertResult()
@@ -258,7 +259,7 @@ class Recovery {
     this.tornSegment = null
     deleteSegments(log, log.segments.slice(0, index))
     // Reload the producer state, to drop what the batches of the deleted segments have added.
-    // `producersFrom` lies in those segments or at their end, so all remaining batches are applied.
+    // `producerSnapshotOffset` lies in those segments or at their end, so all remaining batches are applied.
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
@@ -468,7 +469,7 @@ class Recovery {
   #staleEpochReason({ leaderEpoch, baseOffset }: BatchHeader): string | null {
     const { recoveryPoint } = this.#input
     const { epochs } = this.#log
-    const epochStartsAtRecoveryPoint = epochs.endAt(recoveryPoint - 1) === recoveryPoint
+    const epochStartsAtRecoveryPoint = epochs.epochEndOffsetAt(recoveryPoint - 1) === recoveryPoint
     const epochMin = Math.max(
       this.#epochMin,
       epochStartsAtRecoveryPoint ? epochs.epochAt(recoveryPoint) : -1,
@@ -489,7 +490,7 @@ class Recovery {
     this.#repairMessages.push(
       `removed ${end - sizeBytes} bytes after the last batch of segment ${baseOffset}`,
     )
-    segment.cut()
+    segment.truncateLogFile()
   }
 
   /** Records that the segment ends in an incomplete write, which the caller must truncate. */
@@ -513,7 +514,7 @@ class Recovery {
   #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { baseOffset, leaderEpoch } = header
     this.#trackLeaderEpoch(leaderEpoch, baseOffset)
-    if (header.producerId < 0 || baseOffset < this.#input.producersFrom) return null
+    if (header.producerId < 0 || baseOffset < this.#input.producerSnapshotOffset) return null
     return this.#replay(header, buffer)
   }
 
@@ -526,15 +527,16 @@ class Recovery {
    */
   #trackLeaderEpoch(epoch: number, startOffset: number): void {
     const { epochs } = this.#log
-    const { recoveryPoint, hasEpochs } = this.#input
+    const { recoveryPoint, hasEpochCheckpoint } = this.#input
     // The header or the checkpoint may have a flipped bit, so take the lower epoch.
-    if (startOffset < recoveryPoint && hasEpochs) {
+    if (startOffset < recoveryPoint && hasEpochCheckpoint) {
       this.#epochMin = Math.min(epoch, epochs.epochAt(startOffset))
     }
     const unconfirmed = this.#unconfirmedEpoch
     this.#unconfirmedEpoch = null
     const isConfirmed = unconfirmed !== null && epoch >= unconfirmed.epoch
-    if (isConfirmed && (!hasEpochs || epoch === unconfirmed.epoch)) this.#assignEpoch(unconfirmed)
+    if (isConfirmed && (!hasEpochCheckpoint || epoch === unconfirmed.epoch))
+      this.#assignEpoch(unconfirmed)
     if (epoch <= epochs.latest) return
     if (startOffset >= recoveryPoint) this.#assignEpoch({ epoch, startOffset })
     else this.#unconfirmedEpoch = { epoch, startOffset }
@@ -546,11 +548,11 @@ class Recovery {
 
   #reportDamage(segment: Segment, damage: readonly Damage[]): void {
     const { name, producers } = this.#log
-    const { producersFrom } = this.#input
+    const { producerSnapshotOffset } = this.#input
     for (const { position, offset, offsetEnd, problem } of damage) {
-      const affectsProducerState = offsetEnd > producersFrom
+      const affectsProducerState = offsetEnd > producerSnapshotOffset
       if (affectsProducerState)
-        producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
+        producers.markMissing({ offset: Math.max(offset, producerSnapshotOffset), offsetEnd })
       const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
       this.#repairMessages.push(message)
       this.damagedSegments.add(segment)

@@ -3,7 +3,7 @@ import type { LogState } from '../log-state.ts'
 import { LOG_SUFFIX, suffixedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
 import { findNextBatch } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runReadsAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 
 const COPY_CHUNK_BYTES = 1024 * 1024
 
@@ -75,7 +75,7 @@ export class StrayDir {
     try {
       let position = 0
       for await (const chunk of chunks) {
-        writer.budget.checkSpaceForData(chunk.length, path)
+        writer.writeAdmission.checkSpaceForData(chunk.length, path)
         await copy.writeAsync([chunk], position)
         position += chunk.length
       }

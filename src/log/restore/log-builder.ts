@@ -56,7 +56,7 @@ export interface LogSpec {
    * Producers that wrote nothing after this time are expired, as a running node would have expired
    * them.
    */
-  readonly producersSinceMs?: number
+  readonly expireProducersBeforeMs?: number
 }
 
 /** Index entries are written out once this many are buffered. */
@@ -324,8 +324,8 @@ export class LogBuilder {
   #finishSegment(segment: ActiveSegment, offsetEnd: number): void {
     if (segment.sizeBytes === 0)
       this.#appendToFile(offsetFileName(segment.baseOffset, LOG_SUFFIX), NO_BYTES)
-    this.#writeIndexes(segment, segment.index.contents())
-    this.#producers.expire(this.spec.producersSinceMs ?? -Infinity)
+    this.#writeIndexes(segment, segment.index.finish())
+    this.#producers.expire(this.spec.expireProducersBeforeMs ?? -Infinity)
     this.#appendToFile(
       offsetFileName(offsetEnd, SNAPSHOT_SUFFIX),
       encodeSnapshot(this.#producers.snapshotEntries()),

@@ -22,7 +22,7 @@ import type { LogBuilder } from './log-builder.ts'
  * The files that {@link finishLogDir} may leave in the log dir, including the temp files of an
  * interrupted run.
  */
-export const BUILT_FILES: readonly string[] = [
+export const RESTORED_LOG_DIR_FILES: readonly string[] = [
   RECOVERY_POINT_CHECKPOINT_FILE,
   HIGH_WATERMARK_CHECKPOINT_FILE,
   LOG_START_CHECKPOINT_FILE,

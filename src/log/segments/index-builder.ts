@@ -45,7 +45,7 @@ export class IndexBuilder {
 
   /**
    * Removes and returns the entries so far, if there are at least `countMin` offset entries.
-   * {@link contents} then returns only later entries.
+   * {@link finish} then returns only later entries.
    */
   drainEntries(countMin: number): Pick<IndexContents, 'offsets' | 'times'> | null {
     if (this.#offsets.length < countMin) return null
@@ -53,7 +53,7 @@ export class IndexBuilder {
   }
 
   /** Adds the final time entry and returns the result. Call once. */
-  contents(): IndexContents {
+  finish(): IndexContents {
     this.#maybeAppendTimeEntry()
     return {
       offsets: this.#offsets,

@@ -3,7 +3,7 @@ import { World } from '../../../sim/index.ts'
 import { IndexFile } from './index-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { encodeTimeEntries } from './time-index.ts'
-import { runReadsSync, runReadsThrottled } from '../disk/steps.ts'
+import { runReadsSync, runReadsThrottled } from '../disk/read-steps.ts'
 import { writerOn } from '../logs.fixture.ts'
 
 const PATH = '/d/index'

@@ -5,12 +5,12 @@
  * and the position where that append begins. In Highwater an entry refers to one batch; in an index
  * written by a Kafka follower it may cover several.
  *
- * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop if
  * `inPageCache` is true.
  */
 import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 
 const ENTRY_BYTES = 8
 /**
@@ -64,7 +64,7 @@ export class OffsetIndex {
   }
 
   /** The largest indexed position at or below `position`; 0 when there is none. */
-  *positionBelow(position: number, inPageCache: boolean): ReadSteps<number> {
+  *floorPosition(position: number, inPageCache: boolean): ReadSteps<number> {
     const count = yield* this.file.countUpTo(position, positionAt, inPageCache)
     return count === 0 ? 0 : positionAt(yield* this.file.readEntry(count - 1, inPageCache), 0)
   }

@@ -1,6 +1,6 @@
 /**
  * Reads the batches of a segment file in order, and validates each with a {@link BatchWalker}. The
- * functions are generators that yield file reads (disk/steps.ts).
+ * functions are generators that yield file reads (disk/read-steps.ts).
  */
 import {
   baseOffsetAt,
@@ -12,7 +12,7 @@ import {
 } from '../../records/index.ts'
 import type { BatchHeader, WalkContext } from '../../records/index.ts'
 import { FileWindow } from '../disk/file-window.ts'
-import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/read-steps.ts'
 
 export const VERIFY_CHUNK_BYTES = 1024 * 1024
 /** Large enough for dozens of typical batches, and small enough to skip most of a large one. */

@@ -4,7 +4,7 @@ import type { IndexFile } from './index-file.ts'
 import type { IndexContents } from './index-builder.ts'
 import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
 import { OffsetIndex } from './offset-index.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { TimeIndex } from './time-index.ts'
 import type { TimeEntriesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
@@ -20,7 +20,7 @@ export interface IndexTruncation {
 
 /**
  * The offset, time and transaction index of one segment. Each is created lazily, so that old
- * segments take little memory. The generator methods yield file reads (disk/steps.ts), which may
+ * segments take little memory. The generator methods yield file reads (disk/read-steps.ts), which may
  * run on the event loop if `inPageCache` is true.
  */
 export class SegmentIndexes {
@@ -112,7 +112,7 @@ export class SegmentIndexes {
   }
 
   /**
-   * Empties all three indexes. Unless the segment is new, {@link truncateFile} must follow, which
+   * Empties all three indexes. Unless the segment is new, {@link applyTruncation} must follow, which
    * resets {@link maxTimestampSoFar} and the last indexed position.
    */
   reset(): void {
@@ -123,7 +123,7 @@ export class SegmentIndexes {
   }
 
   /**
-   * Reads what {@link indexBatch} needs to continue existing indexes. {@link truncateFile} must
+   * Reads what {@link indexBatch} needs to continue existing indexes. {@link applyTruncation} must
    * also have run once: it sets the last indexed position.
    */
   *open(inPageCache: boolean): ReadSteps<void> {
@@ -188,7 +188,7 @@ export class SegmentIndexes {
    * Applies the result of {@link planTruncation}. The batches from `plan.position` on must then be
    * indexed again.
    */
-  truncateFile(plan: IndexTruncation): void {
+  applyTruncation(plan: IndexTruncation): void {
     this.offsets.file.truncateToEntries(plan.offsetCount)
     this.times.truncate(plan.times)
     this.txns.file.truncateToEntries(plan.txnCount)

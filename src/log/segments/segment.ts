@@ -5,7 +5,7 @@
  * A segment is "sealed" once it takes no more appends. "Damage" is a range of flushed bytes that
  * fail validation. The "journal" is the log dir's shared write-ahead file, which makes small
  * appends durable without an fsync of the segment. The generator methods yield file reads
- * (disk/steps.ts), which may run on the event loop if `inPageCache` is true.
+ * (disk/read-steps.ts), which may run on the event loop if `inPageCache` is true.
  */
 import { INT32_MAX, NO_ITEMS } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -14,7 +14,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 import { LogError } from '../errors.ts'
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetFileName, SEGMENT_SUFFIXES } from '../names.ts'
 import type { Damage } from '../results.ts'
@@ -207,13 +207,13 @@ export class Segment {
    */
   *truncateIndexesTo(offset: number, inPageCache: boolean): ReadSteps<number> {
     const plan = yield* this.indexes.planTruncation(offset, inPageCache)
-    this.indexes.truncateFile(plan)
+    this.indexes.applyTruncation(plan)
     this.sizeBytes = plan.position
     return this.sizeBytes
   }
 
   /** Truncates the `.log` file to `sizeBytes`. */
-  cut(): void {
+  truncateLogFile(): void {
     const { sizeBytes } = this
     this.log.truncate(sizeBytes)
     this.durability.onTruncated(sizeBytes)
@@ -328,7 +328,7 @@ export class Segment {
    * this iteration already had an append, or if the last iteration with appends had several.
    */
   #expectsMoreAppends(): boolean {
-    const iteration = this.#writer.currentTurn()
+    const iteration = this.#writer.eventLoopIterationId()
     const hadSeveralAppends = this.#hadSeveralAppends
     this.#hadSeveralAppends = iteration === this.#lastAppendIteration
     this.#lastAppendIteration = iteration

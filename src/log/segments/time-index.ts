@@ -4,13 +4,13 @@
  * ms), and the last offset of the batch with that timestamp, relative to N (int32). Both ascend
  * (org.apache.kafka.storage.internals.log.TimeIndex).
  *
- * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop if
  * `inPageCache` is true.
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 
 const ENTRY_BYTES = 12
 

@@ -4,13 +4,13 @@
  * time of the abort (int64 each). The file does not exist until the segment has an aborted
  * transaction (org.apache.kafka.storage.internals.log.AbortedTxn).
  *
- * The generator methods yield file reads (disk/steps.ts), which may run on the event loop if
+ * The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop if
  * `inPageCache` is true.
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { ReadSteps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
 
 const ENTRY_BYTES = 34
 const VERSION = 0

@@ -42,14 +42,14 @@ export async function* verifyLogDir(
       recoveryPoint: null,
       logStart: null,
       highWatermark: null,
-      cleanEnd: null,
-      clean: false,
+      firstDirtyOffset: null,
+      isCleanShutdown: false,
     }
     yield* verifyPartition(disk, dir, unknownOffsets, totals)
     return
   }
   yield* verifyMetaProperties(disk, dir)
-  const clean = disk.exists(`${dir}/${CLEAN_SHUTDOWN_FILE}`)
+  const isCleanShutdown = disk.exists(`${dir}/${CLEAN_SHUTDOWN_FILE}`)
   const checkpoints = new Map<string, Map<string, number>>()
   for (const name of [
     RECOVERY_POINT_CHECKPOINT_FILE,
@@ -75,8 +75,8 @@ export async function* verifyLogDir(
       recoveryPoint: offsetIn(RECOVERY_POINT_CHECKPOINT_FILE),
       logStart: offsetIn(LOG_START_CHECKPOINT_FILE),
       highWatermark: offsetIn(HIGH_WATERMARK_CHECKPOINT_FILE),
-      cleanEnd: offsetIn(CLEANER_CHECKPOINT_FILE),
-      clean,
+      firstDirtyOffset: offsetIn(CLEANER_CHECKPOINT_FILE),
+      isCleanShutdown,
     }
     const path = `${dir}/${name}`
     yield* ignoringDeletedPartition(disk, path, verifyPartition(disk, path, offsets, totals))

@@ -33,13 +33,13 @@ export interface PartitionOffsets {
   readonly logStart: number | null
   readonly highWatermark: number | null
   /** The entry in `cleaner-offset-checkpoint`: the log is compacted below this offset. */
-  readonly cleanEnd: number | null
+  readonly firstDirtyOffset: number | null
   /**
    * True if the log dir was shut down cleanly, so that all its replicas were flushed. A stray
    * directory (not a replica of this node) that was never recovered may have an unflushed tail, but
    * is verified as if it were flushed.
    */
-  readonly clean: boolean
+  readonly isCleanShutdown: boolean
 }
 
 export async function* verifyPartition(
@@ -78,11 +78,11 @@ export async function* verifyPartition(
       disk,
       dir,
       baseOffset,
-      nextOffset: baseOffsets.slice(index + 1).find(segmentExists) ?? null,
-      logEnd: offsets.clean ? offsets.recoveryPoint : null,
-      recoveryPoint: offsets.clean ? Infinity : (offsets.recoveryPoint ?? 0),
+      nextBaseOffset: baseOffsets.slice(index + 1).find(segmentExists) ?? null,
+      logEnd: offsets.isCleanShutdown ? offsets.recoveryPoint : null,
+      recoveryPoint: offsets.isCleanShutdown ? Infinity : (offsets.recoveryPoint ?? 0),
       epochs: epochs ?? new LeaderEpochs(),
-      isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
+      isCompacted: baseOffset < (offsets.firstDirtyOffset ?? 0),
       producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
     }
     const verified = await nullIfRemoved(() => verifySegment(segment, totals))
@@ -115,7 +115,7 @@ function* reportCompactionLeftovers(dir: string, names: readonly string[]): Gene
 
 function* verifyCheckpointedOffsets(
   dir: string,
-  { recoveryPoint, logStart, highWatermark, cleanEnd }: PartitionOffsets,
+  { recoveryPoint, logStart, highWatermark, firstDirtyOffset }: PartitionOffsets,
   firstBaseOffset: number,
   logEnd: number,
 ): Generator<Finding> {
@@ -123,8 +123,8 @@ function* verifyCheckpointedOffsets(
     const message = `flushed records are missing at the end: the log ends at ${logEnd}, it was flushed to ${recoveryPoint}`
     yield { severity: 'damage', file: dir, message, offset: logEnd, offsetEnd: recoveryPoint }
   }
-  if (cleanEnd !== null && cleanEnd > logEnd) {
-    const message = `the log ends at ${logEnd}, but the cleaner's checkpoint is at ${cleanEnd}`
+  if (firstDirtyOffset !== null && firstDirtyOffset > logEnd) {
+    const message = `the log ends at ${logEnd}, but the cleaner's checkpoint is at ${firstDirtyOffset}`
     yield { severity: 'derived', file: dir, message }
   }
   if (highWatermark !== null && highWatermark > logEnd) {

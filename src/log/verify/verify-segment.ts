@@ -4,7 +4,7 @@ import { offsetEndOf } from '../../records/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 import { TxnIndexCheck } from '../damage/txn-check.ts'
-import { runReadsAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   INDEX_SUFFIX,
@@ -51,7 +51,7 @@ export interface SegmentToVerify {
   readonly dir: string
   readonly baseOffset: number
   /** Base offset of the next segment; null for the last one. */
-  readonly nextOffset: number | null
+  readonly nextBaseOffset: number | null
   /** The log end that a clean shutdown has recorded; null if unknown. */
   readonly logEnd: number | null
   /** All records below this offset are known to be flushed. */
@@ -72,7 +72,7 @@ export async function verifySegment(
   segment: SegmentToVerify,
   totals: VerifyTotals,
 ): Promise<VerifiedSegment> {
-  const { disk, dir, baseOffset, nextOffset, epochs } = segment
+  const { disk, dir, baseOffset, nextBaseOffset, epochs } = segment
   const path = (suffix: string): string => `${dir}/${offsetFileName(baseOffset, suffix)}`
   // Read the indexes first, so that they cannot be ahead of the log while a node appends.
   const readIfExists = (suffix: string): Buffer | null =>
@@ -96,7 +96,7 @@ export async function verifySegment(
       file,
       end: sizeBytes,
       baseOffset,
-      offsetEnd: nextOffset ?? segment.logEnd ?? Infinity,
+      offsetEnd: nextBaseOffset ?? segment.logEnd ?? Infinity,
       // Accept gaps, because the directory does not say whether the topic is compacted.
       mayHaveGaps: true,
       epochs,
@@ -114,7 +114,7 @@ export async function verifySegment(
     totals.bytes += sizeBytes
     const findings: Finding[] = []
     for (const damagedRange of damage) {
-      const isTail = nextOffset === null && damagedRange.positionEnd === sizeBytes
+      const isTail = nextBaseOffset === null && damagedRange.positionEnd === sizeBytes
       const severity =
         isTail && damagedRange.offset >= segment.recoveryPoint
           ? ('note' as const)
@@ -133,16 +133,16 @@ export async function verifySegment(
       void findings.push({ severity: 'derived', file: path(suffix), message })
     // A node keeps the newest index entries of the last segment in memory, and creates the files at
     // their first write. So these may lag or be missing; recovery rebuilds them.
-    const problems = indexCheck.problems(nextOffset !== null)
+    const problems = indexCheck.problems(nextBaseOffset !== null)
     for (const [suffix, bytes, problem] of [
       [INDEX_SUFFIX, offsetIndexBytes, problems.offsetIndex],
       [TIME_INDEX_SUFFIX, timeIndexBytes, problems.timeIndex],
     ] as const) {
-      if (bytes === null && nextOffset !== null) reportIndexProblem(suffix, 'it is missing')
+      if (bytes === null && nextBaseOffset !== null) reportIndexProblem(suffix, 'it is missing')
       else if (problem !== null) reportIndexProblem(suffix, problem)
     }
     const txnMismatch = txnCheck?.findMismatch(decodeAbortedTxns(txnIndexBytes ?? NO_BYTES)) ?? null
-    if (txnMismatch !== null && nextOffset !== null)
+    if (txnMismatch !== null && nextBaseOffset !== null)
       reportIndexProblem(TXN_INDEX_SUFFIX, txnMismatch)
     return { findings, offsetEnd }
   } finally {

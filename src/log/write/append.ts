@@ -6,7 +6,7 @@ import { assert, INT32_MAX } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import { BatchWalker, isControl, readBatchHeader, stampBatch } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
-import { activeSegment, producerTimeOf } from '../log-state.ts'
+import { activeSegment, producerExpiryContextOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import { searchForEvictedProducer } from '../producers/evicted-producer-search.ts'
@@ -20,7 +20,7 @@ import type {
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
 import { RecentlyWrittenRange } from '../read/recently-written-range.ts'
-import { RECOVERY_BYTES_MAX } from '../flush/backlog.ts'
+import { BYTES_SINCE_FULL_FLUSH_MAX } from '../flush/backlog.ts'
 
 export interface AppendOptions {
   readonly leaderEpoch: number
@@ -156,7 +156,7 @@ export function appendLeaderBatches(
     position += header.sizeBytes
   }
   const count = appendToOneSegment(log, headers, 0, buffer, 0)
-  if (batches.length > 1) buffers.give(buffer)
+  if (batches.length > 1) buffers.release(buffer)
   return count
 }
 
@@ -231,7 +231,7 @@ function appendToOneSegment(
   const nowMs = log.env.clock.monotonicMs()
   const bytes = buffer.subarray(firstHeader.position, firstHeader.position + sizeBytes)
   writeBatches(log, segment, bytes, nowMs)
-  const expiryContext = firstHeader.baseOffset < catchUpEnd ? producerTimeOf(log) : null
+  const expiryContext = firstHeader.baseOffset < catchUpEnd ? producerExpiryContextOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
     applyBatch(
@@ -253,7 +253,7 @@ function appendToOneSegment(
  */
 function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
-    if (isDataLog) env.writer.budget.checkSpaceForData(sizeBytes, path)
+    if (isDataLog) env.writer.writeAdmission.checkSpaceForData(sizeBytes, path)
   } catch (error) {
     throw env.health.handleError(error)
   }
@@ -320,7 +320,7 @@ function writeBatches(
     const failure = env.health.handleError(error)
     if (failure.code === 'NO_SPACE') {
       try {
-        segment.cut()
+        segment.truncateLogFile()
       } catch (truncationError) {
         throw env.health.handleError(truncationError)
       }
@@ -388,7 +388,7 @@ function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
   flushState.bytesSinceSnapshot += sizeBytes
   const wasFullyFlushed = flushState.dirtySinceMs === null
   flushState.dirtySinceMs ??= nowMs
-  if (wasFullyFlushed || flushState.bytesSinceFullFlush >= RECOVERY_BYTES_MAX)
+  if (wasFullyFlushed || flushState.bytesSinceFullFlush >= BYTES_SINCE_FULL_FLUSH_MAX)
     env.enqueueFullFlush(log)
 }
 

@@ -4,16 +4,16 @@ import { HeldWork } from '../logs.fixture.ts'
 
 test.each([
   ['flush', 'beside', 'flush'],
-  ['flush', 'beside', 'start'],
-  ['flush', 'after', 'end'],
+  ['flush', 'beside', 'advanceLogStart'],
+  ['flush', 'after', 'exclusive'],
   ['flush', 'beside', 'fullFlush'],
   ['fullFlush', 'after', 'fullFlush'],
-  ['start', 'beside', 'flush'],
-  ['start', 'after', 'start'],
-  ['start', 'after', 'end'],
-  ['end', 'after', 'flush'],
-  ['end', 'after', 'start'],
-  ['end', 'after', 'end'],
+  ['advanceLogStart', 'beside', 'flush'],
+  ['advanceLogStart', 'after', 'advanceLogStart'],
+  ['advanceLogStart', 'after', 'exclusive'],
+  ['exclusive', 'after', 'flush'],
+  ['exclusive', 'after', 'advanceLogStart'],
+  ['exclusive', 'after', 'exclusive'],
 ] as const)('the log lock runs %s %s an earlier %s', async (second, order, first) => {
   const [lock, work] = [new LogLock(), new HeldWork()]
   void lock.run(first, work.named('first'))
@@ -26,7 +26,7 @@ test('a truncation waits for all earlier flushes, and later ones do not overtake
   const [lock, work] = [new LogLock(), new HeldWork()]
   void lock.run('flush', work.named('a'))
   void lock.run('flush', work.named('b'))
-  void lock.run('end', work.named('truncation'))
+  void lock.run('exclusive', work.named('truncation'))
   void lock.run('flush', work.named('c'))
   expect(await work.finish('a')).toEqual(['b'])
   expect(await work.finish('b')).toEqual(['truncation'])
@@ -35,8 +35,8 @@ test('a truncation waits for all earlier flushes, and later ones do not overtake
 
 test('work that fails releases the log lock', async () => {
   const lock = new LogLock()
-  const failed = lock.run('end', () => Promise.reject(new Error('no')))
-  const next = lock.run('end', () => Promise.resolve(7))
+  const failed = lock.run('exclusive', () => Promise.reject(new Error('no')))
+  const next = lock.run('exclusive', () => Promise.resolve(7))
   await expect(failed).rejects.toThrow('no')
   expect(await next).toBe(7)
 })

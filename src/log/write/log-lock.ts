@@ -3,12 +3,12 @@ import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
 /**
  * The kind of operation that holds the lock:
  *
- * - `flush`: fsyncs the records. Conflicts only with `end`.
- * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and `end`.
- * - `start`: advances the log start offset. Conflicts with itself and `end`.
- * - `end`: truncates the log's end, or closes the log. Conflicts with every mode.
+ * - `flush`: fsyncs the records. Conflicts only with `exclusive`.
+ * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and `exclusive`.
+ * - `advanceLogStart`: advances the log start offset. Conflicts with itself and `exclusive`.
+ * - `exclusive`: truncates the log's end, or closes the log. Conflicts with every mode.
  */
-export type LockMode = 'flush' | 'fullFlush' | 'start' | 'end'
+export type LockMode = 'flush' | 'fullFlush' | 'advanceLogStart' | 'exclusive'
 
 interface LockRequest {
   readonly mode: LockMode
@@ -68,5 +68,5 @@ export class LogLock {
 }
 
 function conflicts(a: LockMode, b: LockMode): boolean {
-  return a === 'end' || b === 'end' || (a === b && a !== 'flush')
+  return a === 'exclusive' || b === 'exclusive' || (a === b && a !== 'flush')
 }

@@ -1,8 +1,8 @@
 /** Retention: decides which segments have expired, and deletes them. */
 import { isSameList } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
-import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
-import { DamagedLog, LogError } from '../errors.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
+import { CorruptLogError, LogError } from '../errors.ts'
 import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { largestTimestampOf } from '../read/timestamps.ts'
@@ -10,7 +10,7 @@ import { ageOf } from '../retention-clock.ts'
 import type { WallTime } from '../retention-clock.ts'
 import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { deleteOldestSegments } from './drop-front.ts'
+import { deleteOldestSegments } from './log-start.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function deleteExpiredSegments(log: LogState, now: WallTime): Promise<number> {
@@ -29,13 +29,13 @@ export async function deleteExpiredSegments(log: LogState, now: WallTime): Promi
     if (!isSameList(oldestSegments, log.segments.slice(0, oldestSegments.length))) continue
     const { logStart, highWatermark } = log.ends
     const hasMore = oldestSegments.length < log.segments.length
-    const restBytes = hasMore
+    const laterSegmentsBytes = hasMore
       ? sizeOfLog(log) - sizeOfSegments({ segments: oldestSegments })
       : undefined
     const segmentInfos = oldestSegments.map((segment) => retentionInfoOf(log, segment))
     const count = countExpired(
       segmentInfos,
-      { ...now, logStart, highWatermark, restBytes },
+      { ...now, logStart, highWatermark, laterSegmentsBytes },
       log.config,
     )
     const firstRetained = oldestSegments[count]
@@ -81,7 +81,7 @@ async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<vo
   } catch (error) {
     // The segment was removed meanwhile.
     if (segment.isRemoved) return
-    const failure = error instanceof DamagedLog ? error : log.env.health.handleError(error)
+    const failure = error instanceof CorruptLogError ? error : log.env.health.handleError(error)
     if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure
   }
 }
@@ -123,7 +123,7 @@ export interface LogRetentionInfo extends WallTime {
   readonly logStart: number
   readonly highWatermark: number
   /** The size of the segments after the given ones, if the log has more. */
-  readonly restBytes?: number | undefined
+  readonly laterSegmentsBytes?: number | undefined
 }
 
 /**
@@ -136,15 +136,16 @@ export function countExpired(
   config: LogConfig,
 ): number {
   const { retentionMs, retentionBytes, cleanupDelete } = config
-  const { restBytes } = log
+  const { laterSegmentsBytes } = log
   let excessBytes = -Infinity
   if (cleanupDelete && retentionBytes >= 0) {
     excessBytes =
-      segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, restBytes ?? 0) - retentionBytes
+      segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, laterSegmentsBytes ?? 0) -
+      retentionBytes
   }
   let count = 0
   for (const segment of segments) {
-    const isLast = restBytes === undefined && count === segments.length - 1
+    const isLast = laterSegmentsBytes === undefined && count === segments.length - 1
     if (segment.offsetEnd > log.highWatermark || (isLast && segment.sizeBytes === 0)) break
     const ageMs = ageOf(segment.timestampMs, segment.msSinceLastAppend ?? 0, log)
     const isRetentionMsBreached = cleanupDelete && retentionMs >= 0 && ageMs > retentionMs

@@ -1,13 +1,13 @@
 /**
  * Plans and applies the truncation of one segment. All reads come before the first change, so that
  * a failed read leaves the segment unchanged and the truncation can be retried. "Damage" is a range
- * of flushed bytes that fail validation. The generator functions yield file reads (disk/steps.ts).
+ * of flushed bytes that fail validation. The generator functions yield file reads (disk/read-steps.ts).
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import type { ReadSteps } from '../disk/steps.ts'
-import { DamagedLog } from '../errors.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
+import { CorruptLogError } from '../errors.ts'
 import { mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { locateBatch } from '../read/locate.ts'
@@ -92,11 +92,11 @@ export function* planSegmentTruncation(
   return {
     offsetEnd: Math.max(scan.offsetEnd, damage.at(-1)?.offsetEnd ?? 0),
     apply() {
-      indexes.truncateFile(indexTruncation)
+      indexes.applyTruncation(indexTruncation)
       for (const { header, position } of batches) segment.indexBatch(header, position, log.config)
       segment.sizeBytes = scan.position
       segment.damage = damage
-      segment.cut()
+      segment.truncateLogFile()
     },
   }
 }
@@ -116,7 +116,7 @@ function* locateFirstRemovedBatch(
     return yield* locateBatch(log, segment, offset, inPageCache)
   } catch (error) {
     const damage = damageAt(segment, offset)
-    if (damage === null || !(error instanceof DamagedLog)) throw error
+    if (damage === null || !(error instanceof CorruptLogError)) throw error
     const position = damage.offset === offset ? damage.position : damage.positionEnd
     return { position, baseOffset: offset }
   }

@@ -8,7 +8,7 @@
 import { present } from '../../base/index.ts'
 import { findLogEndAfterTruncation, planSegmentTruncation } from './truncate-segment.ts'
 import type { SegmentTruncation } from './truncate-segment.ts'
-import { checkpointLogStart } from './drop-front.ts'
+import { checkpointLogStart } from './log-start.ts'
 import { damageAt } from '../damage/damage.ts'
 import { LogError } from '../errors.ts'
 import { lowerCleanerCheckpoint, saveEpochs } from '../flush/log-flush.ts'
@@ -17,7 +17,7 @@ import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runReadsAsync, runReadsSync } from '../disk/steps.ts'
+import { runReadsAsync, runReadsSync } from '../disk/read-steps.ts'
 
 interface TruncationPlan {
   /**
@@ -82,7 +82,7 @@ export async function syncLogEnd(log: LogState): Promise<void> {
  * truncated records.
  */
 function runExclusively(log: LogState, work: () => Promise<void>): Promise<void> {
-  return log.lock.run('end', async () => {
+  return log.lock.run('exclusive', async () => {
     checkUsable(log)
     try {
       await log.env.health.withErrorHandling(work)
@@ -228,7 +228,7 @@ function truncateDerivedState(log: LogState, offset: number): void {
  * For a newly opened log: fsyncs the active segment and the directory. If the log has no segment
  * file yet, durably creates it.
  */
-export function syncStartAndEnd(log: LogState): Promise<void> {
+export function syncOpenedLog(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const sync = (): Promise<void> => {
     if (activeSegment(log).onDisk) return syncLogEnd(log)

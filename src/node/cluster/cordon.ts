@@ -9,13 +9,13 @@ import {
   metadataVersionName,
 } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
-import type { Cordon } from '../../server/index.ts'
+import type { LogDirCordon } from '../../server/index.ts'
 import { cordonedDirs, cordonProblem } from '../config/log-dirs.ts'
 import type { NodeCore } from '../node-core.ts'
 
 type Node = Pick<NodeCore, 'io' | 'config' | 'identity' | 'logs' | 'metadata'>
 
-export class BrokerCordon implements Cordon {
+export class BrokerCordon implements LogDirCordon {
   readonly #node: Node
   #paths = ''
   #warning: string | null = null

@@ -111,7 +111,7 @@ test('a closed log counts for the lag and stays closed, and its opening leaves n
   await loadHistory(node)
   await passSamples(node, 2)
   expect((await read([node])).lag).toEqual([2, 2])
-  expect(node.running.parts.logs.get('t', 0)?.opened).toBeNull()
+  expect(node.running.parts.logs.get('t', 0)?.openedLog).toBeNull()
   await node.produce('t')
   await passSamples(node, 1)
   expect((await read([node])).lag).toEqual([2, 2, 3])

@@ -184,8 +184,9 @@ function checkIsNew(
 
 /** What shows that a node with a metadata log has used a log dir; null if nothing does. */
 function signOfUse(contents: LogDirContents, home: Directory): string | null {
-  const { partitions, checkpointed, wasOpened, lastShutdown } = contents
-  if (checkpointed.length > 0) return `has checkpoints of ${someOf(checkpointed)}`
+  const { partitions, checkpointedPartitions, wasOpened, lastShutdown } = contents
+  if (checkpointedPartitions.length > 0)
+    return `has checkpoints of ${someOf(checkpointedPartitions)}`
   if (lastShutdown.brokerEpoch !== null)
     return `was left by a broker in epoch ${lastShutdown.brokerEpoch}`
   // A start that never reached the quorum leaves the rest too, but also the metadata log's folder.

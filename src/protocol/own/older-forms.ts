@@ -1,7 +1,7 @@
 /**
  * Highwater 0.1 has no APIs of its own. It hides each such request in one of Kafka's, the carrier.
  * This file translates in both directions, so no handler and no sender knows these forms:
- * `server/handlers/older-senders.ts` applies it to what arrives, and `rpc/node-connection.ts` to
+ * `server/handlers/legacy-encodings.ts` applies it to what arrives, and `rpc/node-connection.ts` to
  * what goes to a node that does not list the API. Apache Kafka takes each form without harm.
  */
 import { ZERO_UUID } from '../../base/index.ts'

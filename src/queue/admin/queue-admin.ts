@@ -14,12 +14,12 @@ import type { Timing as TimingOptions } from '../api.ts'
 import {
   checkArgument,
   checkOptions,
-  invalid,
+  invalidArgumentError,
   SCHEDULE_NAME,
   TIMING_OPTIONS,
 } from '../arguments.ts'
 import { QueueError } from '../errors.ts'
-import { isDiscarded, refOf, SCHEDULES_MAX } from '../state/machine.ts'
+import { isDiscarded, toJobRef, SCHEDULES_MAX } from '../state/machine.ts'
 import type { JobRef, QueueState, Timing } from '../state/machine.ts'
 import { SharedState } from '../state/shared-state.ts'
 import { dueTimeAfter } from '../state/timing.ts'
@@ -119,8 +119,10 @@ export class QueueAdmin {
     const allCopies = await this.#findUnstartedCopies(id)
     const copies = allCopies.filter(({ job }) => !this.#isDiscarded(job))
     if (copies.length === 0) return false
-    const jobs = copies.map(({ job }) => refOf(job))
-    const duplicates = allCopies.filter((it) => !copies.includes(it)).map(({ job }) => refOf(job))
+    const jobs = copies.map(({ job }) => toJobRef(job))
+    const duplicates = allCopies
+      .filter((it) => !copies.includes(it))
+      .map(({ job }) => toJobRef(job))
     // Make the workers check the shared state before every job, so that they see the cancellation.
     if (!this.#shared.current?.asksForAll) await this.#shared.commit('askForAll', undefined)
     await this.#awaitWorkerRegistration(`cancel a job of queue '${this.#layout.name}'`)
@@ -295,13 +297,17 @@ function checkTiming(action: string, options: TimingOptions, nowMs: number) {
     timing = { cron, timeZone: timeZone ?? 'UTC', everyMs: null }
   } else if (everyMs !== undefined && cron === undefined && timeZone === undefined) {
     timing = { cron: null, timeZone: null, everyMs }
-  } else throw invalid(`Cannot ${action}: wanted either cron, perhaps with timeZone, or everyMs`)
+  } else
+    throw invalidArgumentError(
+      `Cannot ${action}: wanted either cron, perhaps with timeZone, or everyMs`,
+    )
   let nextDueMs: number | null
   try {
     nextDueMs = dueTimeAfter(timing, nowMs)
   } catch (error) {
-    throw invalid(`Cannot ${action} at '${cron}': ${(error as Error).message}`, error)
+    throw invalidArgumentError(`Cannot ${action} at '${cron}': ${(error as Error).message}`, error)
   }
-  if (nextDueMs === null) throw invalid(`Cannot ${action} at '${cron}': that time never comes`)
+  if (nextDueMs === null)
+    throw invalidArgumentError(`Cannot ${action} at '${cron}': that time never comes`)
   return { timing, nextDueMs }
 }

@@ -11,12 +11,12 @@ import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { layoutOf, queuesAmong, topicsOf } from '../storage/layout.ts'
+import { layoutOf, findQueueNames, topicsOf } from '../storage/layout.ts'
 import type { Layout } from '../storage/layout.ts'
 
 /** The queues whose topics the user may see, sorted by name. */
 export async function listQueues(client: ClusterClient): Promise<Layout[]> {
-  return queuesAmong(await visibleTopics(client))
+  return findQueueNames(await visibleTopics(client))
     .sort()
     .map(layoutOf)
 }

@@ -19,7 +19,7 @@ export interface DeadLetterSelection {
   readonly ends?: readonly number[] | undefined
 }
 
-export interface Removal {
+export interface DeadLetterRemovalResult {
   readonly count: number
   /** The ids that match no dead letter. */
   readonly notFound: readonly string[]
@@ -31,7 +31,7 @@ export async function retryOrDeleteDeadLetters(
   layout: Layout,
   operation: 'retry' | 'delete',
   selection: DeadLetterSelection,
-): Promise<Removal> {
+): Promise<DeadLetterRemovalResult> {
   await checkQueueExists(client, layout)
   const store = new JobStore(client, layout, await readSizeLimits(client, layout))
   const shared = new SharedState(client, layout)
@@ -48,7 +48,7 @@ export async function removeUnderLock(
   shared: SharedState,
   operation: 'retry' | 'delete',
   { ids, ends }: DeadLetterSelection,
-): Promise<Removal> {
+): Promise<DeadLetterRemovalResult> {
   const notFound = new Set(ids)
   // Return early if there is nothing to do, because taking the lock would create the shared state's
   // topics.

@@ -9,7 +9,7 @@ import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { nodeClientIo } from '../../io/index.ts'
 import type { QueueOptions } from '../api.ts'
-import { invalid, QUEUE_OPTIONS } from '../arguments.ts'
+import { invalidArgumentError, QUEUE_OPTIONS } from '../arguments.ts'
 import { describeFailure } from '../worker/failure.ts'
 
 /** The default of Apache Kafka's `request.timeout.ms`. */
@@ -26,7 +26,9 @@ const pools = new Map<string, ConnectionPool>()
 export function clientFor(options: ClientOptions & WithTestClock): ClusterClient {
   const { brokers, now } = options
   if (brokers === undefined) {
-    throw invalid(`Cannot open a queue without brokers: wanted ${QUEUE_OPTIONS.brokers.wanted}`)
+    throw invalidArgumentError(
+      `Cannot open a queue without brokers: wanted ${QUEUE_OPTIONS.brokers.expected}`,
+    )
   }
   const io = nodeClientIo()
   const baseClock = options[TEST_CLOCK] ?? io.clock
@@ -45,7 +47,7 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
       poolFor(options),
     )
   } catch (error) {
-    throw invalid((error as Error).message, error)
+    throw invalidArgumentError((error as Error).message, error)
   }
 }
 
@@ -75,8 +77,13 @@ function readCustomClock(now: () => number): number {
   try {
     nowMs = Math.floor(now())
   } catch (error) {
-    throw invalid(`Cannot read the time: now() has thrown ${describeFailure(error).error}`, error)
+    throw invalidArgumentError(
+      `Cannot read the time: now() has thrown ${describeFailure(error).error}`,
+      error,
+    )
   }
   if (Number.isSafeInteger(nowMs) && nowMs >= 0) return nowMs
-  throw invalid(`Cannot read the time: now() has returned ${nowMs}, wanted milliseconds since 1970`)
+  throw invalidArgumentError(
+    `Cannot read the time: now() has returned ${nowMs}, wanted milliseconds since 1970`,
+  )
 }

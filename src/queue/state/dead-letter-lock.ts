@@ -21,8 +21,8 @@ export class DeadLetterLock {
   private constructor(shared: SharedState, owner: string) {
     this.#shared = shared
     this.#owner = owner
-    // Ignore a failed renewal: the holder's next call of `check` reports a lost lock.
-    const renew = (): void => void this.check().catch(() => {})
+    // Ignore a failed renewal: the holder's next call of `renewOrThrow` reports a lost lock.
+    const renew = (): void => void this.renewOrThrow().catch(() => {})
     this.#renewal = repeat(shared.client.io.clock, RENEWAL_INTERVAL_MS, renew)
   }
 
@@ -44,7 +44,7 @@ export class DeadLetterLock {
   }
 
   /** Renews the lock. Throws QueueError if another caller has taken it over. */
-  async check(): Promise<void> {
+  async renewOrThrow(): Promise<void> {
     if (await this.#shared.commitIfOpen('renewLetterLock', { owner: this.#owner })) return
     const message = `Cannot go on with the dead letters of queue '${this.#shared.layout.name}': this call has lost its turn to another`
     throw new QueueError('UNAVAILABLE', message)

@@ -21,7 +21,7 @@ import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
-import { finishedRefOf, isFinished, refOf, WINNERS_MAX } from './machine.ts'
+import { toFinishedJobRef, isFinished, toJobRef, DEDUP_KEYS_MAX } from './machine.ts'
 import type { JobRef, TakenEnds, Verdict } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 
@@ -154,7 +154,7 @@ export class AdmissionGate {
    */
   async reportDone(job: JobRecord): Promise<void> {
     const nowMs = this.#shared.client.io.clock.wallMs()
-    await this.#shared.commit('finish', { job: finishedRefOf(job), nowMs }).catch(() => {})
+    await this.#shared.commit('finish', { job: toFinishedJobRef(job), nowMs }).catch(() => {})
   }
 
   /** True if a worker has called {@link reportDone} for the job. Never rejects. */
@@ -190,7 +190,7 @@ export class AdmissionGate {
     if (state === null && this.#isAccessDenied && job.claim?.key === job.id) this.#reportDenied(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
-    const { index, outcome } = this.#admissionBatcher.add(refOf(job))
+    const { index, outcome } = this.#admissionBatcher.add(toJobRef(job))
     return (await outcome)?.[index] ?? null
   }
 
@@ -310,7 +310,7 @@ export class AdmissionGate {
     const hasGrown = count !== null && count > (this.#evictedKeyCount ?? count)
     this.#evictedKeyCount = count
     if (!hasGrown) return
-    const message = `Queue '${this.#shared.layout.name}' has over ${WINNERS_MAX} own ids, and forgets the oldest early. Lower uniqueForMs, or use several queues`
+    const message = `Queue '${this.#shared.layout.name}' has over ${DEDUP_KEYS_MAX} own ids, and forgets the oldest early. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))
   }
 }

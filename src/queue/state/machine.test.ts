@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { apply, initialState, WINNERS_MAX } from './machine.ts'
+import { apply, initialState, DEDUP_KEYS_MAX } from './machine.ts'
 import type { ChangeType, FieldsOf, JobRef, QueueState } from './machine.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 
@@ -65,9 +65,9 @@ it('a snapshot of the shared state decodes to the same state', () => {
 
 it('the shared state evicts the oldest job ids when there are too many', { tags: 'ci' }, () => {
   const state = initialState()
-  for (let index = 0; index <= WINNERS_MAX; index++) {
+  for (let index = 0; index <= DEDUP_KEYS_MAX; index++) {
     commit(state, 'claim', { jobs: [jobWith(String(index), 1)] })
   }
-  expect(state.winners.size + state.overflowCount).toBe(WINNERS_MAX + 1)
-  expect([state.winners.has('0'), state.winners.has(String(WINNERS_MAX))]).toEqual([false, true])
+  expect(state.winners.size + state.overflowCount).toBe(DEDUP_KEYS_MAX + 1)
+  expect([state.winners.has('0'), state.winners.has(String(DEDUP_KEYS_MAX))]).toEqual([false, true])
 })

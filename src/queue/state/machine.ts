@@ -98,7 +98,7 @@ export interface QueueState {
 }
 
 /** The limit on tracked deduplication keys. That many take about 200 MB in each worker. */
-export const WINNERS_MAX = 1_000_000
+export const DEDUP_KEYS_MAX = 1_000_000
 export const SCHEDULES_MAX = 10_000
 /** A group has at most 1,000 members. One that is evicted from the set enrols again. */
 const MEMBERS_MAX = 2_000
@@ -316,7 +316,7 @@ export function apply(state: QueueState, change: Change, offset: number): unknow
 }
 
 /** Strips the job's key, value and headers. */
-export function refOf({ id, claim, dueMs }: JobRef): JobRef {
+export function toJobRef({ id, claim, dueMs }: JobRef): JobRef {
   return { id, claim, dueMs }
 }
 
@@ -326,12 +326,12 @@ export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
   return status === 'waiting' || status === 'dropped' || isDuplicate(state, job)
 }
 
-export function finishedRefOf(job: JobRecord): FinishedJob {
-  return { ...refOf(job), valueCrc: job.value === null ? -1 : crc32c(job.value) }
+export function toFinishedJobRef(job: JobRecord): FinishedJob {
+  return { ...toJobRef(job), valueCrc: job.value === null ? -1 : crc32c(job.value) }
 }
 
 export function isFinished(state: Readonly<QueueState>, job: JobRecord): boolean {
-  return state.discards.has(finishedKey(finishedRefOf(job)))
+  return state.discards.has(finishedKey(toFinishedJobRef(job)))
 }
 
 /**
@@ -366,7 +366,7 @@ function claim(state: QueueState, job: JobRef): void {
     // Delete first, so that the map's insertion order stays oldest first.
     state.winners.delete(key)
     state.winners.set(key, { token, fromMs, untilMs, forgetMs: null })
-    if (state.winners.size > WINNERS_MAX) evictOldestWinners(state)
+    if (state.winners.size > DEDUP_KEYS_MAX) evictOldestWinners(state)
   }
 }
 
@@ -417,7 +417,7 @@ function removeExpiredEntries(state: QueueState, nowMs: number): void {
     }
   }
   for (const [key, { status }] of state.discards) {
-    if (state.discards.size <= WINNERS_MAX) break
+    if (state.discards.size <= DEDUP_KEYS_MAX) break
     if (status === 'dropped') state.discards.delete(key)
   }
 }
@@ -425,7 +425,7 @@ function removeExpiredEntries(state: QueueState, nowMs: number): void {
 /** Evicts 1 % at once, because iterating a Map from its start has to skip the deleted entries. */
 function evictOldestWinners(state: QueueState): void {
   for (const key of state.winners.keys()) {
-    if (state.winners.size <= WINNERS_MAX * 0.99) break
+    if (state.winners.size <= DEDUP_KEYS_MAX * 0.99) break
     state.winners.delete(key)
     state.overflowCount += 1
   }

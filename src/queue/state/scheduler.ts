@@ -11,7 +11,7 @@ import { newDedupClaim, newJob } from '../storage/job-record.ts'
 import { LeaderClocks } from '../worker/leader-clocks.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
-import { refOf } from './machine.ts'
+import { toJobRef } from './machine.ts'
 import type { StoredSchedule } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
@@ -107,7 +107,7 @@ export class Scheduler {
     // Reading a broker's clock writes a probe record to the topic of delayed jobs. Use the leader
     // of the lowest partition, which holds its records for the shortest time.
     const [lowest] = withLeader.sort((one, other) => one.partitionIndex - other.partitionIndex)
-    const aheadMs = (await this.#clocks.aheadMs(lowest?.leaderId ?? -1)) ?? 0
+    const aheadMs = (await this.#clocks.measureSkewMs(lowest?.leaderId ?? -1)) ?? 0
     this.#clockSkew = { aheadMs, readMs: client.nowMs() }
     return estimate()
   }
@@ -142,7 +142,7 @@ export class Scheduler {
       const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
       const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
       await store.requeue(job)
-      const change = { name, timingVersion, job: refOf(job), dueMs, nextDueMs }
+      const change = { name, timingVersion, job: toJobRef(job), dueMs, nextDueMs }
       await this.#shared.commitIfOpen('passDueTime', change)
     } catch (error) {
       if (!stopping.aborted) this.#backOff(name, version, this.#retries.onFailure(error))

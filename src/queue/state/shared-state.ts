@@ -16,7 +16,7 @@ import type {
 import { QueueError } from '../errors.ts'
 import type { Layout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
-import { apply, initialState, refOf } from './machine.ts'
+import { apply, initialState, toJobRef } from './machine.ts'
 import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from './machine.ts'
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
@@ -88,7 +88,7 @@ export class SharedState {
   async refresh(round?: number): Promise<boolean> {
     const queriesOneBroker = round !== undefined && this.#machine.value === null
     const presence = queriesOneBroker
-      ? await this.#finder.askOne(round)
+      ? await this.#finder.queryOneBroker(round)
       : await this.#dropIfDeleted()
     if (typeof presence === 'string') return presence === 'absent'
     await this.#use(this.#machine, (machine) => machine.sync())
@@ -122,8 +122,8 @@ export class SharedState {
     )
   }
 
-  /** Creates the topics that {@link claim} needs, and checks the ACLs. Throws QueueError. */
-  async prepareClaims(): Promise<void> {
+  /** Creates the topics that {@link recordDedupClaim} needs, and checks the ACLs. Throws QueueError. */
+  async prepareDeduplication(): Promise<void> {
     if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
   }
 
@@ -131,8 +131,8 @@ export class SharedState {
    * Records the deduplication key and time window (the claim) of a job that has been written.
    * Throws QueueError.
    */
-  claim(job: JobRef): Promise<unknown> {
-    return this.#claims.add(refOf(job)).outcome
+  recordDedupClaim(job: JobRef): Promise<unknown> {
+    return this.#claims.add(toJobRef(job)).outcome
   }
 
   /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
@@ -168,7 +168,7 @@ export class SharedState {
    */
   async #dropIfDeleted(): Promise<TopicPresence> {
     const [machine, log] = [this.#machine.value, this.#log.value]
-    const presence = await this.#finder.askAll()
+    const presence = await this.#finder.queryAllBrokers()
     const isDeleted = (topicId: Uuid) =>
       typeof presence === 'string' || presence.topicId !== topicId
     if (machine !== null && isDeleted(machine.log.topicId)) this.#machine.drop(machine)

@@ -30,7 +30,7 @@ export class TopicFinder {
   }
 
   /** Queries one broker, chosen round-robin by `round`. Throws the client's errors. */
-  async askOne(round: number): Promise<TopicPresence> {
+  async queryOneBroker(round: number): Promise<TopicPresence> {
     const ids = await this.#getBrokerIds()
     return this.#queryBroker(ids[round % ids.length] ?? -1)
   }
@@ -39,7 +39,7 @@ export class TopicFinder {
    * Queries all brokers, because one may have stale metadata. Throws the client's errors if none
    * responds.
    */
-  async askAll(): Promise<TopicPresence> {
+  async queryAllBrokers(): Promise<TopicPresence> {
     const queries = (await this.#getBrokerIds()).map((id) => this.#queryBroker(id))
     const first = await Promise.any(queries).catch(({ errors }: AggregateError) => {
       this.#brokerIds = []

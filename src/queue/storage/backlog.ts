@@ -8,12 +8,12 @@ import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isClockProbe, jobOf } from './job-record.ts'
+import { isClockProbe, decodeJob } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
 import type { Layout } from './layout.ts'
-import { pagesOf } from './pages.ts'
+import { fetchRecordPages } from './pages.ts'
 import type { Range } from './pages.ts'
-import { finishedEnd } from './share-state.ts'
+import { fetchFinishedEndOffset } from './share-state.ts'
 
 /** A `waiting` job is due and waits for a worker. A `delayed` one is not due yet. */
 export type JobState = 'waiting' | 'delayed'
@@ -90,7 +90,8 @@ export async function findBacklogs(
       committed === undefined ? start : estimateAcquiredEnd(committed, earlierEnds?.get(name)?.end)
     const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
     const isEstimate = committed !== undefined && acquiredEnd > committed.offset
-    const finished = isExact && isEstimate ? await finishedEnd(client, group.group, partition) : 0
+    const finished =
+      isExact && isEstimate ? await fetchFinishedEndOffset(client, group.group, partition) : 0
     return {
       ...partition,
       start,
@@ -109,10 +110,10 @@ export async function* readJobs(
 ): AsyncGenerator<StoredJob[]> {
   for (const backlog of backlogs) {
     const { partitionLabel } = backlog
-    for await (const page of pagesOf(client, backlog, 'read_committed')) {
+    for await (const page of fetchRecordPages(client, backlog, 'read_committed')) {
       const stored = page.map((record) => {
         const { timestampMs, offset } = record
-        return { job: jobOf(record, partitionLabel), timestampMs, partitionLabel, offset }
+        return { job: decodeJob(record, partitionLabel), timestampMs, partitionLabel, offset }
       })
       yield stored.filter(({ job }) => !isClockProbe(job))
     }

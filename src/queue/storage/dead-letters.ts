@@ -8,11 +8,11 @@ import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
 import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
-import { failureOf, jobOf, newDedupClaim, originOf } from './job-record.ts'
+import { failureOf, decodeJob, newDedupClaim, originOf } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
 import type { Layout } from './layout.ts'
-import { pagesOf } from './pages.ts'
+import { fetchRecordPages } from './pages.ts'
 import type { Range } from './pages.ts'
 
 export interface StoredDeadLetter extends Failure {
@@ -64,7 +64,7 @@ interface RemovalOptions {
    * The lock that excludes other callers. Null if ACLs deny access to the queue's replicated state
    * machine, which stores the lock.
    */
-  readonly lock: { check(): Promise<void> } | null
+  readonly lock: { renewOrThrow(): Promise<void> } | null
 }
 
 /**
@@ -101,7 +101,7 @@ export async function removeDeadLetters(
     // call would requeue the jobs and then fail to remove their dead letters.
     await deleteBefore(client, range, range.from)
     for await (const page of deadLettersIn(client, layout, { ...range, to })) {
-      await lock?.check()
+      await lock?.renewOrThrow()
       await Promise.all(page.map(retryOrKeep))
       await deleteBefore(client, range, (page.at(-1)?.offset ?? -1) + 1)
       const removed = page.filter(shouldRemove)
@@ -156,7 +156,7 @@ async function* deadLettersIn(
   { name }: Layout,
   range: Range,
 ): AsyncGenerator<StoredDeadLetter[]> {
-  for await (const page of pagesOf(client, range)) {
+  for await (const page of fetchRecordPages(client, range)) {
     yield page.map((record) => deadLetterOf(record, range, name))
   }
 }
@@ -169,7 +169,7 @@ function deadLetterOf(
   const { offset, timestampMs } = record
   // Include the timestamp, because a recreated or restored topic reuses offsets.
   const origin = originOf(record) ?? `${partition.partition}@${offset}/${timestampMs}`
-  const job = jobOf(record, partitionName(partition))
+  const job = decodeJob(record, partitionName(partition))
   const letter = { ...failureOf(record), job, origin, offset, timestampMs, isForeign: false }
   const group = record.headers.findLast(({ key }) => key === GROUP_HEADER)
   if (group === undefined || group.value?.toString() === queue) return letter

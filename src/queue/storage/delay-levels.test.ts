@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { leavingMs, LEVEL_COUNT, levelFor, PRECISION_MS } from './delay-levels.ts'
+import { levelExitTimeMs, LEVEL_COUNT, levelFor, PRECISION_MS } from './delay-levels.ts'
 
 const LONGEST_STAY_MS = PRECISION_MS * 2 ** (LEVEL_COUNT - 1)
 
@@ -13,13 +13,15 @@ const delays = fc.oneof(
 )
 
 /** When a job leaves a level at the latest: those before it have entered no later. */
-const heldUpMs = (level: number, enteredMs: number): number => leavingMs(level, enteredMs, Infinity)
+const heldUpMs = (level: number, enteredMs: number): number =>
+  levelExitTimeMs(level, enteredMs, Infinity)
 
 it('a delayed job leaves the delay levels when it is due, after few moves', () => {
   fc.assert(
     fc.property(delays, (dueMs) => {
       let [nowMs, hops] = [0, 0]
-      for (; nowMs < dueMs; hops += 1) nowMs = leavingMs(levelFor(dueMs - nowMs), nowMs, dueMs)
+      for (; nowMs < dueMs; hops += 1)
+        nowMs = levelExitTimeMs(levelFor(dueMs - nowMs), nowMs, dueMs)
       expect(nowMs).toBe(dueMs)
       const rounds = Math.floor(dueMs / LONGEST_STAY_MS)
       expect(hops).toBeLessThanOrEqual(rounds + 1 + Math.log2(Math.ceil(dueMs / PRECISION_MS)))

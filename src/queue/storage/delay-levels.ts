@@ -26,6 +26,6 @@ export function levelFor(remainingMs: number): number {
 }
 
 /** When a job leaves the level that it has entered. */
-export function leavingMs(level: number, enteredMs: number, dueMs: number): number {
+export function levelExitTimeMs(level: number, enteredMs: number, dueMs: number): number {
   return Math.min(enteredMs + holdMs(level), dueMs)
 }

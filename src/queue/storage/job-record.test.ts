@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { ProducedRecord } from '../../client/index.ts'
 import { buildBatch, readRecords } from '../../records/index.ts'
-import { batchBytesOf, failureOf, jobOf, newJob, recordOf } from './job-record.ts'
+import { batchBytesOf, failureOf, decodeJob, newJob, encodeJob } from './job-record.ts'
 
 const bytes = fc.option(fc.nat(300).map((size) => Buffer.alloc(size, size)))
 const texts = fc.string({ unit: 'grapheme', minLength: 1 })
@@ -35,9 +35,9 @@ function withHeaders(headers: Record<string, string | null>) {
 it('a job and its failure survive the round trip through a record', () => {
   fc.assert(
     fc.property(jobs, texts, fc.option(texts), (job, error, stack) => {
-      const letter = stored(recordOf(job, { error, stack }))
-      expect(jobOf(stored(recordOf(job)), 't-0')).toEqual(job)
-      expect([jobOf(letter, 't-0'), failureOf(letter)]).toEqual([job, { error, stack }])
+      const letter = stored(encodeJob(job, { error, stack }))
+      expect(decodeJob(stored(encodeJob(job)), 't-0')).toEqual(job)
+      expect([decodeJob(letter, 't-0'), failureOf(letter)]).toEqual([job, { error, stack }])
     }),
   )
 })
@@ -45,7 +45,7 @@ it('a job and its failure survive the round trip through a record', () => {
 it('batchBytesOf is never less than the size of the encoded batch', () => {
   fc.assert(
     fc.property(jobs, (job) => {
-      expect(batchBytesOf(recordOf(job))).toBeGreaterThanOrEqual(batchOf(recordOf(job)).length)
+      expect(batchBytesOf(encodeJob(job))).toBeGreaterThanOrEqual(batchOf(encodeJob(job)).length)
     }),
   )
 })
@@ -54,10 +54,10 @@ it('a record with invalid headers decodes as a new job', () => {
   for (const text of [null, '', '-1', '1.5', 'NaN', 'Infinity', '1e99', 'three']) {
     const names = ['attempts', 'interruptions', 'due', 'unknown']
     const record = withHeaders(Object.fromEntries(names.map((it) => [`highwater.job.${it}`, text])))
-    expect(jobOf(record, 't-0')).toEqual(newJob('t-0@0', null))
+    expect(decodeJob(record, 't-0')).toEqual(newJob('t-0@0', null))
   }
   for (const id of [null, '', 'x'.repeat(501)]) {
-    expect(jobOf(withHeaders({ 'highwater.job.id': id }), 't-0').id).toBe('t-0@0')
+    expect(decodeJob(withHeaders({ 'highwater.job.id': id }), 't-0').id).toBe('t-0@0')
   }
 })
 
@@ -69,6 +69,6 @@ it("a dead letter that a broker has written decodes as a job without the broker'
     '__dlq.errors.message': 'too often',
   })
   expect(failureOf(letter).error).toBe('The broker has given up offset 7 of mails-0: too often')
-  expect(jobOf(letter, 'dlq.mails-0').headers).toEqual([])
+  expect(decodeJob(letter, 'dlq.mails-0').headers).toEqual([])
   expect(failureOf(withHeaders({}))).toEqual({ error: 'The record names no error', stack: null })
 })

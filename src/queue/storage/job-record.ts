@@ -86,7 +86,7 @@ export function newDedupClaim(
   return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + windowMs }
 }
 
-export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
+export function encodeJob(job: JobRecord, failure?: Failure): ProducedRecord {
   const headers = [...job.headers]
   const addHeader = (name: JobHeaderName, value: string | number | null | undefined): void => {
     if (value) headers.push({ key: PREFIX + name, value: Buffer.from(String(value)) })
@@ -103,7 +103,7 @@ export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
 }
 
 /** For a record in the topic of delayed jobs: adds how long after its append the job is due. */
-export function withWait(record: ProducedRecord, waitMs: number): ProducedRecord {
+export function withWaitHeader(record: ProducedRecord, waitMs: number): ProducedRecord {
   const header = { key: `${PREFIX}wait`, value: Buffer.from(String(waitMs)) }
   return { ...record, headers: [...record.headers, header] }
 }
@@ -138,7 +138,7 @@ export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
  * @param partitionLabel identifies the record's partition. A job without an id header gets the id
  * `partitionLabel@offset`.
  */
-export function jobOf(record: ConsumedRecord, partitionLabel: string): JobRecord {
+export function decodeJob(record: ConsumedRecord, partitionLabel: string): JobRecord {
   const readNumber = (name: JobHeaderName): number => {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0

@@ -5,7 +5,7 @@
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import { levelFor } from './delay-levels.ts'
-import { batchBytesOf, newJob, recordOf, withWait } from './job-record.ts'
+import { batchBytesOf, newJob, encodeJob, withWaitHeader } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { Layout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
@@ -40,9 +40,9 @@ export class JobStore {
    * Whether the job fits `max.message.bytes` with the headers of a retry. A job from another
    * producer may not.
    */
-  fits(job: JobRecord): boolean {
+  isSmallEnoughToRetry(job: JobRecord): boolean {
     const longestMs = Number.MAX_SAFE_INTEGER
-    const record = withWait(recordOf({ ...job, dueMs: longestMs }), longestMs)
+    const record = withWaitHeader(encodeJob({ ...job, dueMs: longestMs }), longestMs)
     return batchBytesOf(record) <= this.limits.jobBytesMax
   }
 
@@ -64,7 +64,7 @@ export class JobStore {
   async writeDeadLetter(job: JobRecord, failure: Failure, timestampMs?: number): Promise<void> {
     const time = timestampMs === undefined ? {} : { timestampMs }
     try {
-      await this.#deadLetterWriter.write({ ...recordOf({ ...job, dueMs: 0 }, failure), ...time })
+      await this.#deadLetterWriter.write({ ...encodeJob({ ...job, dueMs: 0 }, failure), ...time })
     } catch (error) {
       if (!isTooLarge(error)) throw error
       const withoutValue = {
@@ -72,7 +72,7 @@ export class JobStore {
         error: `${failure.error}. Its value is left out: ${error.message}`,
       }
       await this.#deadLetterWriter.write({
-        ...recordOf(newJob(job.id, null), withoutValue),
+        ...encodeJob(newJob(job.id, null), withoutValue),
         ...time,
       })
     }
@@ -91,8 +91,8 @@ export class JobStore {
     const timestampMs = this.client.io.clock.wallMs()
     const remainingMs = job.dueMs - timestampMs
     if (remainingMs <= 0)
-      return this.#dueWriter.write(recordOf({ ...job, dueMs: 0 }), headroomBytes, signal)
-    const record = withWait(recordOf(job), remainingMs)
+      return this.#dueWriter.write(encodeJob({ ...job, dueMs: 0 }), headroomBytes, signal)
+    const record = withWaitHeader(encodeJob(job), remainingMs)
     const partition = levelFor(remainingMs)
     return this.#delayedWriter.write({ ...record, partition, timestampMs }, headroomBytes, signal)
   }

@@ -47,7 +47,7 @@ export function topicsOf({ name, delayed, dead, state }: Layout): string[] {
 }
 
 /** The names of the queues whose topics are among these. */
-export function queuesAmong(topics: readonly string[]): string[] {
+export function findQueueNames(topics: readonly string[]): string[] {
   const existing = new Set(topics)
   return topics.filter(
     (name) =>

@@ -18,7 +18,7 @@ const PAGE_BYTES = 4 * 1024 * 1024
 /**
  * Yields no empty page, and skips records that are deleted meanwhile. Throws the client's errors.
  */
-export async function* pagesOf(
+export async function* fetchRecordPages(
   client: ClusterClient,
   range: Range,
   isolation: Isolation = 'read_uncommitted',

@@ -30,7 +30,7 @@ import {
   ShareFetchRequest,
 } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { asQueueError } from '../explain.ts'
+import { asQueueError } from '../wrap-error.ts'
 import { LEVEL_COUNT } from './delay-levels.ts'
 import type { Layout } from './layout.ts'
 

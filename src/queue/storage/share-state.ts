@@ -24,7 +24,7 @@ const deniedClients = new WeakSet<ClusterClient>()
  * The offset after the last finished record; 0 if ACLs deny the request. Throws the client's
  * errors.
  */
-export async function finishedEnd(
+export async function fetchFinishedEndOffset(
   client: ClusterClient,
   groupId: string,
   partition: TopicPartition,

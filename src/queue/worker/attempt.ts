@@ -47,10 +47,11 @@ export class Attempt<T> {
       const message = `The job has run for its time limit of ${timeoutMs} ms`
       resolve({ kind: 'failed', cause: this.#abort('TIMED_OUT', message) })
     })
-    delivery.onLost = () => this.#abort('LOCK_LOST', 'The job has lost its lock, and may run again')
+    delivery.onLockLost = () =>
+      this.#abort('LOCK_LOST', 'The job has lost its lock, and may run again')
     this.outcome = promise.finally(() => {
       timer.cancel()
-      delivery.onLost = null
+      delivery.onLockLost = null
     })
     void Promise.resolve()
       .then(() => this.#run(record, delivery, options))
@@ -80,9 +81,9 @@ export class Attempt<T> {
   }
 }
 
-function decode<T>({ value }: JobRecord, { unreadable }: Delivery, codec: Codec<T>): T {
+function decode<T>({ value }: JobRecord, { decodeError }: Delivery, codec: Codec<T>): T {
   try {
-    if (value === null) throw unreadable ?? new Error('the record has no value')
+    if (value === null) throw decodeError ?? new Error('the record has no value')
     // A copy, so that a codec or a handler that changes the bytes does not change the next attempt.
     return codec.decode(Buffer.from(value))
   } catch (cause) {

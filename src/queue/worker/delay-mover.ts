@@ -26,8 +26,8 @@ import { logEnds } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { pause, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { leavingMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
-import { isClockProbe, jobOf, waitMsOf } from '../storage/job-record.ts'
+import { levelExitTimeMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
+import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
 import { RetryTracker } from './retries.ts'
@@ -46,7 +46,7 @@ interface DelayedJob {
   readonly offset: number
   readonly leaderEpoch: number
   /** When the job must be moved out of its level, on this worker's wall clock. */
-  readonly leavingMs: number
+  readonly exitTimeMs: number
 }
 
 interface DelayLevel extends TopicPartition {
@@ -160,7 +160,7 @@ class DelayMover {
   }
 
   #msUntilNextMove(levels: readonly DelayLevel[]): number {
-    const nextMs = Math.min(...levels.map(({ head }) => head[0]?.leavingMs ?? Infinity))
+    const nextMs = Math.min(...levels.map(({ head }) => head[0]?.exitTimeMs ?? Infinity))
     return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
   }
 
@@ -252,11 +252,11 @@ class DelayMover {
     const { store } = this.#context
     const { client, layout } = store
     const nowMs = client.io.clock.wallMs()
-    const moving = levels.filter(({ head }) => (head[0]?.leavingMs ?? Infinity) <= nowMs)
+    const moving = levels.filter(({ head }) => (head[0]?.exitTimeMs ?? Infinity) <= nowMs)
     if (moving.length === 0) return
     const commits: Commit[] = []
     const writes = moving.flatMap((level) => {
-      const firstStayingIndex = level.head.findIndex((it) => it.leavingMs > nowMs)
+      const firstStayingIndex = level.head.findIndex((it) => it.exitTimeMs > nowMs)
       const count = firstStayingIndex < 0 ? level.head.length : firstStayingIndex
       const leaving = level.head.slice(0, count)
       level.head = level.head.slice(count)
@@ -307,9 +307,12 @@ class DelayMover {
     const batches = [...batchesOf(fetched, level.position, level.leaderId)]
     const needsClock = batches.some(
       ({ source, records }) =>
-        source.timestampType === 'logappend' && records.some((it) => !isClockProbe(jobOf(it, ''))),
+        source.timestampType === 'logappend' &&
+        records.some((it) => !isClockProbe(decodeJob(it, ''))),
     )
-    const aheadMs = needsClock ? ((await this.#clocks?.aheadMs(level.leaderId)) ?? null) : null
+    const aheadMs = needsClock
+      ? ((await this.#clocks?.measureSkewMs(level.leaderId)) ?? null)
+      : null
     const nowMs = this.#context.store.client.io.clock.wallMs()
     level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
     level.head = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, aheadMs))
@@ -331,8 +334,8 @@ function delayedJobsOf(
   const usesLeaderClock = aheadMs !== null && timestampType === 'logappend'
   return records.map((record) => {
     const { offset, timestampMs } = record
-    const job = jobOf(record, partitionName(source))
-    if (isClockProbe(job)) return { job, offset, leaderEpoch, leavingMs: -Infinity }
+    const job = decodeJob(record, partitionName(source))
+    if (isClockProbe(job)) return { job, offset, leaderEpoch, exitTimeMs: -Infinity }
     // Older versions of this library write no `wait` header.
     const waitMs = waitMsOf(record)
     const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
@@ -343,7 +346,7 @@ function delayedJobsOf(
       job: { ...job, dueMs },
       offset,
       leaderEpoch,
-      leavingMs: leavingMs(level, enteredMs, dueMs),
+      exitTimeMs: levelExitTimeMs(level, enteredMs, dueMs),
     }
   })
 }

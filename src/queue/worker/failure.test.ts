@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { FinalError, RetryError } from '../errors.ts'
-import { delayMsOf, describeFailure, isFinal } from './failure.ts'
+import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
 
 it('describeFailure names an error and its causes, and no other property', () => {
   const cause = Object.assign(new TypeError('refused', { cause: 42 }), { password: 'secret' })
@@ -41,7 +41,13 @@ it('describeFailure keeps the root of a long chain of causes, also behind a long
 
 it('delayMsOf reads the delay of a RetryError, and of no other error', () => {
   const delays = [1.5, -1, Infinity, Number.NaN].map((delayMs) => new RetryError('', { delayMs }))
-  expect([...delays, { delayMs: 5 }].map(delayMsOf)).toEqual([2, 0, 366 * 86_400_000, null, null])
+  expect([...delays, { delayMs: 5 }].map(requestedRetryDelayMs)).toEqual([
+    2,
+    0,
+    366 * 86_400_000,
+    null,
+    null,
+  ])
 })
 
 it('describeFailure returns a bounded, non-empty text for any value', () => {
@@ -54,7 +60,7 @@ it('describeFailure returns a bounded, non-empty text for any value', () => {
     const { error, stack } = describeFailure(thrown)
     expect(error).not.toBe('')
     expect(error.length + (stack?.length ?? 0)).toBeLessThanOrEqual(130_000)
-    expect(isFinal(thrown)).toBe(false)
+    expect(isFinalError(thrown)).toBe(false)
   }
   const many = new AggregateError(Array.from({ length: 99 }, () => new Error(circle.message)))
   for (const thrown of [many, circle, proxy, { cause: proxy }, trap, '', Symbol('odd')])
@@ -65,5 +71,9 @@ it('describeFailure returns a bounded, non-empty text for any value', () => {
 
 it('isFinal recognizes a FinalError from another copy of the package', () => {
   const copy = Object.assign(new Error('no'), { name: 'FinalError' })
-  expect([new FinalError('no'), copy, new Error('no')].map(isFinal)).toEqual([true, true, false])
+  expect([new FinalError('no'), copy, new Error('no')].map(isFinalError)).toEqual([
+    true,
+    true,
+    false,
+  ])
 })

@@ -47,14 +47,14 @@ export function describeFailure(thrown: unknown): Failure {
  * True for a FinalError, which must not be retried. Checks the name instead of `instanceof`: an
  * application may load both the ESM and the CommonJS build.
  */
-export function isFinal(thrown: unknown): boolean {
+export function isFinalError(thrown: unknown): boolean {
   return propertyOf(thrown, 'name') === 'FinalError'
 }
 
 /**
  * The delay that a RetryError asks for. Null for any other error, and if the delay is not a number.
  */
-export function delayMsOf(thrown: unknown): number | null {
+export function requestedRetryDelayMs(thrown: unknown): number | null {
   const delayMs = propertyOf(thrown, 'delayMs')
   if (propertyOf(thrown, 'name') !== 'RetryError') return null
   if (typeof delayMs !== 'number' || Number.isNaN(delayMs)) return null

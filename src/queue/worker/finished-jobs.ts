@@ -47,7 +47,8 @@ export class FinishedJobs {
   /** Forgets the job. Call it when the leader has confirmed the ACCEPT of this delivery. */
   confirm(task: Task): void {
     const finished = this.#attempts.get(task.job.id)
-    if (finished?.task === task || this.has(task)) this.#attempts.delete(task.job.id)
+    if (finished?.task === task || this.isRedeliveryOfFinished(task))
+      this.#attempts.delete(task.job.id)
   }
 
   /**
@@ -62,7 +63,7 @@ export class FinishedJobs {
   /**
    * True if this is a redelivery of a finished attempt, which must be acknowledged without running.
    */
-  has({ job, delivery }: Task): boolean {
+  isRedeliveryOfFinished({ job, delivery }: Task): boolean {
     this.#dropExpired()
     const finished = this.#attempts.get(job.id)
     if (finished === undefined || !isSameAttempt(finished.task.job, job)) return false

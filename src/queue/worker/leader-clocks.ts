@@ -11,7 +11,7 @@ import { checkError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch } from '../../records/index.ts'
-import { CLOCK_PROBE, recordOf } from '../storage/job-record.ts'
+import { CLOCK_PROBE, encodeJob } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
 /** How long a reading is cached: a leader's clock may jump too. It is only refreshed on demand. */
@@ -45,7 +45,7 @@ export class LeaderClocks {
    * error makes jobs late and never early. Null if the topic does not use LogAppendTime. Throws the
    * client's errors.
    */
-  async aheadMs(leaderId: number): Promise<number | null> {
+  async measureSkewMs(leaderId: number): Promise<number | null> {
     const { client } = this.#store
     const startMs = client.nowMs()
     const cached = this.#readings.get(leaderId)
@@ -63,7 +63,7 @@ export class LeaderClocks {
     const ledPartitions = topic.partitions.filter((it) => it.leaderId === leaderId)
     if (ledPartitions.length === 0) checkError(errorCodes.NOT_LEADER_OR_FOLLOWER, action)
     const partition = Math.min(...ledPartitions.map(({ partitionIndex }) => partitionIndex))
-    const batch = buildBatch([recordOf(CLOCK_PROBE)], { timestampMs: client.io.clock.wallMs() })
+    const batch = buildBatch([encodeJob(CLOCK_PROBE)], { timestampMs: client.io.clock.wallMs() })
     const node = await client.node(leaderId)
     const [result] = await sendBatches(node, topic, [{ partition, batch }], 1, client.timeoutMs)
     const { errorCode = -1, logAppendTimeMs = -1, message } = result ?? {}

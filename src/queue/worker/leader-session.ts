@@ -55,18 +55,18 @@ const LOCKS_LOST_ERRORS = new Set<number>([
 /** A record that is locked for this worker. It takes one slot. */
 export interface Delivery {
   readonly partition: AssignedPartition
-  /** Has no key, value or headers if `unreadable` is set. */
+  /** Has no key, value or headers if `decodeError` is set. */
   readonly record: ConsumedRecord
   /** Why the record could not be decoded; null if it could. */
-  readonly unreadable: Error | null
+  readonly decodeError: Error | null
   /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
   readonly deliveryCount: number
   /**
    * True if the acquisition lock has expired, or may have. The broker will then redeliver the
    * record.
    */
-  isLost: boolean
-  onLost: (() => void) | null
+  isLockLost: boolean
+  onLockLost: (() => void) | null
   /**
    * Acknowledges the record with ACCEPT. Resolves with true if the leader confirmed that before the
    * lock expired, and with false if it failed or is uncertain.
@@ -384,7 +384,7 @@ export class LeaderSession implements Fetcher {
       }
       const record = acquired.record ?? { ...NO_RECORD, offset }
       const accept = (): Promise<boolean> => {
-        if (delivery.isLost) return Promise.resolve(false)
+        if (delivery.isLockLost) return Promise.resolve(false)
         locks.running.delete(offset)
         locks.done.set(offset, 'accept')
         this.wake()
@@ -399,10 +399,10 @@ export class LeaderSession implements Fetcher {
       const delivery: Delivery = {
         partition,
         record,
-        unreadable,
+        decodeError: unreadable,
         deliveryCount,
-        isLost: false,
-        onLost: null,
+        isLockLost: false,
+        onLockLost: null,
         accept,
       }
       locks.running.set(offset, delivery)
@@ -415,8 +415,8 @@ export class LeaderSession implements Fetcher {
 const NO_RECORD = { timestampMs: -1, key: null, value: null, headers: [] } as const
 
 function markLost(delivery: Delivery): void {
-  delivery.isLost = true
-  delivery.onLost?.()
+  delivery.isLockLost = true
+  delivery.onLockLost?.()
 }
 
 function keyOf({ topicId, partition }: AssignedPartition): string {

@@ -4,7 +4,7 @@ import { KafkaError, isRetriable } from '../../client/index.ts'
 import { pause } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { QueueError } from '../errors.ts'
-import { asQueueError } from '../explain.ts'
+import { asQueueError } from '../wrap-error.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
 /** What all parts of a worker share. */
@@ -83,7 +83,7 @@ export class RetryTracker {
 }
 
 /** Restarts `run` after each failure, until the queue closes. Never rejects. */
-export async function keepRunning(
+export async function runWithRestarts(
   context: WorkerContext,
   action: string,
   run: () => Promise<void>,

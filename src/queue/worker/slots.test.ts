@@ -70,14 +70,14 @@ it('Slots never reserves more than the concurrency, and starves no session', () 
         const session = sessions[index % sessionCount] as Session
         if (action === 'step') model.step(session, jobsMax)
         else if (action === 'end') model.endJob()
-        else if (action !== 'withdraw') slots.setOpen(action === 'open')
+        else if (action !== 'withdraw') slots.setFetchingEnabled(action === 'open')
         else {
           slots.withdraw(session)
           session.wake()
         }
         expect(model.used).toBeLessThanOrEqual(total)
       }
-      slots.setOpen(true)
+      slots.setFetchingEnabled(true)
       for (const session of sessions) session.turns = 0
       // Every leader has a backlog, and the first session is always the first to ask.
       for (let round = 0; round < 10 * sessionCount; round++) {
@@ -92,10 +92,10 @@ it('Slots never reserves more than the concurrency, and starves no session', () 
 it('Slots reserves nothing while closed, and skips a waiting session that has left', () => {
   const { slots, sessions } = new Model(4, 2)
   const [first, second] = sessions as [Session, Session]
-  slots.setOpen(false)
+  slots.setFetchingEnabled(false)
   expect([slots.reserve(first), slots.reserve(second)]).toEqual([null, null])
   second.isAwake = false
-  slots.setOpen(true)
+  slots.setFetchingEnabled(true)
   slots.leave(first)
   expect(second.isAwake).toBe(true)
   expect(slots.reserve(second)).toEqual({ count: 4, mayWait: true, mayLongPoll: true })

@@ -42,7 +42,7 @@ export class Slots {
   }
 
   /** Resumes (true) or pauses (false) fetching. While paused, no fetcher gets a slot. */
-  setOpen(isOpen: boolean): void {
+  setFetchingEnabled(isOpen: boolean): void {
     if (isOpen === this.#isOpen) return
     this.#isOpen = isOpen
     if (!isOpen) this.#interruptAll()

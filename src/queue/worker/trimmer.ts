@@ -8,7 +8,7 @@ import type { Committed } from '../../client/admin/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { pause } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { asQueueError } from '../explain.ts'
+import { asQueueError } from '../wrap-error.ts'
 import type { WorkerContext } from './retries.ts'
 
 /**

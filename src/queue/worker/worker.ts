@@ -17,19 +17,19 @@ import { QueueError } from '../errors.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
-import { jobOf } from '../storage/job-record.ts'
+import { decodeJob } from '../storage/job-record.ts'
 import type { Failure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import type { SetupOptions } from '../storage/setup.ts'
 import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
-import { delayMsOf, describeFailure, isFinal } from './failure.ts'
+import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import type { Task } from './finished-jobs.ts'
-import { reportIfHeldUp } from './held-up.ts'
+import { reportHeadOfLineBlocking } from './head-of-line-blocking.ts'
 import type { Delivery } from './leader-session.ts'
-import { keepRunning } from './retries.ts'
+import { runWithRestarts } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Slots } from './slots.ts'
 import { Subscription } from './subscription.ts'
@@ -120,14 +120,14 @@ export class Worker<T> {
     const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
     this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
-        keepRunning(context, `take jobs from topic '${topic}'`, () =>
+        runWithRestarts(context, `take jobs from topic '${topic}'`, () =>
           new Subscription(context, topic, callbacks).run(),
         ),
       ),
-      keepRunning(context, `move the delayed jobs of queue '${layout.name}'`, () =>
+      runWithRestarts(context, `move the delayed jobs of queue '${layout.name}'`, () =>
         moveDelayedJobs(context, now !== undefined),
       ),
-      keepRunning(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
+      runWithRestarts(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
         new Scheduler(context, shared, now !== undefined).run(),
       ),
       this.#gate.run(),
@@ -150,7 +150,7 @@ export class Worker<T> {
   }
 
   /** After {@link stop}: aborts the running jobs and requeues them unchanged. */
-  handBack(): void {
+  requeueRunningJobs(): void {
     for (const attempt of this.#attempts) attempt.handBack()
   }
 
@@ -158,7 +158,8 @@ export class Worker<T> {
     const tasks: Task[] = []
     for (const delivery of deliveries) {
       const task = { delivery, job: this.#jobOf(delivery) }
-      if (this.#finished.has(task)) this.#startTask(task, false, () => Promise.resolve())
+      if (this.#finished.isRedeliveryOfFinished(task))
+        this.#startTask(task, false, () => Promise.resolve())
       else tasks.push(task)
     }
     const interrupted = tasks.filter(({ delivery }) => delivery.deliveryCount > 1)
@@ -177,7 +178,7 @@ export class Worker<T> {
 
   readonly #onBlockedByLongJob = (delivery: Delivery): void => {
     if (this.#reportedAsBlocking.has(delivery)) return
-    reportIfHeldUp(this.#context, { delivery, job: this.#jobOf(delivery) }).then(
+    reportHeadOfLineBlocking(this.#context, { delivery, job: this.#jobOf(delivery) }).then(
       (isReported) => isReported && this.#reportedAsBlocking.add(delivery),
       () => {}, // The session calls again at its next renewal.
     )
@@ -186,7 +187,7 @@ export class Worker<T> {
   #jobOf({ record, partition: { topic, topicId, partition } }: Delivery): JobRecord {
     // A default job id contains the topic id, not the name, because a recreated topic reuses
     // offsets.
-    const job = jobOf(record, partitionName(topicId, partition))
+    const job = decodeJob(record, partitionName(topicId, partition))
     const isQueueTopic = topic === this.#context.store.layout.name
     return isQueueTopic ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
   }
@@ -203,7 +204,9 @@ export class Worker<T> {
     }
     const mustPauseFetching =
       this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
-    this.#slots.setOpen(!stopping.aborted && !mustPauseFetching && this.#writeCheck.isWritable)
+    this.#slots.setFetchingEnabled(
+      !stopping.aborted && !mustPauseFetching && this.#writeCheck.isWritable,
+    )
   }
 
   #mayRun(task: Task): boolean {
@@ -249,7 +252,7 @@ export class Worker<T> {
       verdict = await verdict
       this.#admittingCount -= 1
     }
-    if (delivery.isLost || verdict === 'drop') return
+    if (delivery.isLockLost || verdict === 'drop') return
     if (verdict === 'return' || this.#context.stopping.aborted) {
       return void (await this.#requeue(task, job))
     }
@@ -261,7 +264,7 @@ export class Worker<T> {
     if (outcome.kind === 'done') this.#finished.add(task, true)
     if (outcome.kind === 'handed back') await this.#requeue(task, job)
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
-    if (outcome.kind !== 'failed' || delivery.isLost) return
+    if (outcome.kind !== 'failed' || delivery.isLockLost) return
     if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
   }
 
@@ -285,15 +288,15 @@ export class Worker<T> {
     const { attempts: attemptsMax, pauseMs: initialBackoffMs, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
     const failure = describeFailure(cause)
-    if (isFinal(cause) || job.attempts >= attemptsMax) {
+    if (isFinalError(cause) || job.attempts >= attemptsMax) {
       return this.#moveToDeadLetters({ ...task, job }, failure, cause)
     }
-    if (!store.fits(job)) {
+    if (!store.isSmallEnoughToRetry(job)) {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
       return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause)
     }
     const pauseMs =
-      delayMsOf(cause) ??
+      requestedRetryDelayMs(cause) ??
       retryDelayMs(
         job.attempts - 1,
         Math.max(RETRY_BACKOFF_MS_MAX, initialBackoffMs),

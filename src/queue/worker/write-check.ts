@@ -50,7 +50,10 @@ export class WriteCheck {
    * Retries `write` until it succeeds (true) or the job's acquisition lock is lost (false). Giving
    * up earlier could lose the job.
    */
-  async write(lock: { readonly isLost: boolean }, write: () => Promise<void>): Promise<boolean> {
+  async write(
+    lock: { readonly isLockLost: boolean },
+    write: () => Promise<void>,
+  ): Promise<boolean> {
     const { clock } = this.#context.store.client.io
     let isSlow = false
     const timer = clock.after(SLOW_WRITE_MS, () => {
@@ -58,12 +61,12 @@ export class WriteCheck {
       this.#adjustSlowWriteCount(1)
     })
     try {
-      while (!lock.isLost) {
+      while (!lock.isLockLost) {
         try {
           await write()
           return true
         } catch (error) {
-          if (!lock.isLost) await sleep(clock, this.#writeRetries.onFailure(error))
+          if (!lock.isLockLost) await sleep(clock, this.#writeRetries.onFailure(error))
         }
       }
       return false

@@ -36,7 +36,7 @@ test('the same damage in two batches does not cancel out', () => {
 
 test('whichever bit flips, verifyAll stops where verify does, and for the same reason', () => {
   const sound = batchesOf([0, 80, 7])
-  const epochs = { epochAt: () => 3, endAt: () => Infinity }
+  const epochs = { epochAt: () => 3, epochEndOffsetAt: () => Infinity }
   const context = { offsetMin: 0, baseOffset: 0, nextOffset: 3, epochs }
   for (let bit = 0; bit < 8 * sound.length; bit++) {
     const damaged = Buffer.from(sound)

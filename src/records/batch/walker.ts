@@ -25,7 +25,7 @@ export interface KnownEpochs {
   /** The epoch of the record at `offset`; -1 if unknown. */
   epochAt(offset: number): number
   /** The first offset above `offset` that has another epoch. */
-  endAt(offset: number): number
+  epochEndOffsetAt(offset: number): number
 }
 
 /** What the caller knows about the place of the batches in their log. */
@@ -168,7 +168,7 @@ export class BatchWalker {
     const { epochs } = this.#context
     if (epochs !== undefined && baseOffset >= this.#epochEnd) {
       this.#epoch = epochs.epochAt(baseOffset)
-      this.#epochEnd = epochs.endAt(baseOffset)
+      this.#epochEnd = epochs.epochEndOffsetAt(baseOffset)
     }
     if (this.#epoch === -1 || epoch === this.#epoch) return null
     return problem('epoch', `leader epoch ${epoch} where ${this.#epoch} is due`)

@@ -48,6 +48,8 @@ test('a delete horizon may make a batch grow, but never rounds a timestamp', asy
   const tombstone = [{ key: Buffer.of(1), value: null }]
   const batch = buildBatch(tombstone, { timestampMs: 1 })
   expect(await keeping(batch, [0]).build(2 ** 50)).toHaveLength(batch.length + 7)
-  expect(keeping(batch, [0]).takesHorizon(Infinity)).toBe(false)
-  expect(keeping(buildBatch(tombstone, { timestampMs: 2 ** 60 }), [0]).takesHorizon(1)).toBe(false)
+  expect(keeping(batch, [0]).canSetDeleteHorizon(Infinity)).toBe(false)
+  expect(keeping(buildBatch(tombstone, { timestampMs: 2 ** 60 }), [0]).canSetDeleteHorizon(1)).toBe(
+    false,
+  )
 })

@@ -88,7 +88,7 @@ export class BatchFilter {
   }
 
   /** False if this delete horizon would round the timestamp of a kept record. */
-  takesHorizon(horizonMs: number): boolean {
+  canSetDeleteHorizon(horizonMs: number): boolean {
     return this.#hasExactTimes && horizonMs < EXACT_MS_MAX
   }
 

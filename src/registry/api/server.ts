@@ -1,6 +1,6 @@
 /** Takes a request from the door to its route, and makes the response. */
 import type { Visitor } from '../../http/index.ts'
-import { Budget, LogLimiter } from '../../io/index.ts'
+import { TimeSlice, LogLimiter } from '../../io/index.ts'
 import type { Io, PlainHandler, PlainRequest, PlainResponse } from '../../io/index.ts'
 import { Refusal } from '../errors.ts'
 import { Examiner } from '../inspection/examiner.ts'
@@ -137,7 +137,7 @@ export class Registry {
   async #bodyOf(answer: unknown): Promise<string | Buffer> {
     if (answer instanceof BareText) return answer.text
     if (!Array.isArray(answer) || typeof answer[0] !== 'object') return JSON.stringify(answer)
-    const budget = new Budget(this.#host.io.clock, 'background')
+    const budget = new TimeSlice(this.#host.io.clock, 'background')
     const pieces: Buffer[] = []
     let sizeBytes = 0
     for (const item of answer) {

@@ -1,5 +1,5 @@
 /** A state, and how far into which log it reaches. */
-import type { Budget } from '../../io/index.ts'
+import type { TimeSlice } from '../../io/index.ts'
 import { isControl, offsetEndOf, readRecords, wholeBatches } from '../../records/index.ts'
 import type { RecordView } from '../../records/index.ts'
 import type { RegistryState } from './state.ts'
@@ -50,7 +50,7 @@ export class Reading {
   async take(
     { batches, highWatermark }: Batches,
     maySkip: boolean,
-    budget: Budget,
+    budget: TimeSlice,
     seen: (record: RecordView, remark: string | null) => void,
   ): Promise<boolean> {
     const needsAll = !maySkip && this.offset >= 0

@@ -9,7 +9,7 @@
  */
 import { assert, retryDelayMs } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinators/runtime/index.ts'
-import { Budget, LogLimiter, sleep, within } from '../../io/index.ts'
+import { TimeSlice, LogLimiter, sleep, within } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { mayBeRestored, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'
@@ -287,7 +287,7 @@ export class Store {
     }
     try {
       const maySkip = reading.maySkip(topic, clock.monotonicMs())
-      return await reading.take(answer, maySkip, new Budget(clock, 'background'), seen)
+      return await reading.take(answer, maySkip, new TimeSlice(clock, 'background'), seen)
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
       const place = `${SCHEMAS_TOPIC} at offset ${reading.offset}`

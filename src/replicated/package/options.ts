@@ -1,5 +1,5 @@
 /** Checks what a program passes. */
-import { CONNECTION_OPTIONS, ofType, whole } from '../../client/options/index.ts'
+import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options/index.ts'
 import type { Rule, Rules } from '../../client/options/index.ts'
 import { emitOrWarn, LogError } from '../../log/embedded/machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
@@ -8,15 +8,18 @@ const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zs
 /** Kafka allows 249 characters, and `.meta` takes five. */
 const NAME = /^[\w.-]{1,244}$/
 /** `Definition` checks these, as it does for the embedded log. */
-const CHECKED_LATER: Rule = { wanted: '', allows: () => true }
+const CHECKED_LATER: Rule = { expected: '', allows: () => true }
 
 export const LOG_OPTIONS: Rules<OpenLogOptions> = {
   ...CONNECTION_OPTIONS,
-  signal: { wanted: 'an AbortSignal', allows: (value) => 'aborted' in Object(value) },
+  signal: { expected: 'an AbortSignal', allows: (value) => 'aborted' in Object(value) },
   exclusive: ofType('boolean'),
-  timeoutMs: whole(100, 3_600_000),
-  batchBytesMax: whole(128, 64 * 1024 * 1024),
-  compression: { wanted: `one of ${CODECS.join(', ')}`, allows: (value) => CODECS.includes(value) },
+  timeoutMs: integerBetween(100, 3_600_000),
+  batchBytesMax: integerBetween(128, 64 * 1024 * 1024),
+  compression: {
+    expected: `one of ${CODECS.join(', ')}`,
+    allows: (value) => CODECS.includes(value),
+  },
   onEvent: ofType('function'),
 }
 
@@ -28,7 +31,7 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   stateFormat: CHECKED_LATER,
   snapshotBytes: CHECKED_LATER,
   skip: {
-    wanted: 'an array of offsets',
+    expected: 'an array of offsets',
     allows: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
   },
 }
@@ -47,12 +50,12 @@ export function checkOptions(
     throw invalid(`its name must be that of a topic: up to 244 letters, digits, '.', '_' and '-'`)
   }
   if (options?.brokers === undefined) {
-    throw invalid(`the option brokers is missing, need ${CONNECTION_OPTIONS.brokers.wanted}`)
+    throw invalid(`the option brokers is missing, need ${CONNECTION_OPTIONS.brokers.expected}`)
   }
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   for (const [key, value] of given) {
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined
-    if (rule?.allows(value) === false) throw invalid(`${key} must be ${rule.wanted}`)
+    if (rule?.allows(value) === false) throw invalid(`${key} must be ${rule.expected}`)
   }
   for (const [key] of given.filter(([it]) => !Object.hasOwn(rules, it))) {
     const message = `The option '${key}' has no effect on the replicated log '${name}'`

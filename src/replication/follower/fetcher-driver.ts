@@ -157,7 +157,8 @@ export class Fetcher implements FollowerListener {
       const delayMs = this.#delayUntilFetchableMs()
       if (delayMs > 0) return delayMs
       const connection = await this.#ensureConnected()
-      if (this.#session.isNew) for (const key of this.#partitionStates.keys()) this.#dirty.add(key)
+      if (this.#session.needsFullFetch)
+        for (const key of this.#partitionStates.keys()) this.#dirty.add(key)
       for (let unflushed; (unflushed = this.#followersToFlush()).length > 0;) {
         await Promise.all(unflushed.map((follower) => follower.flush()))
       }

@@ -58,7 +58,7 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
           if (isRefused) throw new Error('A refusal was taken for an answer')
           const offsets = (targets: Iterable<FetchTarget>): Map<number, number> =>
             new Map([...targets].map((one) => [one.partition, one.fetchOffset]))
-          expect(offsets(plan.partitions?.takeDirtyPartitions() ?? request.targets)).toEqual(
+          expect(offsets(plan.sessionPartitions?.takeDirtyPartitions() ?? request.targets)).toEqual(
             offsets(map.values()),
           )
           break

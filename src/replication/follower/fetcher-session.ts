@@ -21,7 +21,7 @@ export class FetcherSession {
   readonly #sentTargets = new Map<string, FetchTarget>()
 
   /** True if the next request is a full fetch, so `buildRequest` must be given all partitions. */
-  get isNew(): boolean {
+  get needsFullFetch(): boolean {
     return this.#epoch === 0
   }
 
@@ -35,7 +35,7 @@ export class FetcherSession {
    *   caller chooses. A null value removes the partition from the session.
    */
   buildRequest(changes: ReadonlyMap<string, FetchTarget | null>): SessionRequest {
-    if (this.isNew) this.#sentTargets.clear()
+    if (this.needsFullFetch) this.#sentTargets.clear()
     const targets: FetchTarget[] = []
     const forgotten: FetchTarget[] = []
     for (const [key, target] of changes) {

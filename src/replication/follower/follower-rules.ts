@@ -66,7 +66,7 @@ export type OutOfRangeAction =
  * follower keeps its log start offset if both logs have the same end offset, because the follower
  * may then be in the ISR.
  */
-export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boolean {
+export function mustResetEmptyLog(local: LogRange, leader: LogRange): boolean {
   const isEmpty = local.logStart === local.logEnd
   return isEmpty && leader.logStart < local.logStart && leader.logEnd !== local.logEnd
 }
@@ -74,10 +74,10 @@ export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boole
 /**
  * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log end can be above the leader's
  * after an unclean election. It can be below the leader's log start if the follower was offline for
- * longer than the retention time. See also {@link isEmptyPastLeaderStart}.
+ * longer than the retention time. See also {@link mustResetEmptyLog}.
  */
 export function actionForOutOfRange(local: LogRange, leader: LogRange): OutOfRangeAction {
-  if (isEmptyPastLeaderStart(local, leader)) return { kind: 'restartAt', offset: leader.logStart }
+  if (mustResetEmptyLog(local, leader)) return { kind: 'restartAt', offset: leader.logStart }
   if (leader.logEnd < local.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
   if (leader.logStart > local.logEnd) return { kind: 'restartAt', offset: leader.logStart }
   return { kind: 'none' }

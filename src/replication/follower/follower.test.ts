@@ -40,7 +40,7 @@ async function makeFollower(): Promise<Follower> {
   const replica = new LocalReplica(await logs.openOrCreate('t', 0, topicId, policy.log), topicId)
   const { telemetry } = io
   const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
-  await follower.pendingWork
+  await follower.pendingLogOperation
   return follower
 }
 
@@ -110,7 +110,7 @@ test('a follower whose log starts inside a batch accepts a response that ends in
   const { log } = follower.replica
   await log.truncateFully(4)
   expect(take(follower, cutOff(recordsFrom(4), 6_300), 4)).toBe('busy')
-  await follower.pendingWork
+  await follower.pendingLogOperation
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([4, 6, true])
   expect(take(follower, recordsFrom(6), 4)).toBe('ok')
   expect(log.logEnd).toBe(LOG_END)
@@ -153,7 +153,7 @@ test('a follower that must truncate committed records of a compacted log fetches
   const divergingEpoch = { epoch: 3, endOffset: 9 }
   const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
   follower.applyResponse({ ...answer, divergingEpoch }, LOG_END)
-  await follower.pendingWork
+  await follower.pendingLogOperation
   expect(follower.fetchPosition().fetchOffset).toBe(0)
 })
 
@@ -174,11 +174,11 @@ test.each([
     if (logStart > 0) await replica.log.truncateFully(logStart)
     for (const { buffer } of batches.slice(0, count)) {
       take(first, buffer, logStart)
-      await first.pendingWork
+      await first.pendingLogOperation
     }
     first.stop()
     const second = new Follower(replica, { leaderId, leaderEpoch: 4, telemetry: io.telemetry })
-    await second.pendingWork
+    await second.pendingLogOperation
     expect(second.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
 )
@@ -189,10 +189,10 @@ test('a follower keeps a compacted log that one fetch has copied completely when
   replica.log.configure({ ...replica.log.config, cleanupCompact: true })
   await replica.log.truncateFully(1)
   take(first, recordsFrom(1), 1)
-  await first.pendingWork
+  await first.pendingLogOperation
   first.stop()
   const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
-  await second.pendingWork
+  await second.pendingLogOperation
   expect(second.fetchPosition().fetchOffset).toBe(LOG_END)
 })
 
@@ -210,7 +210,7 @@ test.each([
     for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
     const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
     follower.applyResponse({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
-    await follower.pendingWork
+    await follower.pendingLogOperation
     expect(follower.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
 )

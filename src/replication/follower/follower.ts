@@ -13,7 +13,7 @@ import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/inde
 import {
   actionForError,
   actionForOutOfRange,
-  isEmptyPastLeaderStart,
+  mustResetEmptyLog,
   truncationOffset,
 } from './follower-rules.ts'
 import type { FetchErrorAction, LogRange } from './follower-rules.ts'
@@ -136,7 +136,7 @@ export class Follower {
    * Resolves when the running truncation, or the pause for a log dir move, ends. Null if there is
    * none.
    */
-  get pendingWork(): Promise<void> | null {
+  get pendingLogOperation(): Promise<void> | null {
     return this.#pendingLogOperation
   }
 
@@ -200,7 +200,7 @@ export class Follower {
       // empty log to start at the leader's log start offset.
       if (response.highWatermark > fetchOffset) {
         const committed = { logStart: response.logStartOffset, logEnd: response.highWatermark }
-        if (committed.logStart >= 0 && isEmptyPastLeaderStart(this.replica.log, committed))
+        if (committed.logStart >= 0 && mustResetEmptyLog(this.replica.log, committed))
           return this.handleOutOfRange(committed)
       }
       const { movePause } = this.replica.log

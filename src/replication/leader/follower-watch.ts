@@ -13,7 +13,7 @@ import type { FollowerLiveness, LeaderState } from './leader-state.ts'
 import { hasControllerLease } from './lease.ts'
 import type { LeaderLease, LeaseEnv } from './lease.ts'
 
-export interface WatchEnv extends LeaseEnv {
+export interface FollowerWatchEnv extends LeaseEnv {
   readonly detector: FailureDetector
   /** When the broker last sent a replica fetch, for any partition; -Infinity if never. */
   lastFetchMsOf(brokerId: number): number
@@ -24,7 +24,7 @@ interface LeaderView {
   readonly replica: LocalReplica
   readonly state: LeaderState
   readonly lease: LeaderLease
-  readonly env: WatchEnv
+  readonly env: FollowerWatchEnv
   readonly startedMs: number
   readonly hasResigned: boolean
   proposeIsrChange(proposal: IsrProposal | null): void

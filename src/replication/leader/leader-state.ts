@@ -106,7 +106,7 @@ export class LeaderState {
    * Like {@link followers}, but does not copy the fetch sessions' times to the followers. So the
    * fetch times of idle followers (see {@link beginIdle}) may be stale.
    */
-  get rawFollowers(): readonly Readonly<FollowerProgress>[] {
+  get followersWithoutRefresh(): readonly Readonly<FollowerProgress>[] {
     return this.#followers
   }
 

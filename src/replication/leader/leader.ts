@@ -11,11 +11,11 @@ import { LogError } from '../../log/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import type { TopicPolicy } from '../policy.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
-import type { ReplicaOffsets } from './exposure.ts'
+import type { ReplicaOffsets } from './unflushed-records.ts'
 import { selectReadReplica } from './follower-progress.ts'
 import type { FollowerFetch } from './follower-progress.ts'
 import { FollowerWatch } from './follower-watch.ts'
-import type { WatchEnv } from './follower-watch.ts'
+import type { FollowerWatchEnv } from './follower-watch.ts'
 import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
 import type { BrokerLookup, LeaderAssignment } from './leader-state.ts'
@@ -23,7 +23,7 @@ import { LeaderLease } from './lease.ts'
 import type { UnconfirmedSequenceGaps } from './lease.ts'
 
 /** The services and settings of the broker that a leader uses. */
-export interface LeaderEnv extends WatchEnv {
+export interface LeaderEnv extends FollowerWatchEnv {
   readonly nodeId: number
   readonly brokers: BrokerLookup
   /** `replica.lag.time.max.ms` */
@@ -112,7 +112,7 @@ export class Leader {
    * leadership, or its log dir fails; null after that. Until then the high watermark may be below
    * what the previous leader acknowledged.
    */
-  get recovery(): Promise<void> | null {
+  get highWatermarkRecovery(): Promise<void> | null {
     return this.#highWatermarkRecovery
   }
 

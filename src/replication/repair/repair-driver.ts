@@ -118,7 +118,7 @@ export class RepairScheduler {
     const partition = topic?.partitions[log.partition]
     if (topic === undefined || partition === undefined) return
     const storedLog = this.#env.logs.get(log.topic, log.partition)
-    if (storedLog?.opened !== log || !storedLog.belongsTo(topic.id)) return
+    if (storedLog?.openedLog !== log || !storedLog.belongsTo(topic.id)) return
     const problems: string[] = []
     for (const sourceId of repairSources(partition, this.#env.nodeId, (id) =>
       cluster.isAlive(id),
@@ -145,7 +145,7 @@ export class RepairScheduler {
         this.#fetch(connection, { topicId, partition: log.partition, offset, maxBytes }),
       )
       // The range is no longer in the log, or a second check has found it valid.
-      if (outcome.kind === 'gone') return null
+      if (outcome.kind === 'obsolete') return null
       const { offsetEnd, sizeBytes, problem } = outcome
       if (offsetEnd > damage.offset) {
         job.retryCount = 0

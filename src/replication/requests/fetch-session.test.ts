@@ -42,7 +42,7 @@ function planOf(plan: FetchPlan | number): FetchPlan {
 }
 
 function partitionsOf(plan: FetchPlan): SessionPartitions {
-  return present(plan.partitions, 'the plan has a session')
+  return present(plan.sessionPartitions, 'the plan has a session')
 }
 
 const quiet = { ...failedFetch(0), highWatermark: 5, logStart: 0 }
@@ -135,7 +135,7 @@ describe('FetchSessions', () => {
     const sessions = new FetchSessions(10)
     sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
     const last = planOf(sessions.planFetch(request(7, 1, [], [0]), 0, () => 9))
-    expect(last.partitions).toBeNull()
+    expect(last.sessionPartitions).toBeNull()
     expect(last.sessionId).toBe(0)
     expect(sessions.count).toBe(0)
   })

@@ -36,12 +36,12 @@ export interface FetchPlan {
   /** 0 without a session. */
   readonly sessionId: number
   /** Null without a session: the request's own partitions are read. */
-  readonly partitions: SessionPartitions | null
+  readonly sessionPartitions: SessionPartitions | null
   /** True if the response lists every partition, not only those that changed. */
   readonly isFull: boolean
 }
 
-const NO_SESSION: FetchPlan = { sessionId: 0, partitions: null, isFull: true }
+const NO_SESSION: FetchPlan = { sessionId: 0, sessionPartitions: null, isFull: true }
 const INITIAL_EPOCH = 0
 const SESSIONLESS_EPOCH = -1
 const SESSION_EPOCH_MAX = 0x7fff_ffff
@@ -130,7 +130,7 @@ export class FetchSessions {
     for (const target of targets) session.partitions.addOrUpdate(target)
     this.#sessions.set(id, session)
     this.#partitionCount += session.partitions.count
-    return { sessionId: id, partitions: session.partitions, isFull: true }
+    return { sessionId: id, sessionPartitions: session.partitions, isFull: true }
   }
 
   /**
@@ -205,7 +205,8 @@ export class FetchSessions {
     this.#partitionCount += addedCount
     if (addedCount > 0 && !this.#tryEvictToFit(0, 0, isFollower, nowMs))
       return this.#evictWithError(session)
-    if (partitions.count > 0) return { sessionId: session.id, partitions, isFull: false }
+    if (partitions.count > 0)
+      return { sessionId: session.id, sessionPartitions: partitions, isFull: false }
     this.#removeSession(session)
     return NO_SESSION
   }

@@ -7,7 +7,7 @@ import { orderAbortedTransactions } from './aborted-list.ts'
 
 type ReadOptionKeys =
   | 'maxBytes'
-  | 'enoughBytes'
+  | 'neededNowBytes'
   | 'minOneBatch'
   | 'firstBatchBytesMax'
   | 'buffers'
@@ -57,7 +57,7 @@ export function readReplica(
     const { log } = replica
     const options = {
       maxBytes: spec.maxBytes,
-      enoughBytes: spec.enoughBytes,
+      neededNowBytes: spec.neededNowBytes,
       offsetEndMax,
       minOneBatch: spec.minOneBatch,
       firstBatchBytesMax: spec.firstBatchBytesMax,

@@ -48,7 +48,7 @@ test.each([2, 3])(
     const hurry = faults.inject({ operations: ['read'], times: Infinity, effect: slowly })
     await world.settle(three.start())
     await pass(50)
-    expect(three.logs?.get('t', 0)?.opened).toBeNull()
+    expect(three.logs?.get('t', 0)?.openedLog).toBeNull()
     controller.change(0, { leader, isr: [1, 2, 3] })
     const makeRoom = faults.inject({
       operations: ['write', 'truncate', 'writeFile'],
@@ -139,5 +139,5 @@ test('after a crash, retention gets past the checkpointed high watermark of an u
   cluster.crash(one, false)
   await world.settle(one.start())
   await pass(60_000)
-  expect(one.logs?.get('t', 0)?.opened?.highWatermark).toBe(1)
+  expect(one.logs?.get('t', 0)?.openedLog?.highWatermark).toBe(1)
 })

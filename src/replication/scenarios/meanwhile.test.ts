@@ -140,7 +140,7 @@ test('the periodic check does not force open a log that is being recovered in th
   await world.settle(three.start())
   // The periodic check of leaders and followers runs during this time.
   await pass(40_000)
-  expect(three.logs?.get('t', 0)?.opened).toBeNull()
+  expect(three.logs?.get('t', 0)?.openedLog).toBeNull()
 })
 
 test('DeleteRecords is answered only when a new leader could not serve the records again', async () => {

@@ -56,7 +56,7 @@ export function isLogEndProbe({ fetchOffset, lastFetchedEpoch }: Probe): boolean
  * Builds a follower's response to a probe. Unlike a consumer's fetch, a probe is also served
  * outside the ISR, and its response includes the log start offset of an empty log. Throws LogError.
  */
-export function answerProbe(
+export function respondToProbe(
   partition: Partition,
   { currentLeaderEpoch, lastFetchedEpoch }: Probe & { readonly currentLeaderEpoch: number },
 ): FetchOutcome {

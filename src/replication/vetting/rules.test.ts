@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { betterPeerLog } from './rules.ts'
-import type { Comparison, PeerLog } from './rules.ts'
+import type { LogComparisonInput, PeerLog } from './rules.ts'
 
 const OWN = { lastEpoch: 3, logStart: 10, logEnd: 20, highWatermark: 15 }
 const LONGER = { logEnd: 25 }
@@ -8,7 +8,7 @@ const LONGER = { logEnd: 25 }
 const FORKED = { lastEpoch: 4, logEnd: 18, commonPrefixEnd: 17 }
 const EMPTY = { lastEpoch: -1, highWatermark: 0 }
 
-test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<Comparison>?]>([
+test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<LogComparisonInput>?]>([
   ['an equal log', null, [{}]],
   ['a shorter log', null, [{ logEnd: 19, commonPrefixEnd: 19 }]],
   ['a longer log of an older epoch', null, [{ lastEpoch: 2, logEnd: 99 }]],
@@ -31,7 +31,7 @@ test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<Comparison>?]
     [FORKED, FORKED],
     { minIsr: 1 },
   ],
-  ['a fork by the last leader', 2, [FORKED], { electedEpoch: 6 }],
+  ['a fork by the last leader', 2, [FORKED], { firstElectedEpoch: 6 }],
   [
     'a fork from a committed tail',
     null,
@@ -53,7 +53,7 @@ test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<Comparison>?]
       localLog: OWN,
       peerLogs,
       highestKnownEnd: 0,
-      electedEpoch: 9,
+      firstElectedEpoch: 9,
       replicaCount: 3,
       minIsr: 2,
     }

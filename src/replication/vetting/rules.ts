@@ -29,7 +29,7 @@ export interface PeerLog extends LogSummary {
   readonly commonPrefixEnd: number
 }
 
-export interface Comparison {
+export interface LogComparisonInput {
   readonly localLog: LogSummary
   /** The logs of the replicas that have responded. */
   readonly peerLogs: readonly PeerLog[]
@@ -38,19 +38,20 @@ export interface Comparison {
   /**
    * The leader epoch in which this replica was first elected since it became suspected of a loss.
    */
-  readonly electedEpoch: number
+  readonly firstElectedEpoch: number
   readonly replicaCount: number
   readonly minIsr: number
 }
 
 /** Returns the log of the peer that should lead instead of this replica, or null. */
-export function betterPeerLog(comparison: Comparison): PeerLog | null {
+export function betterPeerLog(comparison: LogComparisonInput): PeerLog | null {
   const betterLogs = comparison.peerLogs.filter((peer) => isBetter(peer, comparison))
   return betterLogs.toSorted((a, b) => compareLogs(b, a))[0] ?? null
 }
 
-function isBetter(peer: PeerLog, comparison: Comparison): boolean {
-  const { localLog, peerLogs, highestKnownEnd, electedEpoch, replicaCount, minIsr } = comparison
+function isBetter(peer: PeerLog, comparison: LogComparisonInput): boolean {
+  const { localLog, peerLogs, highestKnownEnd, firstElectedEpoch, replicaCount, minIsr } =
+    comparison
   if (compareLogs(peer, localLog) <= 0) return false
   // An empty peer log counts as more recent only if its log start offset is past all local records.
   if (peer.lastEpoch < 0) return true
@@ -61,7 +62,7 @@ function isBetter(peer: PeerLog, comparison: Comparison): boolean {
   // A restart bumps the leader epoch twice: when the partition becomes leaderless, and at the next
   // election. So if the epochs differ by at most two, no other leader has existed since the peer's
   // last record.
-  if (electedEpoch - peer.lastEpoch <= 2) return true
+  if (firstElectedEpoch - peer.lastEpoch <= 2) return true
   // The peer's log extends the local log. But if the peer was offline while records were deleted,
   // electing it would bring them back, so do that only if the local log is known to lack records.
   if (peer.commonPrefixEnd >= localLog.logEnd)

@@ -122,7 +122,7 @@ export class SuspectReplica {
       localLog,
       peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
       highestKnownEnd: this.highestKnownEnd,
-      electedEpoch: this.#firstElectedEpoch,
+      firstElectedEpoch: this.#firstElectedEpoch,
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, image.replicas.length),
     })

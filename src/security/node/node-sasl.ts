@@ -18,7 +18,7 @@ import {
   tokenWarnings,
   usesSasl,
 } from '../sasl/index.ts'
-import type { Login, Offer, SaslSettings } from '../sasl/index.ts'
+import type { Login, EnabledMechanism, SaslSettings } from '../sasl/index.ts'
 import type { FollowedMetadata, SecuredNode } from './secured-node.ts'
 import { readNodeLogin } from './node-login.ts'
 
@@ -192,7 +192,7 @@ export class NodeSasl {
     }
   }
 
-  #offers(): Offer[] {
+  #offers(): EnabledMechanism[] {
     return [...this.#listeners].flatMap(([name, { offers }]) =>
       this.#scramUsers !== null || this.#isOfController(name) ? offers : [],
     )

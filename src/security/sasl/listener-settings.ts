@@ -18,7 +18,7 @@ import type { ScramUsers } from './scram-users.ts'
 import { scramServer } from './scram.ts'
 
 /** A mechanism that a listener offers. */
-export interface Offer {
+export interface EnabledMechanism {
   readonly mechanism: Mechanism
   readonly firstStep: ServerStep
   /** `connections.max.reauth.ms`; Infinity if it is off. */
@@ -29,7 +29,7 @@ export interface Offer {
 }
 
 export interface SaslSettings {
-  readonly offers: readonly Offer[]
+  readonly offers: readonly EnabledMechanism[]
   /** `sasl.server.max.receive.size` */
   readonly frameBytesMax: number
   /** `connection.failed.authentication.delay.ms` */
@@ -72,7 +72,7 @@ export function readSaslSettings(
   scramUsers: () => ScramUsers,
   previous?: SaslSettings,
 ): SaslSettings {
-  const readOffer = (mechanism: Mechanism): Offer => {
+  const readOffer = (mechanism: Mechanism): EnabledMechanism => {
     const lookup = settings.lookup(listenerName, mechanism)
     refuseCustomClass(lookup, 'sasl.server.callback.handler.class')
     const jaas = readListenerJaas(listenerName, mechanism, settings, jaasFile)

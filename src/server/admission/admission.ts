@@ -2,7 +2,7 @@
  * Admission control: the memory budget and the event loop time that all connections of a node
  * share. README.md describes the policy.
  */
-import { Turns } from '../../io/index.ts'
+import { TimeSliceScheduler } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import type { PoolName } from './memory-budget.ts'
@@ -48,18 +48,18 @@ export class Admission {
    * One scheduler per traffic class. Each has its own time slice in every event loop iteration, so
    * no class queues behind another.
    */
-  readonly turns: Readonly<Record<TrafficClass, Turns>>
+  readonly scheduler: Readonly<Record<TrafficClass, TimeSliceScheduler>>
 
   constructor(clock: Clock, memoryBytesMax: number) {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new SaturationTracker(clock, this.budget)
     this.bulkReads = new BulkReadPermits(this.budget)
     this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_FRACTION)
-    const newScheduler = (): Turns => new Turns(clock, 'requests')
-    const tailing = new Turns(clock, 'tailing')
-    this.turns = {
+    const newScheduler = (): TimeSliceScheduler => new TimeSliceScheduler(clock, 'requests')
+    const tailing = new TimeSliceScheduler(clock, 'tailing')
+    this.scheduler = {
       cluster: newScheduler(),
-      replication: new Turns(clock, 'replication'),
+      replication: new TimeSliceScheduler(clock, 'replication'),
       light: newScheduler(),
       medium: newScheduler(),
       tailing,

@@ -13,7 +13,7 @@ interface OverflowConnection {
    * True until SASL authentication completes. Until then the connection has no principal to
    * authorize.
    */
-  readonly isLoggingIn: boolean
+  readonly isAuthenticating: boolean
   destroy(): void
 }
 
@@ -47,7 +47,7 @@ export class OverflowConnections {
    * overflow connection turns out to be a client's.
    */
   identifyCaller(connection: OverflowConnection, caller: CallerKind): void {
-    if (!this.#overflow.has(connection) || connection.isLoggingIn) return
+    if (!this.#overflow.has(connection) || connection.isAuthenticating) return
     if (caller === 'client') throw new TooManyConnections()
     if (caller === 'follower') this.#overflow.delete(connection)
   }

@@ -16,8 +16,8 @@ test('a list keeps its reservation while it is built, also for a client that has
   const budget = new MemoryBudget(1_600)
   const open = () => new ResponseMemory({ budget, buffers: new BufferPool(0), isNode: false })
   const [building, waiting] = [open(), open()]
-  expect(building.reserveList(800)).toBeNull()
-  const wait = waiting.reserveList(800)
+  expect(building.reserveForListResponse(800)).toBeNull()
+  const wait = waiting.reserveForListResponse(800)
   expect(waiting.awaitedPool).toBe('lists')
   building.close()
   waiting.close()

@@ -59,7 +59,7 @@ export class ResponseMemory {
    */
   #listReservation: Reservation | null = null
   /**
-   * True from {@link reserveList} until {@link endBuilding}. A handler keeps running after its
+   * True from {@link reserveForListResponse} until {@link endBuilding}. A handler keeps running after its
    * client disconnects, so a granted list reservation must outlive the connection.
    */
   #isBuilding = false
@@ -71,7 +71,7 @@ export class ResponseMemory {
     this.#owner = owner
   }
 
-  /** The pool for which {@link reserveFirstBatch} or {@link reserveList} waits. */
+  /** The pool for which {@link reserveFirstBatch} or {@link reserveForListResponse} waits. */
   get awaitedPool(): PoolName | null {
     const reservation = this.#listReservation ?? this.#recordsReservation
     return reservation?.isWaiting === true ? reservation.pool.name : null
@@ -99,7 +99,7 @@ export class ResponseMemory {
    * memory is granted immediately, and otherwise a promise that resolves when it is granted or the
    * connection closes. Always call {@link endBuilding} afterwards.
    */
-  reserveList(sizeBytes: number): Promise<void> | null {
+  reserveForListResponse(sizeBytes: number): Promise<void> | null {
     if (this.#isConnectionClosed) return null
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#resolveWait = resolve
@@ -196,8 +196,8 @@ export class ResponseMemory {
    */
   releaseAndRecycle(): void {
     const pool = this.#owner.buffers
-    if (this.#buffers !== null) for (const buffer of this.#buffers) pool.give(buffer)
-    if (this.#frame !== null) pool.give(this.#frame)
+    if (this.#buffers !== null) for (const buffer of this.#buffers) pool.release(buffer)
+    if (this.#frame !== null) pool.release(this.#frame)
     this.#buffers = this.#frame = null
     this.#heldRecordBytes = 0
     this.#release()

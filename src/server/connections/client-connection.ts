@@ -9,7 +9,7 @@
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
-import type { Connection, Turns } from '../../io/index.ts'
+import type { Connection, TimeSliceScheduler } from '../../io/index.ts'
 import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
@@ -138,7 +138,7 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** On a SASL listener, true until authentication has completed. */
-  get isLoggingIn(): boolean {
+  get isAuthenticating(): boolean {
     return this.#authenticator?.isAuthenticated === false
   }
 
@@ -161,8 +161,8 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** The event loop scheduler of the connection's traffic class. */
-  get turns(): Turns {
-    return this.#options.admission.turns[this.#trafficClass]
+  get scheduler(): TimeSliceScheduler {
+    return this.#options.admission.scheduler[this.#trafficClass]
   }
 
   /** The saturated resource for which the connection is waiting, if any. */
@@ -262,9 +262,9 @@ export class ClientConnection implements ResponseOwner {
   #onData(chunk: Buffer): void {
     if (this.#isClosing || this.#closeReason !== null) return
     this.lastActiveMs = this.#options.clock.monotonicMs()
-    this.#closeReason = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
+    this.#closeReason = this.stream.receive(chunk, this.lastActiveMs, this.isAuthenticating)
     this.#processRequests()
-    if (!this.#isClosing) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
+    if (!this.#isClosing) this.stream.limitNextRead(chunk.length, this.isAuthenticating)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
@@ -296,7 +296,7 @@ export class ClientConnection implements ResponseOwner {
     if (this.throttle.mustDelay(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isFromNode: this.isNode, isOnlyInFlight: last === undefined }
     if (!this.#memory.tryAdmit(next)) return false
-    if (this.turns.hasTimeLeft()) return true
+    if (this.scheduler.hasTimeLeft()) return true
     this.#scheduleProcessing()
     return false
   }
@@ -306,7 +306,9 @@ export class ClientConnection implements ResponseOwner {
     // The handlers of append requests (Produce and RestoreAppend) enforce request order themselves
     // (`in-flight-request.ts`). During authentication, the first bytes of a raw SASL token may
     // happen to equal the API key of an append.
-    return last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
+    return (
+      last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isAuthenticating)
+    )
   }
 
   /**
@@ -352,7 +354,7 @@ export class ClientConnection implements ResponseOwner {
   #scheduleProcessing(): void {
     if (this.#isWaitingForEventLoop) return
     this.#isWaitingForEventLoop = true
-    this.turns.wait(() => {
+    this.scheduler.wait(() => {
       this.#isWaitingForEventLoop = false
       this.#processRequests()
     })
@@ -454,7 +456,7 @@ export class ClientConnection implements ResponseOwner {
     if (this.#isClosing) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
     if (problem !== CLOSED_BY_SHUTDOWN) {
-      if (this.isLoggingIn && !isBug) this.#authenticator?.reportFailure(problem.message)
+      if (this.isAuthenticating && !isBug) this.#authenticator?.reportFailure(problem.message)
       else this.#options.onProblem(this, problem)
     }
     // Closing a socket with unread input sends a TCP RST, which can discard the last responses.

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { Turns } from '../../io/index.ts'
+import { TimeSliceScheduler } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../../protocol/index.ts'
 import { Admission } from '../admission/admission.ts'
@@ -54,7 +54,7 @@ function dispatch(partitions: number, topic = 't') {
   })
   const dispatcher = new Dispatcher(services, [handler], metrics, new Admission(clock, 2 ** 28))
   const origin = {
-    turns: new Turns(clock, 'requests'),
+    scheduler: new TimeSliceScheduler(clock, 'requests'),
     identifyCaller: () => {},
   } as unknown as RequestOrigin
   const { response } = dispatcher.start(frame(partitions, topic), origin)

@@ -9,7 +9,7 @@ import {
   errorCodes,
   ProduceApi,
 } from '../../protocol/index.ts'
-import type { Refusal, RequestFrame } from '../../protocol/index.ts'
+import type { UndecodableRequest, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
 import type { StartedRequest } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
@@ -131,7 +131,7 @@ class RequestExecution<Services extends NodeServices> {
       quotas?.hasQuotas && origin.throttle
         ? new QuotaMeter(quotas, clock, origin.throttle, request.api.key, this.#context)
         : null
-    this.#yielder = new Yielder(this.#quotaMeter?.time ?? origin.turns)
+    this.#yielder = new Yielder(this.#quotaMeter?.requestTimer ?? origin.scheduler)
   }
 
   start(): StartedRequest {
@@ -197,7 +197,7 @@ class RequestExecution<Services extends NodeServices> {
     const respond = () =>
       memory.isConnectionClosed ? null : this.#buildOrReuseResponse(sequence, sizeBytes, reader)
     try {
-      const granted = memory.reserveList(sizeBytes)
+      const granted = memory.reserveForListResponse(sizeBytes)
       if (granted === null && !this.#isLarge) return await respond()
       await granted
       this.#moveToHeavyClass()
@@ -241,10 +241,10 @@ class RequestExecution<Services extends NodeServices> {
    * is small, building its large response must not delay clients with cheap requests.
    */
   #moveToHeavyClass(): void {
-    const turns = this.#dependencies.admission.turns.heavy
-    if (this.#quotaMeter !== null) this.#quotaMeter.time.turns = turns
-    this.#context = { ...this.#context, turns }
-    this.#yielder = new Yielder(this.#quotaMeter?.time ?? turns)
+    const scheduler = this.#dependencies.admission.scheduler.heavy
+    if (this.#quotaMeter !== null) this.#quotaMeter.requestTimer.scheduler = scheduler
+    this.#context = { ...this.#context, scheduler }
+    this.#yielder = new Yielder(this.#quotaMeter?.requestTimer ?? scheduler)
   }
 
   async #build(reader: Reader): Promise<BuiltResponse> {
@@ -310,14 +310,22 @@ class RequestExecution<Services extends NodeServices> {
 
 function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): RequestContext {
   // Copy field by field, because V8 is slow at adding fields to a spread object.
-  const { session, onDisconnect, identifyCaller, turns, memory, throttle, unsupportedLog, order } =
-    origin
+  const {
+    session,
+    onDisconnect,
+    identifyCaller,
+    scheduler,
+    memory,
+    throttle,
+    unsupportedLog,
+    order,
+  } = origin
   const clientId = header.clientId ?? ''
   return {
     session,
     onDisconnect,
     identifyCaller,
-    turns,
+    scheduler,
     memory,
     throttle,
     unsupportedLog,
@@ -372,7 +380,7 @@ type EncodedResponse = StartedRequest['response']
  * ApiVersions itself (KIP-511).
  */
 function rejectUndecodable(
-  { header, api, message }: Refusal,
+  { header, api, message }: UndecodableRequest,
   { session, refusedWrites }: RequestOrigin,
 ): StartedRequest {
   if (header === undefined) throw new WireError(message)

@@ -81,10 +81,10 @@ export class RequestStream {
    * Queues the frames that the chunk completes. If this returns a framing error, the connection
    * must close.
    */
-  receive(chunk: Buffer, nowMs: number, isLoggingIn: boolean): FrameProblem | null {
+  receive(chunk: Buffer, nowMs: number, isAuthenticating: boolean): FrameProblem | null {
     const queuedBefore = this.frames.length
     const wasInsideFrame = this.reader.isInsideFrame
-    const framesMax = isLoggingIn ? UNAUTHENTICATED_FRAMES_MAX - queuedBefore : Infinity
+    const framesMax = isAuthenticating ? UNAUTHENTICATED_FRAMES_MAX - queuedBefore : Infinity
     const problem = this.reader.push(chunk, this.#onFrame, framesMax)
     if (!wasInsideFrame || this.frames.length > queuedBefore) this.#frameStartedMs = nowMs
     return problem
@@ -94,14 +94,14 @@ export class RequestStream {
    * Sets the maximum size of the next socket read. Call it after each read, once all startable
    * requests have started.
    */
-  limitNextRead(lastReadBytes: number, isLoggingIn: boolean): void {
+  limitNextRead(lastReadBytes: number, isAuthenticating: boolean): void {
     const { frameLength, frameBytes } = this.reader
     const permits = this.#options.admission.bulkReads
     // A read that filled its limit has probably left more data in the socket.
     const isPipelining =
       lastReadBytes >= this.#readBytesMax && frameLength <= BULK_READ_FRAME_BYTES_MAX
     const wantsBulkRead =
-      isPipelining && !isLoggingIn && !this.#isPaused && permits.hasMemoryForBulkRead
+      isPipelining && !isAuthenticating && !this.#isPaused && permits.hasMemoryForBulkRead
     this.#isReadingInBulk = wantsBulkRead && (this.#hasPermit ||= permits.tryAcquire())
     if (!this.#isReadingInBulk && !this.#isPaused) this.releasePermit()
     // The rest of a large frame is read only once its memory is reserved. The frames after it have

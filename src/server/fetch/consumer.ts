@@ -65,7 +65,7 @@ export const consumerStrategy: FetchStrategy = {
   waitMs: ({ request }) => request.maxWaitMs,
 
   onResponse(fetch, read, { traffic, replica }) {
-    const session = fetch.plan.partitions
+    const session = fetch.plan.sessionPartitions
     if (session !== null && isUpToDate(fetch, read)) {
       // The consumer is caught up, so the fetch session skips the partition until it changes.
       session.beginIdle(read.target, (listener) => replica.consumerFetchWaiters.add(listener))

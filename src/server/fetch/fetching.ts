@@ -83,7 +83,7 @@ function respondOrWait(fetch: FetchState): FetchResult {
     return Promise.all(recoveries).then(() => readAgain(fetch))
   }
   if (!shouldWait(fetch)) return buildFetchResponse(fetch)
-  const session = fetch.plan.partitions
+  const session = fetch.plan.sessionPartitions
   const waiterLists: DataWaiters[] = session === null ? [] : [session.waiters]
   // Records may have been appended during the disk reads, before this fetch registered as a waiter.
   let hasNewData = session?.hasChanged === true
@@ -113,12 +113,12 @@ function respondOrWait(fetch: FetchState): FetchResult {
  * iterations, so that the next append need not wait for all of them.
  */
 function readAgainWhenScheduled(fetch: FetchState): FetchResult {
-  const { turns } = fetch.context
-  if (turns.hasTimeLeft()) return readAgain(fetch)
+  const { scheduler } = fetch.context
+  if (scheduler.hasTimeLeft()) return readAgain(fetch)
   // Read synchronously in the callback, so that the scheduler sees the time used before it resumes
   // the next fetch.
   const read = async (): Promise<Response> => readAgain(fetch)
-  return new Promise((resolve) => turns.wait(() => resolve(read())))
+  return new Promise((resolve) => scheduler.wait(() => resolve(read())))
 }
 
 /**
@@ -127,7 +127,7 @@ function readAgainWhenScheduled(fetch: FetchState): FetchResult {
  */
 function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
   if (request.maxWaitMs <= 0 || readBytes >= request.minBytes) return false
-  let hasExistingPartition = (plan.partitions?.idleCount ?? 0) > 0
+  let hasExistingPartition = (plan.sessionPartitions?.idleCount ?? 0) > 0
   for (const { outcome, preferredReplica, wasLimitedByMemory } of reads) {
     const { errorCode } = outcome
     // As in Kafka, an unknown partition does not end the wait: the client asks for it in every
@@ -156,11 +156,11 @@ function dropRecords(fetch: FetchState): void {
 
 function readAgain(fetch: FetchState): FetchResult {
   const { broker, context, strategy } = fetch
-  const session = fetch.plan.partitions
+  const session = fetch.plan.sessionPartitions
   // A new metadata image may change leaders or ACLs, so all partitions must then be read again.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
-  fetch.yielder = new Yielder(context.turns)
+  fetch.yielder = new Yielder(context.scheduler)
   session?.recordReread(context.session, broker.io.clock.monotonicMs())
   if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
   else fetch.reads = session.takeDirtyPartitions().map((target) => new PartitionRead(target))

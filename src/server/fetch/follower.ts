@@ -1,5 +1,5 @@
 import { untilTickMs } from '../../base/index.ts'
-import { findLeader } from '../../leading/index.ts'
+import { findLeaderEvenIfRestoring } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { failedFetch, markFollowerIdle } from '../../replication/index.ts'
 import { topicRefOf } from './request.ts'
@@ -11,7 +11,7 @@ import type { FetchStrategy } from './state.ts'
 export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): FetchStrategy {
   return {
     findPartition({ broker, context: { apiVersion, authorizeTopic } }, target) {
-      const partitionOrError = findLeader(
+      const partitionOrError = findLeaderEvenIfRestoring(
         broker,
         topicRefOf(target, apiVersion),
         target.partition,
@@ -51,7 +51,11 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     // Always read again, because each read updates the follower's last caught-up time on the
     // leader.
     isUpToDate: () => false,
-    onResponse({ plan: { partitions: session } }, { isEmptyAndUnchanged, target }, { leader }) {
+    onResponse(
+      { plan: { sessionPartitions: session } },
+      { isEmptyAndUnchanged, target },
+      { leader },
+    ) {
       // The follower is caught up, so mark the partition idle: the fetch session skips it until it
       // changes.
       if (session === null || !isEmptyAndUnchanged || leader === null) return

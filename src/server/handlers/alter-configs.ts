@@ -97,7 +97,7 @@ export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = 
  * Marks a request that a client sent directly to the controller, so that no broker validated it.
  */
 function requestInfoOf(context: RequestContext): RequestInfo {
-  return { ...context, skipsBroker: context.session.proof !== 'envelope' }
+  return { ...context, isDirectToController: context.session.proof !== 'envelope' }
 }
 
 function authorizeAlterConfigs<Request extends AlterRequest>({

@@ -21,10 +21,10 @@ interface RequestedMove extends TopicPartition {
 
 export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
   authorize: requireClusterAcl('ALTER'),
-  async handle(broker, { dirs }, { turns }) {
+  async handle(broker, { dirs }, { scheduler }) {
     // As in Apache Kafka, if a partition is listed under several log dirs, the last entry wins.
     const movesByPartition = new Map<string, RequestedMove>()
-    const yielder = new Yielder(turns)
+    const yielder = new Yielder(scheduler)
     for (const { path, topics } of dirs) {
       for (const { name: topic, partitions } of topics) {
         await yielder.map(partitions, (partition) => {

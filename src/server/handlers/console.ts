@@ -1,6 +1,6 @@
 /**
  * Two private APIs of the web console. ActAsUser makes a connection impersonate the console's user,
- * and HttpCall tunnels an HTTP request to this node's routes. See `../connections/delegated.ts`.
+ * and HttpCall tunnels an HTTP request to this node's routes. See `../connections/impersonation.ts`.
  */
 import { callNodeRoute, visitorOf } from '../../http/index.ts'
 import { errorCodes } from '../../protocol/index.ts'

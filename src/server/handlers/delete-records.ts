@@ -26,10 +26,10 @@ const HIGH_WATERMARK = -1
 
 export const deleteRecords = defineHandler(DeleteRecordsApi, {
   authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'DELETE')),
-  async handle(broker, request, { turns, authorizeTopic }) {
+  async handle(broker, request, { scheduler, authorizeTopic }) {
     const { clock } = broker.io
     const deadlineMs = clock.monotonicMs() + request.timeoutMs
-    const yielder = new Yielder(turns)
+    const yielder = new Yielder(scheduler)
     const topics: Array<{ name: string; partitions: LocalDeletion[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
       const partitions = await yielder.map([...offsets], ([partitionIndex, offset]) =>

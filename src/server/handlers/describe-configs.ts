@@ -38,13 +38,13 @@ export const describeConfigs = defineHandler(DescribeConfigsApi, {
     serveAuthorizedItems(request, authContext, ['resources', 'results'], (resource) =>
       authorizeConfigResource(authContext.access, 'DESCRIBE_CONFIGS', resource),
     ),
-  async handle(services: NodeServices, request, { turns }) {
+  async handle(services: NodeServices, request, { scheduler }) {
     // Deduplicate the resources, keeping the last entry of each, because a result is hundreds of
     // times larger than its entry in the request.
     const resources = new Map(
       request.resources.map((resource) => [resourceKeyOf(resource), resource]),
     ).values()
-    const yielder = new Yielder(turns)
+    const yielder = new Yielder(scheduler)
     return {
       results: await yielder.map([...resources], (resource) =>
         describe(services, request, resource),

@@ -34,7 +34,7 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
     // between log dirs is just completing appears as either a current or a future log.
     const replicaLogs = [
       ...broker.logs.list(),
-      ...broker.logs.moves.futures(),
+      ...broker.logs.moves.futureLogs(),
       ...uncreated.filter(({ topic, partition }) => broker.logs.get(topic, partition) === null),
     ].filter(isRequested)
     const byDir = Map.groupBy(replicaLogs, ({ logDir }) => logDir)

@@ -3,7 +3,7 @@
  * (KIP-664).
  */
 import { Yielder } from '../../io/index.ts'
-import { findLeader } from '../../leading/index.ts'
+import { findLeaderEvenIfRestoring } from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeProducersResponse } from '../../protocol/index.ts'
@@ -24,8 +24,8 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
   estimateResponseElements: (_broker, { topics }) =>
     sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
   authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'READ')),
-  async handle(broker, request, { turns, authorizeTopic }) {
-    const yielder = new Yielder(turns)
+  async handle(broker, request, { scheduler, authorizeTopic }) {
+    const yielder = new Yielder(scheduler)
     const topics: TopicResponse[] = []
     const seen = new TopicPartitionSet()
     for (const { name, partitionIndexes } of request.topics) {
@@ -35,7 +35,7 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
         if (!seen.add(name, index)) return errorResponse(index, errorCodes.INVALID_REQUEST)
         // Also serve topics that are being restored from a backup, because admin tools query every
         // topic that DescribeTopicPartitions lists.
-        const partitionOrError = findLeader(broker, { name }, index, authorizeTopic)
+        const partitionOrError = findLeaderEvenIfRestoring(broker, { name }, index, authorizeTopic)
         return partitionOrError instanceof Promise
           ? partitionOrError.then((opened) => describePartition(opened, index))
           : describePartition(partitionOrError, index)

@@ -15,7 +15,7 @@ import { ALL_TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
 import { isInternalTopic } from '../topic-names.ts'
-import { describeAuthorizer, withAuthorizedOperations } from './metadata.ts'
+import { topicDescribeAuthorizerFor, withAuthorizedOperations } from './metadata.ts'
 
 type Request = Decoded<typeof DescribeTopicPartitionsRequest>
 type Response = Draft<typeof DescribeTopicPartitionsResponse>
@@ -38,7 +38,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
   },
   async authorize(request, authContext) {
     const response = await authContext.serve(request, {
-      authorizeTopic: describeAuthorizer(authContext, request.topics),
+      authorizeTopic: topicDescribeAuthorizerFor(authContext, request.topics),
     })
     const topics = response.topics.map((topic) =>
       withAuthorizedOperations(authContext.access, topic),

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { BufferPool, ZERO_UUID } from '../../base/index.ts'
-import { Turns } from '../../io/index.ts'
+import { TimeSliceScheduler } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { FetchSessions } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
@@ -79,7 +79,12 @@ const broker = {
 } as unknown as Broker
 
 /** A consumer's request that names the one partition `count` times. */
-function send(count: number, minBytes = 1, isNode = false, turns = new Turns(clock, 'requests')) {
+function send(
+  count: number,
+  minBytes = 1,
+  isNode = false,
+  scheduler = new TimeSliceScheduler(clock, 'requests'),
+) {
   const part = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1e9 }
   const request = {
     replicaId: -1,
@@ -100,8 +105,8 @@ function send(count: number, minBytes = 1, isNode = false, turns = new Turns(clo
   const context = {
     session: { principal: 'User:a' },
     apiVersion: 12,
-    turns,
-    memory: memory,
+    scheduler,
+    memory,
     onDisconnect: (handler: () => void) => {
       leave = handler
       return () => {}
@@ -186,14 +191,14 @@ describe('the memory of a Fetch', () => {
 })
 
 test('a woken Fetch that must wait for its turn reads within that turn', async () => {
-  const turns = new Turns(clock, 'requests')
-  const { sizes } = send(1, 1e6, false, turns)
-  turns.hasTimeLeft = () => false
+  const scheduler = new TimeSliceScheduler(clock, 'requests')
+  const { sizes } = send(1, 1e6, false, scheduler)
+  scheduler.hasTimeLeft = () => false
   wake(1e6)
   await readOnce()
   expect(allowed).toHaveLength(1)
   // Work after the callback would not count, and all who wait would get the same turn.
-  turns.finish()
+  scheduler.finish()
   expect(allowed).toHaveLength(2)
   expect(await sizes()).toEqual([200])
 })

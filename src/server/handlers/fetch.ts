@@ -71,7 +71,7 @@ export const fetch = defineHandler(FetchApi, {
     )
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
-    plan.partitions?.beginFetch(
+    plan.sessionPartitions?.beginFetch(
       session,
       nowMs,
       sessionInvalidationKey(broker, request, apiVersion, follower),
@@ -85,9 +85,9 @@ export const fetch = defineHandler(FetchApi, {
       context,
       plan,
       strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
-      yielder: new Yielder(context.turns),
+      yielder: new Yielder(context.scheduler),
       image: broker.image(),
-      reads: (plan.partitions?.takeDirtyPartitions() ?? requestedTargets).map(
+      reads: (plan.sessionPartitions?.takeDirtyPartitions() ?? requestedTargets).map(
         (target) => new PartitionRead(target),
       ),
       readBytes: 0,

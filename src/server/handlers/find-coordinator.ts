@@ -34,9 +34,9 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
     const errorCode = check(request.key)
     return errorCode === 0 ? authContext.serve(request) : authContext.refuse(request, errorCode)
   },
-  async handle(broker, request, { apiVersion, session, turns }) {
+  async handle(broker, request, { apiVersion, session, scheduler }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
-    const coordinators = await new Yielder(turns).map(keys, (key) =>
+    const coordinators = await new Yielder(scheduler).map(keys, (key) =>
       request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
         ? errorResponse(key, errorCodes.INVALID_REQUEST, INVALID_SHARE_KEY_MESSAGE)
         : lookUpCoordinator(broker, request.keyType, key, session.listenerName),

@@ -22,13 +22,13 @@ const TOPIC = { name: TRANSACTIONS_TOPIC }
 
 export const holdTransactions = defineHandler(HoldTransactionsApi, {
   authorize: requireClusterAcl('CLUSTER_ACTION'),
-  async handle(broker, request, { turns }) {
+  async handle(broker, request, { scheduler }) {
     const { hold } = broker.transactions.options
     if (request.holdMs > 0) {
       hold.begin(request.holdMs)
       await awaitReplication(broker, request)
     }
-    const partitions = await new Yielder(turns).map(request.partitions, (requested) =>
+    const partitions = await new Yielder(scheduler).map(request.partitions, (requested) =>
       highWatermarkOf(broker, requested),
     )
     if (request.holdMs <= 0) hold.end()

@@ -3,7 +3,11 @@
  * LATEST (KIP-79, KIP-734, KIP-405).
  */
 import { Yielder } from '../../io/index.ts'
-import { findLeader, findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
+import {
+  findLeaderEvenIfRestoring,
+  findPartition,
+  findLeaderAfterRecovery,
+} from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, ListOffsetsApi } from '../../protocol/index.ts'
@@ -65,7 +69,7 @@ async function handleListOffsets(
   request: Request,
   context: RequestContext,
 ): Promise<Draft<typeof ListOffsetsResponse>> {
-  const yielder = new Yielder(context.turns)
+  const yielder = new Yielder(context.scheduler)
   const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
   const seen = new TopicPartitionSet()
   for (const { name, partitions } of request.topics) {
@@ -99,7 +103,7 @@ function listOffsetOfPartition(
   const findForClient = needsHighWatermark(visibility, timestamp)
     ? findLeaderAfterRecovery
     : findPartition
-  const find = visibility === 'replica' ? findLeader : findForClient
+  const find = visibility === 'replica' ? findLeaderEvenIfRestoring : findForClient
   const partitionOrError = find(broker, { name }, partitionIndex, authorizeTopic)
   return partitionOrError instanceof Promise
     ? partitionOrError.then((opened) => lookUpOffset(opened, visibility, apiVersion, requested))

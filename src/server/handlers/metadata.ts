@@ -41,7 +41,7 @@ export const metadata = defineHandler(MetadataApi, {
   async authorize(request, authContext) {
     const { access, serve } = authContext
     const response = await serve(request, {
-      authorizeTopic: describeAuthorizer(authContext, request.topics ?? []),
+      authorizeTopic: topicDescribeAuthorizerFor(authContext, request.topics ?? []),
       authorizeAutoCreate: (name) => authorizeTopicCreation(access, name),
     })
     const topics = response.topics.map((topic) => withAuthorizedOperations(access, topic))
@@ -219,7 +219,7 @@ function partitionResponse(
  * Authorizes DESCRIBE on each topic. If the request names no topics, it lists all, and the topics
  * that are filtered out are not written to the audit log.
  */
-export function describeAuthorizer(
+export function topicDescribeAuthorizerFor(
   authContext: AuthorizationContext,
   requestedTopics: readonly unknown[],
 ): TopicAuthorizer {

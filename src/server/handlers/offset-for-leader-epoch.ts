@@ -29,8 +29,8 @@ export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
       ? () => 0
       : topicAuthorizerFor(authContext, 'DESCRIBE'),
   ),
-  async handle(broker, request, { turns, authorizeTopic }) {
-    const yielder = new Yielder(turns)
+  async handle(broker, request, { scheduler, authorizeTopic }) {
+    const yielder = new Yielder(scheduler)
     const topics: Draft<typeof OffsetForLeaderEpochResponse>['topics'][number][] = []
     for (const { topic, partitions } of request.topics) {
       const responses = await yielder.map(partitions, (requested) =>

@@ -24,7 +24,7 @@ import {
   authorizeTransactionWrite,
 } from '../authorization.ts'
 import type { AuthorizationContext, TopicNameOrId } from '../authorization.ts'
-import { downgradeTransactionAbortable } from '../old-clients.ts'
+import { downgradeTransactionAbortable } from '../error-downgrades.ts'
 
 interface TopicWithPartitions extends TopicNameOrId {
   readonly partitions: readonly { readonly partitionIndex: number }[]
@@ -183,7 +183,7 @@ export const offsetHandlers: readonly Handler[] = [
       if (groups.length <= GROUPS_PER_CHUNK) {
         return broker.groups.submit(groupRequests.offsetFetch, { ...request, groups }, context)
       }
-      const yielder = new Yielder(context.turns)
+      const yielder = new Yielder(context.scheduler)
       const groupResponses: GroupResponses[number][] = []
       for (let from = 0; from < groups.length; from += GROUPS_PER_CHUNK) {
         while (!yielder.hasTimeLeft()) await yielder.yield()

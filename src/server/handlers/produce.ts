@@ -26,7 +26,7 @@ import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { LeadershipUnconfirmedError } from '../connections/leader-in-doubt.ts'
+import { LeadershipUnconfirmedError } from '../connections/leadership-unconfirmed.ts'
 import { defineHandler } from '../handler.ts'
 import type { HandlerResult, RequestContext } from '../handler.ts'
 import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
@@ -159,7 +159,7 @@ class ProduceCall {
     this.#broker = broker
     this.#request = request
     this.#context = context
-    this.#yielder = new Yielder(context.turns)
+    this.#yielder = new Yielder(context.scheduler)
     this.#responses = request.topicData.map(emptyTopicResult)
   }
 
@@ -179,10 +179,10 @@ class ProduceCall {
    * slice of the event loop.
    */
   async #waitThenAppend(summarizing: Promise<BatchSummaries> | null): Promise<Response | null> {
-    const { order, turns, chargeTime } = this.#context
+    const { order, scheduler, chargeTime } = this.#context
     if (summarizing !== null) this.#summaries = await summarizing
     if (!order.isHeadOfLine) await order.waitUntilHeadOfLine()
-    while (!turns.hasTimeLeft()) await this.#yielder.yield()
+    while (!scheduler.hasTimeLeft()) await this.#yielder.yield()
     const response = this.#hasClientDisconnected ? null : this.#append()
     chargeTime?.(this.#summaries?.spentMs ?? 0)
     return response

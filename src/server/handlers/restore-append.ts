@@ -69,9 +69,9 @@ class RestoreCall {
   }
 
   async append(): Promise<void> {
-    const { turns, authorizeTopic } = this.#context
+    const { scheduler, authorizeTopic } = this.#context
     const { topicId, partitions } = this.#request
-    const yielder = new Yielder(turns)
+    const yielder = new Yielder(scheduler)
     for (const data of partitions) {
       while (!yielder.hasTimeLeft()) await yielder.yield()
       const partitionOrError = findWritableLeader(

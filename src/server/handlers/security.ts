@@ -36,7 +36,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
   sharesResponses: true,
   estimateResponseElements: (services: NodeServices) => services.image().acls.byId.size,
   authorize: requireClusterAcl('DESCRIBE'),
-  async handle(services: NodeServices, filter, { turns }) {
+  async handle(services: NodeServices, filter, { scheduler }) {
     if (services.authorizer === null) {
       const errorMessage = 'This node has no authorizer: set authorizer.class.name on every node'
       return DescribeAclsApi.refuse(filter, errorCodes.SECURITY_DISABLED, errorMessage)
@@ -46,7 +46,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
       return DescribeAclsApi.refuse(filter, errorCodes.INVALID_REQUEST, errorMessage)
     }
     const resources = new Map<string, ResourceAcls>()
-    await new Yielder(turns).map(candidatesOf(services.image().acls, filter), (acl) => {
+    await new Yielder(scheduler).map(candidatesOf(services.image().acls, filter), (acl) => {
       if (!matchesAclFilter(acl, filter)) return
       const { resourceType, patternType, resourceName } = acl
       const key = patternKey(resourceType, patternType, resourceName)

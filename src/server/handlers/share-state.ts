@@ -65,12 +65,12 @@ async function forEachPartition<Item extends { partition: number }, Result exten
   operation: StateRequest<NoInfer<Item> & SharePartitionKey, Result>,
   { shareCoordinator }: Broker,
   { groupId, topics }: ShareStateRequestBody<Item>,
-  { turns }: RequestContext,
+  { scheduler }: RequestContext,
 ) {
   const partitionRequests = topics.flatMap(({ topicId, partitions }) =>
     partitions.map((item) => ({ ...item, groupId, topicId })),
   )
-  const partitionResults = await new Yielder(turns).all(
+  const partitionResults = await new Yielder(scheduler).all(
     partitionRequests,
     async (partitionRequest) => ({
       ...(await shareCoordinator.submit(operation, partitionRequest)),

@@ -41,9 +41,9 @@ export const transactionAdminHandlers: readonly Handler[] = [
       }))
       return { transactionStates }
     },
-    async handle(broker, request, { turns }) {
+    async handle(broker, request, { scheduler }) {
       const ids = [...new Set(request.transactionalIds)]
-      const states = await new Yielder(turns).all(ids, async (transactionalId) => {
+      const states = await new Yielder(scheduler).all(ids, async (transactionalId) => {
         const txn = await broker.transactions.submit(
           transactionRequests.describeTransaction,
           transactionalId,
@@ -78,7 +78,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
       )
       return { ...response, transactionStates }
     },
-    async handle(broker, request, { turns }) {
+    async handle(broker, request, { scheduler }) {
       const { transactionalIdPattern } = request
       const pattern = transactionalIdPattern ? compileRe2(transactionalIdPattern) : null
       if (pattern instanceof SyntaxError)
@@ -89,7 +89,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
       const producerIds = new Set(request.producerIdFilters)
       const { durationFilter } = request
       const nowMs = broker.io.clock.wallMs()
-      const yielder = new Yielder(turns)
+      const yielder = new Yielder(scheduler)
       const listings = await yielder.map(
         transactions,
         ([transactionalId, { state, producerId, startMs }]) => {

@@ -20,7 +20,7 @@ import type { Handler } from '../handler.ts'
 import { requireAcl, authorizeGroupRead, authorizeTransactionWrite } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
-import { downgradeTransactionAbortable, downgradeProducerFenced } from '../old-clients.ts'
+import { downgradeTransactionAbortable, downgradeProducerFenced } from '../error-downgrades.ts'
 
 type TransactionRequest = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 
@@ -77,9 +77,9 @@ export const transactionHandlers: readonly Handler[] = [
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
       return errorCode === 0 ? serve(request) : refuse(request, errorCode)
     },
-    async handle(broker, request, { apiVersion, turns }) {
+    async handle(broker, request, { apiVersion, scheduler }) {
       if (apiVersion >= BATCHED_SINCE) {
-        const resultsByTransaction = await new Yielder(turns).all(
+        const resultsByTransaction = await new Yielder(scheduler).all(
           request.transactions,
           (transaction) => addPartitions(broker, transaction, apiVersion),
         )
@@ -140,7 +140,7 @@ export const transactionHandlers: readonly Handler[] = [
     authorize: requireAcl((access) =>
       access.has('ALTER', 'CLUSTER') ? 0 : access.check('CLUSTER_ACTION', 'CLUSTER'),
     ),
-    async handle(broker, request, { turns }) {
+    async handle(broker, request, { scheduler }) {
       const markers = request.markers.map((marker) => ({
         ...marker,
         commit: marker.transactionResult,
@@ -157,7 +157,7 @@ export const transactionHandlers: readonly Handler[] = [
           partitions.map((result) => ({ marker, topic: name, result })),
         ),
       )
-      await new Yielder(turns).all(writes, async ({ marker, topic, result }) => {
+      await new Yielder(scheduler).all(writes, async ({ marker, topic, result }) => {
         result.errorCode = await broker.markerWriter.write(marker, {
           topic,
           partition: result.partitionIndex,

@@ -5,10 +5,10 @@
  * Unix epoch.
  */
 import type { MetricsHistory } from '../../http/index.ts'
-import { Budget } from '../../io/index.ts'
+import { TimeSlice } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
-import { HourlyHistory } from './last-hour.ts'
+import { HourlyHistory } from './hourly-history.ts'
 import { SAMPLE_INTERVAL_MS } from './slots.ts'
 
 /**
@@ -65,7 +65,7 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
  * Runs a generator to completion, and yields to the event loop whenever its time slice is used up.
  */
 async function runInBackground<T>(clock: Clock, task: Iterator<void, T>): Promise<T> {
-  const timeSlice = new Budget(clock, 'background')
+  const timeSlice = new TimeSlice(clock, 'background')
   for (;;) {
     const step = task.next()
     if (step.done === true) return step.value

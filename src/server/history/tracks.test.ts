@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { OffsetHistory } from './offset-tracks.ts'
+import { OffsetHistory } from './offset-history.ts'
 import { SLOTS_PER_HOUR } from './slots.ts'
-import { TrafficHistory } from './traffic-tracks.ts'
+import { TrafficHistory } from './traffic-history.ts'
 
 const ONE = { recordsIn: 1, bytesIn: 70, bytesOut: 0 }
 

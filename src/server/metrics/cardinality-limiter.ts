@@ -102,7 +102,7 @@ export class CardinalityLimiter<Item> {
   }
 
   /** Yields this limiter's sample of `highwater_metrics_omitted_series`. */
-  *omitted(): Samples {
+  *omittedSeriesSamples(): Samples {
     const { omittedSeries } = yield* this.#selection.result()
     yield { labels: { list: this.name }, value: omittedSeries }
   }
@@ -157,7 +157,7 @@ function byRank<Item>(a: Candidate<Item>, b: Candidate<Item>): number {
   return a.rank[0] - b.rank[0] || a.rank[1] - b.rank[1] || b.index - a.index
 }
 
-type Limiters = Array<{ omitted(): Samples }>
+type Limiters = Array<{ omittedSeriesSamples(): Samples }>
 
 const limitersByRegistry = new WeakMap<Metrics, Limiters>()
 
@@ -176,7 +176,7 @@ function limitersOf(metrics: Metrics): Limiters {
     kind: 'gauge',
     labels: ['list'],
     *collect() {
-      for (const limiter of limiters) yield* limiter.omitted()
+      for (const limiter of limiters) yield* limiter.omittedSeriesSamples()
     },
   })
   return limiters

@@ -112,8 +112,8 @@ function* sumUncleanableByLogDir(
   valueOf: (dirtyBytes: number) => number,
 ): Samples {
   const sums = new Map(logs.dirs.map(({ path }) => [path, 0]))
-  for (const { opened, logDir } of logs.list()) {
-    const dirtyBytes = opened?.isUsable === true ? uncleanableBytes(opened) : null
+  for (const { openedLog, logDir } of logs.list()) {
+    const dirtyBytes = openedLog?.isUsable === true ? uncleanableBytes(openedLog) : null
     if (dirtyBytes !== null) sums.set(logDir, (sums.get(logDir) ?? 0) + valueOf(dirtyBytes))
     yield null
   }

@@ -54,7 +54,7 @@ export function byOpenLog(broker: Broker, valueOf: (log: PartitionLog) => number
 
 /** Null if the replica's log is not open, or cannot be used. */
 export function openLogOf(broker: Broker, topic: TopicImage, index: number): PartitionLog | null {
-  const log = broker.logs.get(topic.name, index)?.opened
+  const log = broker.logs.get(topic.name, index)?.openedLog
   return log?.isUsable === true ? log : null
 }
 

@@ -38,7 +38,10 @@ export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly Log
 }
 
 /** Registers the metrics of each log dir's free and total disk space. Call once. */
-export function registerSpaceMetrics({ disk, telemetry }: Io, dirs: readonly LogDirStatus[]): void {
+export function registerDiskSpaceMetrics(
+  { disk, telemetry }: Io,
+  dirs: readonly LogDirStatus[],
+): void {
   const { metrics } = telemetry
   const spaceGauges = dirs.map((dir) => ({ dir, space: new AsyncGauge(() => spaceOf(disk, dir)) }))
   const refresh = async (): Promise<void> => {

@@ -5,7 +5,7 @@ import type { LogManager } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
 import { registerControllerMetrics } from './controller-metrics.ts'
-import { registerLogDirMetrics, registerSpaceMetrics } from './log-dir-metrics.ts'
+import { registerLogDirMetrics, registerDiskSpaceMetrics } from './log-dir-metrics.ts'
 import { registerProcessMetrics } from './process-metrics.ts'
 import { registerQuorumMetrics } from './quorum-metrics.ts'
 
@@ -25,6 +25,6 @@ export function registerNodeMetrics(node: NodeMetricSources): void {
   registerControllerMetrics(metrics, controller, () => metadata.image, config)
   registerQuorumMetrics(io, quorum)
   registerLogDirMetrics(metrics, () => logs.dirs)
-  registerSpaceMetrics(io, logs.dirs)
+  registerDiskSpaceMetrics(io, logs.dirs)
   registerProcessMetrics(io)
 }

@@ -62,8 +62,10 @@ function registerCoordinator({ io, transactions }: Broker): void {
     help: 'Markers of decided transactions that are not committed yet',
     kind: 'gauge',
     collect: () => {
-      // `unmarked` has, for each prepared transaction, the partitions that still lack its marker.
-      const pending = shardStates().flatMap(({ unmarked }) => [...unmarked.values()])
+      // The map has, for each prepared transaction, the partitions that still lack its marker.
+      const pending = shardStates().flatMap(({ partitionsAwaitingMarker }) => [
+        ...partitionsAwaitingMarker.values(),
+      ])
       return [{ value: sum(pending.map(({ length }) => length)) }]
     },
   })

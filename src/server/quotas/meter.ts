@@ -1,7 +1,7 @@
 /**
  * Charges one request to its client's quotas, and computes the `throttle_time_ms` of its response.
  */
-import type { Clock, TurnSource } from '../../io/index.ts'
+import type { Clock, TimeSliceSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { AppendAtEndRequest } from '../../protocol/own/index.ts'
 import type { AppendAtEndResponse } from '../../protocol/own/index.ts'
@@ -15,7 +15,7 @@ import type { Throttle } from './throttle.ts'
 const MS_PER_PERCENT = 10
 
 export class QuotaMeter {
-  readonly time: RequestTimer
+  readonly requestTimer: RequestTimer
   readonly #quotas: QuotaManager
   readonly #throttle: Throttle
   readonly #apiKey: number
@@ -30,15 +30,15 @@ export class QuotaMeter {
     apiKey: number,
     context: RequestContext,
   ) {
-    const { session, clientId, turns } = context
+    const { session, clientId, scheduler } = context
     throttle.onRequestStart(session)
     this.#quotas = quotas
     this.#throttle = throttle
     this.#apiKey = apiKey
     this.#bucketOf = (quota) =>
       quotas.bucketForClient(quota, session.principal, clientId, clock.monotonicMs())
-    this.time = new RequestTimer(clock, turns)
-    this.time.tick()
+    this.requestTimer = new RequestTimer(clock, scheduler)
+    this.requestTimer.tick()
   }
 
   /** Runs the handler. A request that does not go through here is exempt from quotas. */
@@ -49,14 +49,14 @@ export class QuotaMeter {
     const hasRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
     if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#computeFetchBytesMax()
-    const chargeTime = (spentMs: number): void => this.time.add(spentMs)
+    const chargeTime = (spentMs: number): void => this.requestTimer.add(spentMs)
     const result = handle({
       ...context,
-      turns: this.time,
+      scheduler: this.requestTimer,
       quotaBytesMax: this.#fetchBytesMax,
       chargeTime,
     })
-    this.time.tick()
+    this.requestTimer.tick()
     return result
   }
 
@@ -94,9 +94,9 @@ export class QuotaMeter {
   #chargeTime(): QuotaBucket | null {
     const bucket = this.#isSubjectToQuotas ? this.#bucketOf('request_percentage') : null
     if (bucket === null) return null
-    this.time.tick()
-    bucket.recordUsage(this.time.spentMs / MS_PER_PERCENT)
-    this.time.spentMs = 0
+    this.requestTimer.tick()
+    bucket.recordUsage(this.requestTimer.spentMs / MS_PER_PERCENT)
+    this.requestTimer.spentMs = 0
     // Cap the token bucket's debt (its negative balance). The throttle time of this quota is
     // capped, so the debt could otherwise grow without bound.
     const debtMax = bucket.perSecond * this.#quotas.burstSeconds('request_percentage')
@@ -168,20 +168,20 @@ export class QuotaMeter {
  * data, disks or replicas is not counted. A long-running request consults the event loop scheduler
  * between its steps, so this class wraps the scheduler and reads the clock on each call.
  */
-class RequestTimer implements TurnSource {
+class RequestTimer implements TimeSliceSource {
   spentMs = 0
   readonly #clock: Clock
   /**
    * The wrapped event loop scheduler. Each class of traffic, such as clients' or other nodes'
    * requests, has its own, and this is the one for the request's class.
    */
-  turns: TurnSource
+  scheduler: TimeSliceSource
   /** When the request was last seen running; null while it waits. */
   #lastTickMs: number | null = null
 
-  constructor(clock: Clock, turns: TurnSource) {
+  constructor(clock: Clock, scheduler: TimeSliceSource) {
     this.#clock = clock
-    this.turns = turns
+    this.scheduler = scheduler
   }
 
   /**
@@ -203,7 +203,7 @@ class RequestTimer implements TurnSource {
 
   hasTimeLeft(): boolean {
     this.tick()
-    return this.turns.hasTimeLeft()
+    return this.scheduler.hasTimeLeft()
   }
 
   /**
@@ -213,6 +213,6 @@ class RequestTimer implements TurnSource {
    */
   wait(resume: () => void, isRequeued?: boolean): void {
     this.tick()
-    this.turns.wait(resume, isRequeued)
+    this.scheduler.wait(resume, isRequeued)
   }
 }

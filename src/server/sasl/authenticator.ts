@@ -18,7 +18,7 @@ import {
   SaslHandshakeResponse,
 } from '../../protocol/index.ts'
 import type { ListenerSasl, Session } from '../../security/index.ts'
-import type { Login, Offer, ServerStep } from '../../security/sasl/index.ts'
+import type { Login, EnabledMechanism, ServerStep } from '../../security/sasl/index.ts'
 import { WireError } from '../../wire/index.ts'
 import {
   rawSaslToken,
@@ -51,7 +51,7 @@ export interface SaslConnection {
 interface ExchangingState {
   readonly name: 'exchanging'
   /** The mechanism that the client chose, with the listener's settings for it. */
-  readonly offer: Offer
+  readonly offer: EnabledMechanism
   /** True after SaslHandshake version 0, whose tokens are not wrapped in SaslAuthenticate. */
   readonly usesRawTokens: boolean
   /** Evaluates the client's next token, like `SaslServer.evaluateResponse` in Java. */
@@ -242,7 +242,7 @@ export class Authenticator {
   }
 
   /** Begins the session, and returns its lifetime; 0 means unlimited. */
-  #openSession(login: Login, { sessionMsMax }: Offer): number {
+  #openSession(login: Login, { sessionMsMax }: EnabledMechanism): number {
     const metricName = this.#isReauthentication
       ? 'successful_reauthentication_total'
       : 'successful_authentication_total'
@@ -289,6 +289,6 @@ function apiKeyOf(frame: Buffer): number {
 }
 
 /** The text is the same for every cause, so that it does not reveal which users exist. */
-function failureMessage({ mechanism }: Offer): string {
+function failureMessage({ mechanism }: EnabledMechanism): string {
   return `Authentication failed: ${mechanism === 'OAUTHBEARER' ? 'invalid_token' : 'Invalid username or password'}`
 }

@@ -37,8 +37,8 @@ export function summarizeInThreads(
   request: Request,
   { authorizeTopic }: RequestContext,
 ): Promise<BatchSummaries> | null {
-  const { summaryPool } = broker
-  if (!summaryPool) return null
+  const { batchScanPool } = broker
+  if (!batchScanPool) return null
   let jobs: SummaryJobs | null = null
   for (const { name, topicId, partitionData } of request.topicData) {
     for (const { records } of partitionData) {
@@ -47,7 +47,7 @@ export function summarizeInThreads(
       if (authorizeTopicRef(broker, name === '' ? { topicId } : { name }, authorizeTopic) !== 0)
         break
       jobs ??= new SummaryJobs()
-      jobs.offer(summaryPool, records)
+      jobs.offer(batchScanPool, records)
     }
   }
   return jobs?.whenDone() ?? null

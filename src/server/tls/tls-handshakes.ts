@@ -5,7 +5,7 @@ import { LogLimiter } from '../../io/index.ts'
 import type { Connection, Io, TlsFailure, TlsPeer } from '../../io/index.ts'
 import type { SecurityProtocol } from '../../metadata/index.ts'
 import type { ListenerTls } from '../../security/index.ts'
-import { HandshakeRateLimiter } from './handshake-pacer.ts'
+import { HandshakeRateLimiter } from './handshake-rate-limiter.ts'
 
 const HANDSHAKE_MS_MAX = 10_000
 const LOG_EVERY_MS = 60_000

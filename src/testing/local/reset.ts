@@ -8,7 +8,7 @@ import { findGroup, listGroups } from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
 import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import { configResourceTypes, SCHEMAS_TOPIC } from '../../metadata/index.ts'
-import { layoutOf, queuesAmong, setUpQueue } from '../../queue/index.ts'
+import { layoutOf, findQueueNames, setUpQueue } from '../../queue/index.ts'
 import type { Layout } from '../../queue/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { TestClusterError } from '../errors.ts'
@@ -62,7 +62,7 @@ function openQueues({ gateway, nodes }: LocalCluster): Map<Layout, number> {
   if (!gateway.isConnected(JOB_QUEUE_CLIENT_ID)) return new Map()
   const topics = [...(nodes.image?.topics ?? [])]
   const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
-  const names = queuesAmong([...sizes.keys()])
+  const names = findQueueNames([...sizes.keys()])
   return new Map(names.map((name) => [layoutOf(name), sizes.get(name) ?? 1]))
 }
 

@@ -7,7 +7,7 @@ import { LogFile } from '../../../src/log/disk/log-file.ts'
 import type { IndexFile } from '../../../src/log/segments/index-file.ts'
 import { OffsetIndex } from '../../../src/log/segments/offset-index.ts'
 import { findNextBatch, scanBatches } from '../../../src/log/segments/scan.ts'
-import { runReadsSync } from '../../../src/log/disk/steps.ts'
+import { runReadsSync } from '../../../src/log/disk/read-steps.ts'
 import { TimeIndex } from '../../../src/log/segments/time-index.ts'
 import { TxnIndex } from '../../../src/log/segments/txn-index.ts'
 import { buildBatch, verifyBatch } from '../../../src/records/index.ts'
@@ -79,7 +79,7 @@ const offsetIndex: Target = {
     for (const question of QUESTIONS) {
       const floor = runReadsSync(index.floor(question, HOT))
       must(floor === null || Number.isInteger(floor.position), 'a floor that is none')
-      runReadsSync(index.positionBelow(question, HOT))
+      runReadsSync(index.floorPosition(question, HOT))
     }
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count

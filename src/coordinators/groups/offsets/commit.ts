@@ -54,16 +54,19 @@ interface Committing {
   readonly vouchers?: Vouchers | undefined
 }
 
-export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVersion, turns }) => {
-  const isMember = call.generationIdOrMemberEpoch >= 0
-  const vouchers = prepare(groups, call, apiVersion >= TOPIC_IDS_SINCE, isMember)
-  if (!(vouchers instanceof Promise)) return commit(groups, call, apiVersion, null, vouchers)
-  const known = await vouchers
-  const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
-  // One response of a leader ends the wait of hundreds of commits. Together they would block the
-  // event loop, and with it the replication that each of them then waits for.
-  return turns === undefined ? store() : new Yielder(turns).runInLaterTurn(store)
-})
+export const offsetCommit = routed(
+  OffsetCommitApi,
+  async (groups, call, { apiVersion, scheduler }) => {
+    const isMember = call.generationIdOrMemberEpoch >= 0
+    const vouchers = prepare(groups, call, apiVersion >= TOPIC_IDS_SINCE, isMember)
+    if (!(vouchers instanceof Promise)) return commit(groups, call, apiVersion, null, vouchers)
+    const known = await vouchers
+    const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
+    // One response of a leader ends the wait of hundreds of commits. Together they would block the
+    // event loop, and with it the replication that each of them then waits for.
+    return scheduler === undefined ? store() : new Yielder(scheduler).runInLaterTurn(store)
+  },
+)
 
 /** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */
 export function lookUpTxnOffsetEpochs(

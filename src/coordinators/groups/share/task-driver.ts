@@ -2,7 +2,7 @@
  * A task is work for one group that takes several steps, with calls to other brokers in between.
  * A group's tasks run one after the other, so that none undoes the calls of another.
  */
-import { Budget } from '../../../io/index.ts'
+import { TimeSlice } from '../../../io/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { GroupCoordinator, GroupsState, GroupStep } from '../kind.ts'
 import { refusal } from './refusals.ts'
@@ -52,7 +52,7 @@ export class GroupTask {
     items: readonly Item[],
     call: (item: Item) => Promise<Result>,
   ): Promise<Result[]> {
-    const budget = new Budget(this.groups.options.clock, 'urgent')
+    const budget = new TimeSlice(this.groups.options.clock, 'urgent')
     const calls: Array<Promise<Result>> = []
     for (const item of items) {
       if (budget.isSpent()) await budget.yield()

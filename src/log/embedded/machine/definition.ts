@@ -25,8 +25,8 @@ export class MachineDefinition<State extends object, Change, Result> {
     this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
     this.#path = path
     this.#options = options
-    this.#changeFormat = options.changeFormat ?? losslessJson('split')
-    this.#stateFormat = options.stateFormat ?? losslessJson('refuse')
+    this.#changeFormat = options.changeFormat ?? losslessJson('allow')
+    this.#stateFormat = options.stateFormat ?? losslessJson('reject')
   }
 
   /**
@@ -137,16 +137,16 @@ function toBuffer(bytes: Bytes): Buffer {
  * notice before the next startup. A property that is undefined counts as absent.
  *
  * @param onSharedObject how to treat an object that is referenced twice, which JSON decodes as two
- *   separate objects. `split` allows that, and is safe for a change, because `apply` only ever sees
- *   the decoded copy. A state needs `refuse`: a later change would be visible through both
+ *   separate objects. `allow` allows that, and is safe for a change, because `apply` only ever sees
+ *   the decoded copy. A state needs `reject`: a later change would be visible through both
  *   references before a restart, but through only one after it.
  */
-function losslessJson<Value>(onSharedObject: 'split' | 'refuse'): Serializer<Value> {
+function losslessJson<Value>(onSharedObject: 'allow' | 'reject'): Serializer<Value> {
   return {
     encode(value) {
       // Stringify first: it throws on cycles, on which `findNonJsonValue` could recurse forever.
       const text = JSON.stringify(value)
-      const nonJson = findNonJsonValue(value, onSharedObject === 'refuse' ? new Set() : null)
+      const nonJson = findNonJsonValue(value, onSharedObject === 'reject' ? new Set() : null)
       if (nonJson === null) return text
       const location = nonJson.path.length === 0 ? '' : ` at ${nonJson.path.join('.')}`
       throw new TypeError(`JSON cannot hold the ${nonJson.kind}${location}`)

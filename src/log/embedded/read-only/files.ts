@@ -24,7 +24,7 @@ import {
   offsetOfFileName,
   RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../../names.ts'
-import { EMBEDDED_TOPIC } from '../inside.ts'
+import { EMBEDDED_TOPIC } from '../internals.ts'
 import type { StateAt } from '../options.ts'
 import { decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
 
@@ -46,7 +46,7 @@ export interface Cursor {
   readonly previous: { readonly position: number; readonly header: Buffer } | null
 }
 
-export interface Batches {
+export interface BatchesRead {
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
   readonly next: Cursor
@@ -88,7 +88,7 @@ export class LogFiles {
    * Reads the valid batches from the cursor on that begin below `offsetEnd`: about `maxBytes`, and
    * at least one if there is one. Null if the batch before the cursor has been truncated.
    */
-  async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<Batches | null> {
+  async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<BatchesRead | null> {
     const { segment, position, previous } = cursor
     let buffer = await this.#readSegment(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
     const firstBatchBytes =

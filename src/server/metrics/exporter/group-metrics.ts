@@ -4,7 +4,7 @@
  */
 import type { Samples } from '../../../io/index.ts'
 import type { Broker } from '../../services.ts'
-import type { GroupLists } from './group-lists.ts'
+import type { GroupLimiters } from './group-limiters.ts'
 import type { LagMeter } from './lag-meter.ts'
 import { committedPositions, shareGroupPosition } from './positions.ts'
 import type { GroupPosition } from './positions.ts'
@@ -17,7 +17,7 @@ type PositionGauge = (position: GroupPosition) => number | null
 
 export function registerGroupMetrics(
   broker: Broker,
-  limiters: GroupLists,
+  limiters: GroupLimiters,
   lagMeter: LagMeter,
 ): void {
   const { metrics } = broker.io.telemetry
@@ -68,7 +68,7 @@ export function registerGroupMetrics(
   })
 }
 
-function backlogSamples(broker: Broker, limiters: GroupLists, lagMeter: LagMeter): Samples {
+function backlogSamples(broker: Broker, limiters: GroupLimiters, lagMeter: LagMeter): Samples {
   return limiters.backlogs.flatMap((shareState) => {
     const position = shareGroupPosition(shareState, broker.image())
     const value = position && lagMeter.lagOf(position)
@@ -78,13 +78,13 @@ function backlogSamples(broker: Broker, limiters: GroupLists, lagMeter: LagMeter
   })
 }
 
-function memberCountSamples(limiters: GroupLists): Samples {
+function memberCountSamples(limiters: GroupLimiters): Samples {
   return limiters.members.flatMap(({ groupId, memberCount }) => [
     { labels: { consumergroup: groupId }, value: memberCount },
   ])
 }
 
-function byPartition(broker: Broker, limiters: GroupLists, valueOf: PositionGauge): Samples {
+function byPartition(broker: Broker, limiters: GroupLimiters, valueOf: PositionGauge): Samples {
   return limiters.offsets.flatMap(function* (groupTopic) {
     const { groupId: consumergroup, topic } = groupTopic
     for (const position of committedPositions(groupTopic, broker.image())) {
@@ -95,7 +95,7 @@ function byPartition(broker: Broker, limiters: GroupLists, valueOf: PositionGaug
   })
 }
 
-function sumByTopic(broker: Broker, limiters: GroupLists, valueOf: PositionGauge): Samples {
+function sumByTopic(broker: Broker, limiters: GroupLimiters, valueOf: PositionGauge): Samples {
   return limiters.offsets.flatMap(function* (groupTopic) {
     let sum: number | null = null
     for (const position of committedPositions(groupTopic, broker.image())) {

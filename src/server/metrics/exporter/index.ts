@@ -6,7 +6,7 @@
  */
 import type { ConnectTo } from '../../../leading/index.ts'
 import type { Broker } from '../../services.ts'
-import { createGroupLists, reportedPositions } from './group-lists.ts'
+import { createGroupLimiters, reportedPositions } from './group-limiters.ts'
 import { registerGroupMetrics } from './group-metrics.ts'
 import { LagMeter } from './lag-meter.ts'
 import { registerTopicMetrics } from './topic-metrics.ts'
@@ -16,7 +16,7 @@ import { registerTopicMetrics } from './topic-metrics.ts'
  * polling for consumer lag.
  */
 export function registerExporterMetrics(broker: Broker, connectTo: ConnectTo): () => void {
-  const limiters = createGroupLists(broker, (position) => lagMeter.approximateLagOf(position))
+  const limiters = createGroupLimiters(broker, (position) => lagMeter.approximateLagOf(position))
   const lagMeter: LagMeter = new LagMeter(broker, connectTo, () =>
     reportedPositions(broker, limiters),
   )

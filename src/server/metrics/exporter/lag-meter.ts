@@ -11,7 +11,7 @@
  * minute measures all groups, so that an omitted group gets reported once it falls behind.
  */
 import { partitionName } from '../../../base/index.ts'
-import { Budget, NetworkError } from '../../../io/index.ts'
+import { TimeSlice, NetworkError } from '../../../io/index.ts'
 import type { Timer } from '../../../io/index.ts'
 import type { ConnectTo } from '../../../leading/index.ts'
 import type { PartitionImage } from '../../../metadata/index.ts'
@@ -176,7 +176,7 @@ export class LagMeter {
    */
   async #collectLookups(atMs: number): Promise<Map<number, Map<PartitionImage, EndOffsetLookup>>> {
     const broker = this.#broker
-    const timeSlice = new Budget(broker.io.clock, 'background')
+    const timeSlice = new TimeSlice(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, EndOffsetLookup>>()
     const isFullRound = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
     if (isFullRound) this.#lastFullRoundMs = atMs
@@ -247,7 +247,7 @@ export class LagMeter {
     highWatermarks: ReadonlyMap<string, number>,
     atMs: number,
   ): Promise<void> {
-    const timeSlice = new Budget(this.#broker.io.clock, 'background')
+    const timeSlice = new TimeSlice(this.#broker.io.clock, 'background')
     for (const lookup of lookups) {
       const highWatermark = highWatermarks.get(partitionName(lookup))
       if (highWatermark === undefined) continue

@@ -24,7 +24,7 @@ const RECENTLY_ACTIVE_MS = 3_600_000
 const RANK_WITH_MEMBERS = Number.MAX_SAFE_INTEGER
 
 /** One cardinality limiter for each family of group metrics. */
-export interface GroupLists {
+export interface GroupLimiters {
   /** For committed offsets and lag. An item is a group's offsets in one topic. */
   readonly offsets: CardinalityLimiter<ConsumedTopic>
   /** For member counts. An item is a group. */
@@ -36,7 +36,7 @@ export interface GroupLists {
 /** Returns the lag, or 0 if it is unknown. */
 type LagOf = (position: GroupPosition) => number
 
-export function createGroupLists(broker: Broker, lagOf: LagOf): GroupLists {
+export function createGroupLimiters(broker: Broker, lagOf: LagOf): GroupLimiters {
   const { groups } = broker
   const members = new CardinalityLimiter<GroupSummary>(broker, 'members', {
     all: () => groupSummaries(groups),
@@ -52,7 +52,7 @@ export function createGroupLists(broker: Broker, lagOf: LagOf): GroupLists {
   }
 }
 
-function createOffsetLimiter(broker: Broker, lagOf: LagOf): GroupLists['offsets'] {
+function createOffsetLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['offsets'] {
   const { groups } = broker
   return new CardinalityLimiter<ConsumedTopic>(broker, 'offsets', {
     all: () => consumedTopics(groups),
@@ -72,7 +72,7 @@ function createOffsetLimiter(broker: Broker, lagOf: LagOf): GroupLists['offsets'
   })
 }
 
-function createBacklogLimiter(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
+function createBacklogLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['backlogs'] {
   return new CardinalityLimiter<StoredShareState>(broker, 'backlogs', {
     all: () => storedShareStates(broker),
     refresh({ key }) {
@@ -85,7 +85,7 @@ function createBacklogLimiter(broker: Broker, lagOf: LagOf): GroupLists['backlog
     labelTextOf: ({ key }) => key.groupId + (broker.image().topics.byId(key.topicId)?.name ?? ''),
     rankOf(shareState) {
       const position = shareGroupPosition(shareState, broker.image())
-      const lastActiveMs = Math.max(shareState.usedMs, shareState.value.createTimestamp)
+      const lastActiveMs = Math.max(shareState.lastWriteMs, shareState.value.createTimestamp)
       return [recencyRank(broker, lastActiveMs), position === null ? 0 : lagOf(position)]
     },
   })
@@ -107,7 +107,7 @@ function recencyRank({ io }: Broker, lastActiveMs: number): number {
  */
 export function* reportedPositions(
   broker: Broker,
-  limiters: GroupLists,
+  limiters: GroupLimiters,
 ): Generator<GroupPosition | null> {
   yield* limiters.offsets.flatMap((groupTopic) => committedPositions(groupTopic, broker.image()))
   yield* limiters.backlogs.flatMap((shareState) => [shareGroupPosition(shareState, broker.image())])

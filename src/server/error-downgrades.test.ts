@@ -1,6 +1,6 @@
 /** What each version of Produce and TxnOffsetCommit gets for a coordinator's answer. */
 import { describe, expect, test } from 'vitest'
-import { Turns } from '../io/index.ts'
+import { TimeSliceScheduler } from '../io/index.ts'
 import { Verifier } from '../leading/index.ts'
 import { emptyImage } from '../metadata/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
@@ -73,7 +73,10 @@ function leaderOf(topic: string, apiVersion: number, replies: readonly Reply[]) 
   } as unknown as Broker
   const verifier = new Verifier(node, node.transactions, () => Promise.resolve(connection))
   const broker = { ...node, transactionVerifier: verifier }
-  const context = { apiVersion, turns: new Turns(clock, 'requests') } as unknown as RequestContext
+  const context = {
+    apiVersion,
+    scheduler: new TimeSliceScheduler(clock, 'requests'),
+  } as unknown as RequestContext
   return { broker, partition, context, asked }
 }
 

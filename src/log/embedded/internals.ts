@@ -26,7 +26,7 @@ export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
  * The backup library's state file. It exists in the directory of a log that has, or has had, a
  * backup.
  */
-export const LINEAGE_FILE = 'backup.json'
+export const BACKUP_STATE_FILE = 'backup.json'
 /**
  * A log that has a backup writes this empty file before it truncates its end, and the backup
  * removes it once it has applied the truncation. So the backup can tell records that were truncated

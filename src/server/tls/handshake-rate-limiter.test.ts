@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { HandshakeRateLimiter } from './handshake-pacer.ts'
+import { HandshakeRateLimiter } from './handshake-rate-limiter.ts'
 
 test('TLS handshakes start round-robin by address, and only addresses whose handshakes fail are throttled', async () => {
   const world = new World({ seed: 1 })

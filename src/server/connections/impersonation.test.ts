@@ -9,7 +9,7 @@ import { ActAsUserRequest, HttpCallRequest } from '../../protocol/own/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { RequestOrigin } from '../handler.ts'
-import { withDelegation } from './delegated.ts'
+import { withImpersonation } from './impersonation.ts'
 
 function frameOf<D>(request: Message<unknown, D>, draft: D): Buffer {
   const frame = encodeRequest(request, 0, { correlationId: 1, clientId: 'test' }, draft)
@@ -29,7 +29,7 @@ async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret
     response: [Buffer.from(routes ? `${session.principal} with routes` : session.principal)],
   })
   const options = { ...port, authorizer: null, interBrokerName: 'IN', routes: () => new Response() }
-  const dispatch = withDelegation({ start }, options)
+  const dispatch = withImpersonation({ start }, options)
   const origin = { session: anonymousSession(listenerName, '::1') } as RequestOrigin
   let last = ''
   for (const frame of frames)

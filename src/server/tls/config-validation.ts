@@ -20,7 +20,7 @@ interface ResourceResult extends ConfigResource {
 type ConfigValues = ReadonlyMap<string, string>
 
 /** The operations that differ between AlterConfigs and IncrementalAlterConfigs. */
-export interface ConfigChange<R> {
+export interface ConfigChangeOperations<R> {
   /** The changed keys (null: removed), or the error for a malformed change. */
   changesOf(
     resource: R,
@@ -40,13 +40,13 @@ export interface ConfigChange<R> {
 export function forwardWithSecurityCheck<R extends ConfigResource>(
   services: NodeServices,
   { resources, validateOnly }: { readonly resources: R[]; readonly validateOnly: boolean },
-  change: ConfigChange<R>,
-): ReturnType<ConfigChange<R>['forwardToController']> {
-  const { nodeId, checkSecurity } = services
+  change: ConfigChangeOperations<R>,
+): ReturnType<ConfigChangeOperations<R>['forwardToController']> {
+  const { nodeId, validateSecurityConfigs } = services
   const isThisBroker = ({ resourceType, resourceName }: ConfigResource): boolean =>
     resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
   const thisBrokerResource = resources.find(isThisBroker)
-  if (thisBrokerResource === undefined || !checkSecurity)
+  if (thisBrokerResource === undefined || !validateSecurityConfigs)
     return change.forwardToController(resources, validateOnly)
 
   const validateThisBroker = async (): Promise<ResourceResult | null> => {
@@ -55,7 +55,7 @@ export function forwardWithSecurityCheck<R extends ConfigResource>(
     const [dryRunResult] = (await change.forwardToController([thisBrokerResource], true)).responses
     if (dryRunResult?.errorCode) return dryRunResult
     const changes = change.changesOf(thisBrokerResource, services.image().configs.ofBroker(nodeId))
-    const errorMessage = 'code' in changes ? null : await checkSecurity(changes)
+    const errorMessage = 'code' in changes ? null : await validateSecurityConfigs(changes)
     if (errorMessage === null) return null
     const { resourceType, resourceName } = thisBrokerResource
     const error = errorFields({ code: errorCodes.INVALID_REQUEST, message: errorMessage })

@@ -112,10 +112,10 @@ export async function runReadsThrottled<T>(
  * stale.
  */
 export function* restartOnTruncation<T>(
-  { ends }: { readonly ends: { readonly truncations: number } },
+  { ends }: { readonly ends: { readonly truncationCount: number } },
   createSteps: () => ReadSteps<T>,
 ): ReadSteps<T> {
-  let { truncations } = ends
+  let { truncationCount } = ends
   let steps = createSteps()
   let current = steps.next()
   while (current.done !== true) {
@@ -125,10 +125,10 @@ export function* restartOnTruncation<T>(
     } catch (error) {
       outcome = { error }
     }
-    if (ends.truncations === truncations) {
+    if (ends.truncationCount === truncationCount) {
       current = resume(steps, outcome)
     } else {
-      truncations = ends.truncations
+      truncationCount = ends.truncationCount
       steps = createSteps()
       current = steps.next()
     }

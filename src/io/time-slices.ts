@@ -1,6 +1,6 @@
 /**
  * How long work may hold the event loop, which also carries heartbeats and votes. A loop that runs
- * alone uses a {@link Budget}. Many callers that must share one budget use {@link Turns}, and a long
+ * alone uses a {@link TimeSlice}. Many callers that must share one budget use {@link TimeSliceScheduler}, and a long
  * request takes its share of that through a {@link Yielder}.
  */
 import { nextTurn } from './clock.ts'
@@ -40,7 +40,7 @@ type WorkKind = keyof typeof LIMITS
 const AFTER_IDLE_MS = 0.5
 
 /** What is left of a turn. Between two steps: `if (budget.isSpent()) await budget.yield()`. */
-export class Budget {
+export class TimeSlice {
   readonly #clock: Clock
   readonly #limits: (typeof LIMITS)[WorkKind]
   #endMs = 0
@@ -83,9 +83,9 @@ export class Budget {
  * hundreds of requests, and one change of the metadata can touch thousands of partitions: each is
  * quick, but together they would block the loop.
  */
-export class Turns {
+export class TimeSliceScheduler {
   readonly #clock: Clock
-  readonly #budget: Budget
+  readonly #budget: TimeSlice
   #isOpen = false
   /** The loop's idle time at the last look, and until when work goes on without a turn. */
   #idleMs = 0
@@ -96,7 +96,7 @@ export class Turns {
 
   constructor(clock: Clock, kind: WorkKind) {
     this.#clock = clock
-    this.#budget = new Budget(clock, kind)
+    this.#budget = new TimeSlice(clock, kind)
   }
 
   /** Returns false if this turn's time is used up. Then {@link wait} for the next. */
@@ -174,16 +174,16 @@ export class Turns {
   }
 }
 
-export type TurnSource = Pick<Turns, 'hasTimeLeft' | 'wait'>
+export type TimeSliceSource = Pick<TimeSliceScheduler, 'hasTimeLeft' | 'wait'>
 
 /** Spreads a long request over several turns: between steps it yields if the time is used up. */
 export class Yielder {
-  readonly #turns: TurnSource
+  readonly #scheduler: TimeSliceSource
   #hasBegun = false
   #isYielding = false
 
-  constructor(turns: TurnSource) {
-    this.#turns = turns
+  constructor(scheduler: TimeSliceSource) {
+    this.#scheduler = scheduler
   }
 
   /**
@@ -191,7 +191,7 @@ export class Yielder {
    * connection checked before it started the request.
    */
   hasTimeLeft(): boolean {
-    const isAllowed = !this.#hasBegun || this.#turns.hasTimeLeft()
+    const isAllowed = !this.#hasBegun || this.#scheduler.hasTimeLeft()
     this.#hasBegun = true
     if (isAllowed) this.#isYielding = false
     return isAllowed
@@ -201,7 +201,7 @@ export class Yielder {
   yield(): Promise<void> {
     const isPassedOver = this.#isYielding
     this.#isYielding = true
-    return new Promise((resolve) => this.#turns.wait(resolve, isPassedOver))
+    return new Promise((resolve) => this.#scheduler.wait(resolve, isPassedOver))
   }
 
   /** Resolves in a later turn in which there is time. */
@@ -222,9 +222,9 @@ export class Yielder {
       const resume = (): void => {
         // A promise turns an exception into a rejection, which Turns must not see.
         if (this.hasTimeLeft()) resolve(new Promise<T>((settle) => settle(work())))
-        else this.#turns.wait(resume, true)
+        else this.#scheduler.wait(resume, true)
       }
-      this.#turns.wait(resume)
+      this.#scheduler.wait(resume)
     })
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Clock } from './clock.ts'
-import { Budget, Yielder, Turns } from './turns.ts'
+import { TimeSlice, Yielder, TimeSliceScheduler } from './time-slices.ts'
 
 /** Time passes when the test says so, and macrotasks run one after the other. */
 class Loop implements Clock {
@@ -37,27 +37,27 @@ class Loop implements Clock {
 describe('Turns', () => {
   test('are over after some milliseconds, and begin again with the rounds of the loop', async () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'requests')
-    expect(turns.hasTimeLeft()).toBe(true)
+    const scheduler = new TimeSliceScheduler(loop, 'requests')
+    expect(scheduler.hasTimeLeft()).toBe(true)
     loop.nowMs += 7
-    expect(turns.hasTimeLeft()).toBe(true)
+    expect(scheduler.hasTimeLeft()).toBe(true)
     loop.nowMs += 2
-    expect(turns.hasTimeLeft()).toBe(false)
+    expect(scheduler.hasTimeLeft()).toBe(false)
     await loop.round()
-    expect(turns.hasTimeLeft()).toBe(false)
+    expect(scheduler.hasTimeLeft()).toBe(false)
     await loop.round()
-    expect(turns.hasTimeLeft()).toBe(true)
+    expect(scheduler.hasTimeLeft()).toBe(true)
   })
 
   test('give followers half as much time as other work has made them wait', async () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'replication')
+    const scheduler = new TimeSliceScheduler(loop, 'replication')
     let servedCount = 0
     const serve = (): void => {
       servedCount += 1
       loop.nowMs += 10
     }
-    for (let count = 0; count < 20; count++) turns.wait(serve)
+    for (let count = 0; count < 20; count++) scheduler.wait(serve)
     loop.nowMs += 108
     await loop.round()
     await loop.round()
@@ -66,24 +66,24 @@ describe('Turns', () => {
 
   test('cost no macrotask for brief work after the loop was idle, and still limit long work', () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'requests')
+    const scheduler = new TimeSliceScheduler(loop, 'requests')
     for (let request = 0; request < 100; request++) {
       loop.sleptMs += 1
       loop.nowMs += 1.2
-      expect([turns.hasTimeLeft(), turns.hasTimeLeft()]).toEqual([true, true])
+      expect([scheduler.hasTimeLeft(), scheduler.hasTimeLeft()]).toEqual([true, true])
     }
     expect(loop.soonCount).toBe(0)
     const startedMs = loop.nowMs
-    while (turns.hasTimeLeft() && loop.nowMs < startedMs + 100) loop.nowMs += 0.25
+    while (scheduler.hasTimeLeft() && loop.nowMs < startedMs + 100) loop.nowMs += 0.25
     expect(loop.nowMs - startedMs).toBeCloseTo(8.5)
   })
 
   test('go to those who wait, in order, as many as there is time for', async () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'requests')
+    const scheduler = new TimeSliceScheduler(loop, 'requests')
     const ran: string[] = []
     const wait = (name: string): void =>
-      turns.wait(() => {
+      scheduler.wait(() => {
         ran.push(name)
         loop.nowMs += 5
         if (ran.length < 4) wait(`${name}'`)
@@ -107,12 +107,12 @@ describe('Turns.do', () => {
       done.push(id)
       loop.nowMs += 2
     }
-    return { loop, turns: new Turns(loop, 'urgent'), done, work }
+    return { loop, scheduler: new TimeSliceScheduler(loop, 'urgent'), done, work }
   }
 
   test('runs work at once while the turn has time left, then in later turns, in order', async () => {
-    const { loop, turns, done, work } = setup()
-    for (let id = 0; id < 8; id++) turns.do(work(id))
+    const { loop, scheduler, done, work } = setup()
+    for (let id = 0; id < 8; id++) scheduler.do(work(id))
     await loop.round()
     expect(done).toEqual([0, 1, 2])
     await loop.round()
@@ -120,26 +120,26 @@ describe('Turns.do', () => {
     await loop.round()
     expect(done).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
     await loop.round()
-    turns.do(work(8))
+    scheduler.do(work(8))
     expect(done).toHaveLength(9)
   })
 
   test('does not let new work overtake waiting work, although there is time', async () => {
-    const { loop, turns, done, work } = setup()
-    for (let id = 0; id < 3; id++) turns.do(work(id))
-    turns.do(() => turns.do(work(4)))
-    turns.do(work(3))
+    const { loop, scheduler, done, work } = setup()
+    for (let id = 0; id < 3; id++) scheduler.do(work(id))
+    scheduler.do(() => scheduler.do(work(4)))
+    scheduler.do(work(3))
     await loop.round()
     await loop.round()
-    turns.do(work(5))
+    scheduler.do(work(5))
     await loop.round()
     expect(done).toEqual([0, 1, 2, 3, 4, 5])
   })
 
   test('runs all remaining work at once on request', async () => {
-    const { loop, turns, done, work } = setup()
-    for (let id = 0; id < 8; id++) turns.do(work(id))
-    turns.finish()
+    const { loop, scheduler, done, work } = setup()
+    for (let id = 0; id < 8; id++) scheduler.do(work(id))
+    scheduler.finish()
     expect(done).toHaveLength(8)
     await loop.round()
     await loop.round()
@@ -150,7 +150,7 @@ describe('Turns.do', () => {
 describe('Budget', () => {
   test('is spent when its time is over, and full again after a rest', async () => {
     const loop = new Loop()
-    const budget = new Budget(loop, 'background')
+    const budget = new TimeSlice(loop, 'background')
     loop.nowMs += 1
     expect(budget.isSpent()).toBe(false)
     loop.nowMs += 1
@@ -162,7 +162,7 @@ describe('Budget', () => {
   })
 
   test('makes background work yield although the clock stands still', () => {
-    const budget = new Budget(new Loop(), 'background')
+    const budget = new TimeSlice(new Loop(), 'background')
     const spent = Array.from({ length: 2_000 }, () => budget.isSpent())
     expect(spent.indexOf(true)).toBe(999)
   })
@@ -171,11 +171,11 @@ describe('Budget', () => {
 describe('Yielder', () => {
   test('lets every request take its first step, and shares the rest of the turns', async () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'requests')
+    const scheduler = new TimeSliceScheduler(loop, 'requests')
     const steps: string[] = []
-    expect(turns.hasTimeLeft()).toBe(true)
+    expect(scheduler.hasTimeLeft()).toBe(true)
     const work = (name: string): Promise<string[]> =>
-      new Yielder(turns).map([1, 2, 3], (item) => {
+      new Yielder(scheduler).map([1, 2, 3], (item) => {
         steps.push(`${name}${item}`)
         loop.nowMs += 40
         return `${name}${item}`
@@ -194,7 +194,7 @@ describe('Yielder', () => {
 
   test('spreads steps over as many turns as they need, and throws what they throw', async () => {
     const loop = new Loop()
-    const turns = new Turns(loop, 'requests')
+    const scheduler = new TimeSliceScheduler(loop, 'requests')
     let done = 0
     function* steps(count: number): Generator<void, string, void> {
       for (; done < count; done++) {
@@ -204,8 +204,8 @@ describe('Yielder', () => {
       if (count > 7) throw new Error('too many')
       return 'end'
     }
-    expect(new Yielder(turns).finish(steps(2))).toBe('end')
-    const end = new Yielder(turns).finish(steps(7))
+    expect(new Yielder(scheduler).finish(steps(2))).toBe('end')
+    const end = new Yielder(scheduler).finish(steps(7))
     const seen: number[] = []
     for (let i = 0; i < 5; i++) {
       seen.push(done)
@@ -214,7 +214,7 @@ describe('Yielder', () => {
     expect(seen).toEqual([3, 3, 6, 7, 7])
     expect(await end).toBe('end')
     done = 0
-    const failed = expect(new Yielder(turns).finish(steps(8))).rejects.toThrow('too many')
+    const failed = expect(new Yielder(scheduler).finish(steps(8))).rejects.toThrow('too many')
     for (let i = 0; i < 5; i++) await loop.round()
     await failed
   })
@@ -223,14 +223,14 @@ describe('Yielder', () => {
     '%s gets its turn among callers that use up every turn as soon as they are resumed',
     async (how) => {
       const loop = new Loop()
-      const turns = new Turns(loop, 'requests')
+      const scheduler = new TimeSliceScheduler(loop, 'requests')
       const hog = (): void => {
         loop.nowMs += 50
-        turns.wait(hog)
+        scheduler.wait(hog)
       }
-      for (let count = 0; count < 3; count++) turns.wait(hog)
+      for (let count = 0; count < 3; count++) scheduler.wait(hog)
       loop.nowMs += 50
-      const yielder = new Yielder(turns)
+      const yielder = new Yielder(scheduler)
       const ways = {
         map: () => yielder.map([1, 2, 3], String),
         finish: () => yielder.finish([undefined, undefined].values()),
@@ -246,7 +246,7 @@ describe('Yielder', () => {
 
   test('costs nothing while there is time', async () => {
     const loop = new Loop()
-    const yielder = new Yielder(new Turns(loop, 'requests'))
+    const yielder = new Yielder(new TimeSliceScheduler(loop, 'requests'))
     expect(await yielder.map([1, 2], (item) => Promise.resolve(item * 2))).toEqual([2, 4])
   })
 })

@@ -26,7 +26,7 @@ import type { Dispatch } from './dispatch.ts'
 
 type ActAsUser = Decoded<typeof ActAsUserRequest>
 
-export interface DelegationOptions {
+export interface ImpersonationOptions {
   readonly authorizer: Authorizer | null
   readonly interBrokerName: string
   /** The HTTP routes that HttpCall serves. */
@@ -42,7 +42,7 @@ export interface DelegationOptions {
  * Middleware for one connection. Closes the connection if the client sends an ActAsUser that it is
  * not allowed to send.
  */
-export function withDelegation(next: Dispatch, options: DelegationOptions): Dispatch {
+export function withImpersonation(next: Dispatch, options: ImpersonationOptions): Dispatch {
   const { authorizer, routes, secret } = options
   // With neither an authorizer nor a secret, any client can pose as a node, and could use up
   // another user's quota. The connection then keeps its original session.
@@ -70,7 +70,7 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
         throw new WireError('Cannot serve a request for another user: only nodes may send one')
       }
       user = { principal: actAsUser.user.principal, clientHost: actAsUser.user.clientHost }
-      return { response: actAsUser.accepted }
+      return { response: actAsUser.successResponse }
     },
   }
 }
@@ -82,7 +82,7 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
 function mayImpersonate(
   { listenerName, principal }: Session,
   actAsUser: ActAsUser,
-  { authorizer, interBrokerName, secret }: DelegationOptions,
+  { authorizer, interBrokerName, secret }: ImpersonationOptions,
 ): boolean {
   if (secret !== undefined) return isSameSecret(actAsUser.secret, secret)
   return listenerName === interBrokerName && (authorizer?.isSuperUser(principal) ?? true)
@@ -92,7 +92,7 @@ function mayImpersonate(
  * Decodes an ActAsUser request, also if it is tunnelled in SaslAuthenticate as Highwater 0.1 sends
  * it, and encodes its success response. Returns null for any other request.
  */
-function decodeActAsUser(frame: Buffer): { user: ActAsUser; accepted: Buffer[] } | null {
+function decodeActAsUser(frame: Buffer): { user: ActAsUser; successResponse: Buffer[] } | null {
   const legacyEncoding = actAsUserInSasl
   const isLegacy = isRequest(frame, legacyEncoding.carrier)
   const request = isLegacy || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
@@ -104,7 +104,10 @@ function decodeActAsUser(frame: Buffer): { user: ActAsUser; accepted: Buffer[] }
   if (user === null) return null
   const success = { errorCode: errorCodes.NONE }
   const response = isLegacy ? legacyEncoding.packResponse(success) : success
-  return { user, accepted: encodeResponse(api.response, version, header.correlationId, response) }
+  return {
+    user,
+    successResponse: encodeResponse(api.response, version, header.correlationId, response),
+  }
 }
 
 function isRequest(frame: Buffer, { key }: Api): boolean {

@@ -93,7 +93,7 @@ export class MoveDirRegistry {
    *
    * @param isTaken returns true if any log dir has a directory with this name
    */
-  async finishCommitted(isTaken: (name: string) => boolean): Promise<MoveDir[]> {
+  async finishCommittedMoves(isTaken: (name: string) => boolean): Promise<MoveDir[]> {
     const finished: MoveDir[] = []
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
@@ -136,18 +136,18 @@ export class MoveDirRegistry {
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
 
-  takeInterrupted(): MoveDir[] {
+  takeInterruptedFutures(): MoveDir[] {
     const interrupted = this.#interruptedFutures
     this.#interruptedFutures = []
     return interrupted
   }
 
-  takeLeftOver(): MoveDir[] {
+  takeLeftoverFutures(): MoveDir[] {
     return this.#leftoverFutures.splice(0)
   }
 
   /** The partitions that have markers. */
-  movedNames(): string[] {
+  movedPartitionNames(): string[] {
     return [...this.#sourceMarkers.keys()]
   }
 
@@ -169,7 +169,7 @@ export class MoveDirRegistry {
    * @param logLocation the log dir that has the log. If it is `unknown`, a marker may be the last
    *   copy of the records, and is kept as a stray directory.
    */
-  async release(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
+  async retireMoveDirs(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
     const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may not have fsynced the rename of the future to the log's name.
     if (currentLogDir !== undefined)

@@ -15,7 +15,7 @@ const SPARE_FILES = 16
  * Rejects a write before it is queued if there is no memory or disk space for it. The caller can
  * handle that error, whereas a queued write that fails takes the whole log dir offline.
  */
-export class WriteBudget {
+export class WriteAdmission {
   readonly #disk: Disk
   readonly #freeSpace: FreeSpace
   /** Disk space held in a ballast file, which is released when a write fails with ENOSPC. */
@@ -44,7 +44,7 @@ export class WriteBudget {
    * True if the reserved disk space covers this write and all queued writes. They then succeed even
    * if the disk turns out to be full.
    */
-  fitsInReserve(sizeBytes: number): boolean {
+  isCoveredByReserve(sizeBytes: number): boolean {
     const coveredBytes = Math.min(this.#reserve?.reservedBytes ?? 0, QUEUED_BYTES_MAX)
     return this.#queuedBytes + sizeBytes <= coveredBytes
   }
@@ -71,7 +71,7 @@ export class WriteBudget {
     this.#queuedBytes += sizeBytes
   }
 
-  /** Like {@link admit}, without the checks. Use it only if {@link fitsInReserve} is true. */
+  /** Like {@link admit}, without the checks. Use it only if {@link isCoveredByReserve} is true. */
   admitUnchecked(sizeBytes: number): void {
     this.#pendingDiskBytes += sizeBytes
     this.#queuedBytes += sizeBytes

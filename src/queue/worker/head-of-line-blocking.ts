@@ -15,7 +15,7 @@ const RECORD_LOCKS_MAX_KEY = 'share.partition.max.record.locks'
  * Call it when a fetch returns nothing while a long job runs. Resolves with true if that job blocks
  * later jobs, which it reports as a HELD_UP error. Throws the client's errors.
  */
-export async function reportIfHeldUp(
+export async function reportHeadOfLineBlocking(
   { store: { client, layout }, report }: WorkerContext,
   { job, delivery: { partition, record } }: Task,
 ): Promise<boolean> {

@@ -27,7 +27,7 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
 
 /**
  * Like {@link deleteBefore}, for a DeleteRecords request. Also records the deleted range, so that
- * {@link expiredEndOf} can tell it from what retention has deleted.
+ * {@link retentionDeletedEndOf} can tell it from what retention has deleted.
  */
 export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
@@ -42,7 +42,7 @@ export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<n
  * follower does not learn it from its leader. So in a log with retention, every deleted record
  * counts as expired unless this process has seen a client delete it.
  */
-export function expiredEndOf(log: LogState): number {
+export function retentionDeletedEndOf(log: LogState): number {
   const { cleanupDelete, retentionMs, retentionBytes } = log.config
   const hasRetention = cleanupDelete && (retentionMs >= 0 || retentionBytes >= 0)
   return hasRetention
@@ -147,7 +147,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
     log.flushState.needsFlushOnClose ||= log.epochFile.isStale
     return isCheckpointed
   }
-  return log.lock.run('start', () => health.withErrorHandling(work))
+  return log.lock.run('advanceLogStart', () => health.withErrorHandling(work))
 }
 
 /**

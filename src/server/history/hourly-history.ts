@@ -22,11 +22,11 @@ import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { leaderOffsets } from '../metrics/exporter/leader-offsets.ts'
 import { committedPositions } from '../metrics/exporter/positions.ts'
 import type { Broker } from '../services.ts'
-import { OffsetHistory } from './offset-tracks.ts'
-import type { Label } from './offset-tracks.ts'
+import { OffsetHistory } from './offset-history.ts'
+import type { Label } from './offset-history.ts'
 import { SLOTS_PER_HOUR, SAMPLE_INTERVAL_MS, runLengthEncode } from './slots.ts'
-import { TRAFFIC_METRICS, TrafficHistory } from './traffic-tracks.ts'
-import type { TrafficCounts } from './traffic-tracks.ts'
+import { TRAFFIC_METRICS, TrafficHistory } from './traffic-history.ts'
+import type { TrafficCounts } from './traffic-history.ts'
 
 /**
  * Limits on the number of time series whose value changes, each of which needs a ring buffer. They
