@@ -92,11 +92,18 @@ async function swapLogDirs(client: TestClient, id: number): Promise<void> {
   })
   const namesIn = (some: typeof swapped): string[][] =>
     some.map(({ replicas }) => replicas.map((it) => `${it.topic}-${it.partition}`).toSorted())
-  const look = async (): Promise<true> => {
-    assert.deepEqual(namesIn(await describeLogDirs(client, id, null)), namesIn(swapped))
-    return true
+  const countIn = (some: typeof swapped): number => namesIn(some).flat().length
+  // A replica is listed in both log dirs until its move ends. Each move copies hundreds of segments,
+  // and they wait for each other, so each has its own deadline.
+  for (let movesLeft = countIn(swapped) - 1; movesLeft >= 0; movesLeft--) {
+    const look = async (): Promise<true> => {
+      const current = await describeLogDirs(client, id, null)
+      assert(countIn(current) <= countIn(swapped) + movesLeft, namesIn(current).join('; '))
+      return true
+    }
+    await eventually(`all but ${movesLeft} moves on node ${id}`, look, PATIENCE_MS)
   }
-  await eventually(`the moves on node ${id}`, look, PATIENCE_MS)
+  assert.deepEqual(namesIn(await describeLogDirs(client, id, null)), namesIn(swapped))
 }
 
 async function secondsOf(work: Promise<unknown>): Promise<string> {
