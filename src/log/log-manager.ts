@@ -34,7 +34,7 @@ const CONCURRENT_CLOSES_MAX = 8
 const DEFAULT_MOVE_SETTINGS = { concurrentMovesMax: 1, bytesPerSecond: Infinity }
 
 export class LogManager {
-  /** Called when new damage (flushed bytes that fail validation) is found in a partition's log. */
+  /** Called when new corruption ("damage") is found in the flushed records of a log. */
   onDamage: (log: PartitionLog) => void = () => {}
   /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null

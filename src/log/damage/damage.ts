@@ -1,14 +1,14 @@
 /**
- * Keeps track of the damage in a segment: the ranges of flushed bytes that fail validation, and the
- * offsets in them. This is kept only in memory. After a restart, a read or the periodic background
- * check finds the damage again, because bytes that may have left the page cache are validated
- * before they are served (log/read/read.ts).
+ * Tracks the corrupt ranges of a segment. Each is a `Damage`: a range of flushed bytes that fail
+ * validation, and the offsets in it. The ranges are kept only in memory. After a restart, a read or
+ * the periodic background check finds the corruption again, because bytes that may have left the
+ * page cache are validated before they are served (log/read/read.ts).
  */
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** The recorded damaged range that contains `offset`, or null. */
+/** The known corrupt range that contains `offset`, or null. */
 export function damageAt(segment: Segment, offset: number): Damage | null {
   for (const damage of segment.damage) {
     if (damage.offset <= offset && offset < damage.offsetEnd) return damage
@@ -16,15 +16,15 @@ export function damageAt(segment: Segment, offset: number): Damage | null {
   return null
 }
 
-/** The first recorded damaged range that ends after the file position `position`, or null. */
+/** The first known corrupt range that ends after the file position `position`, or null. */
 export function firstDamageAfter(segment: Segment, position: number): Damage | null {
   for (const damage of segment.damage) if (damage.positionEnd > position) return damage
   return null
 }
 
 /**
- * Replaces the segment's recorded damage with the result of a damage scan, and reports the new
- * ranges.
+ * Replaces the segment's known corrupt ranges with those that a scan of the segment has found, and
+ * reports the new ones.
  */
 export function replaceDamage(
   log: LogState,

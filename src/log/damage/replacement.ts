@@ -76,6 +76,7 @@ export function validateReplacement(
   const { sizeBytes: validBytes, offsetEnd: offset } = walker
   if (validBytes === 0) return refused(`no records at offset ${offset}`)
   const fillsAvailableBytes = validBytes === range.availableBytes
+  // For an exact fill, the batches must reach the range's end offset and its last byte together.
   const isSizeMismatch =
     range.mustFillExactly && (offset === range.offsetEnd) !== fillsAvailableBytes
   if (validBytes > range.availableBytes || isSizeMismatch) {

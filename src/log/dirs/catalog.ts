@@ -116,6 +116,7 @@ export class Catalog {
       if (dir.failure === null)
         this.#registerExistingLog(new StoredLog(dir, topicPartition, 'existing', this.#options))
     }
+    // Sort the remaining `…-future` directories into moves to resume, leftovers and strays.
     this.moveLeftovers.classifyFutures((name) => this.get(name))
     // Finish deletions only now, because a write of the checkpoints drops the entries of all
     // partitions that are not registered yet.
@@ -210,6 +211,7 @@ export class Catalog {
       // old directory name, and the log in it would lack some segments.
       await this.#releaseName(parentDir, name)
       await finishDeletion(parentDir, [name], [newName], config.fileDeleteDelayMs)
+      // Rename the directories left by moves, so that none of them can bring the deleted log back.
       if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'deleted')
     })
   }
@@ -376,6 +378,7 @@ export class Catalog {
       throw new LogError('FAILED', `Cannot create ${name}: it may be in a log dir that has failed`)
     }
     const lostLogDir = this.#missingLogs.get(name)
+    // If this partition's directory has disappeared: its last checkpointed end offset, otherwise 0.
     const endBeforeLoss = lostLogDir?.checkpoints.highestOffsetOf(name) ?? 0
     if (lostLogDir !== undefined) {
       const message = `${lostLogDir.path}/${name} is gone, although it had records up to offset ${endBeforeLoss}. A new log starts at 0`
@@ -383,6 +386,8 @@ export class Catalog {
       await this.#forgetMissing(name)
     }
     await this.#renameConflictingDirs(name)
+    // The old log's location is `unknown`, so a directory left by a move may be its last copy, and
+    // is kept as a stray.
     if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
@@ -420,6 +425,7 @@ export class Catalog {
 
   async #markStray(stored: StoredLog): Promise<void> {
     const { parentDir, name } = stored
+    // `content` is 'log' unless the directory is empty or holds only unrelated files.
     const lacksTopicId = stored.topicId === null && stored.content === 'log'
     this.#registerStray(stored)
     await stored.closeWithoutFlush()

@@ -43,6 +43,7 @@ export class Reader {
    */
   throwIfTruncated(): void {
     const { truncations, path } = this.#options
+    // Check whether a truncation since the last call has removed records below the cursor.
     if (truncations.tookBelow(this.nextOffset, this.#truncationsSeen)) {
       const message = `Cannot read on at offset ${this.nextOffset} of ${path}: the log was truncated below it`
       throw new LogError('OUT_OF_RANGE', message)

@@ -1,6 +1,7 @@
 /**
  * Builds the next frame of the commit journal. The journal is a write-ahead file shared by all logs
- * of a log dir, and a frame is one durable write to it.
+ * of a log dir, and a frame is one durable write to it. "Commit" here means a local flush, as in a
+ * database's group commit, and has nothing to do with replication.
  *
  * A frame has two kinds of entries. A data entry (`written`) is a copy of one log's unflushed
  * bytes. An invalidation entry (`void`) tells a replay to ignore all older entries of a partition
@@ -18,14 +19,11 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { segmentsToSync } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/**
- * Limits the size of a frame, because all other commits (flushes of records) wait while it is
- * written.
- */
+/** Limits the size of a frame, because all other flushes wait while it is written. */
 const FRAME_BYTES_MAX = 1024 * 1024
 
 /** A log whose current records become durable with this frame. */
-interface CommittingLog {
+interface FlushingLog {
   readonly log: LogState
   readonly segment: Segment
   /** With this frame, the journal covers the segment up to this position. */
@@ -43,7 +41,7 @@ const topicIds = new WeakMap<LogState, Buffer>()
 /** The entries of the journal's next frame, and the logs that it makes durable. */
 export class FrameBuilder {
   readonly entries: (PendingDataEntry | InvalidationEntry)[] = []
-  readonly logs: CommittingLog[] = []
+  readonly logs: FlushingLog[] = []
   entriesBytes = 0
 
   /**
@@ -64,11 +62,11 @@ export class FrameBuilder {
     const positionEnd = segment.sizeBytes
     assert(log.directorySync.isDurable, 'a replay finds the segment file that it must write to')
     assert(segment.durability.isLengthSynced, 'no old bytes can follow those that a replay writes')
-    // An empty frame accepts an entry of any size, so that no commit starves.
+    // An empty frame accepts an entry of any size, so that no flush starves.
     if (this.entriesBytes > 0 && this.entriesBytes + positionEnd - from > FRAME_BYTES_MAX)
       return false
     this.logs.push({ log, segment, positionEnd, target: log.ends.flushTarget() })
-    // The log needs no entry: another commit made its bytes durable, or it has none to flush.
+    // The log needs no entry: another flush made its bytes durable, or it has none to flush.
     if (from >= positionEnd) return true
     this.#push({
       kind: 'written',
@@ -89,7 +87,7 @@ export class FrameBuilder {
 }
 
 /**
- * True if the log's next commit may use the journal. A replay only writes into existing segment
+ * True if the log's next flush may use the journal. A replay only writes into existing segment
  * files: it creates no file, fills no hole and truncates nothing. So everything else must be
  * durable already: the directory entries, each segment's file length, and the cleaner checkpoint
  * entry that allows offset gaps. Only the active segment may have unflushed bytes, up to

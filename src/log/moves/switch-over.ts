@@ -104,15 +104,20 @@ export class SwitchOver {
     }
   }
 
-  /** Step 1. Returns false if the pause has ended meanwhile (`requestGate` is then null). */
+  /**
+   * Step 1. Returns false if appends have resumed meanwhile. `pause.requestGate` is the promise
+   * that blocks them, and is null once the pause has ended.
+   */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
     const { stored, target, copy } = this.#context
     const { name, ends, compaction } = state
     await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
     await flushFullyExclusive(state)
     if (pause.requestGate === null) return false
+    // Copy the remaining bytes without throttling.
     await copy.catchUp(async (sizeBytes) => sizeBytes)
-    // If the log has lost records, carry over the `highwater.lost` file that records the loss.
+    // If the log has lost records, carry over the `highwater.lost` file, which holds the log end
+    // offset from before the loss.
     await target.health.withErrorHandling(() =>
       writeLostMarker(target.disk, copy.path, stored.endBeforeLoss),
     )

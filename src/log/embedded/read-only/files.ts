@@ -131,24 +131,27 @@ export class LogFiles {
     return offsets.filter((offset) => offset !== null).sort((a, b) => b - a)
   }
 
-  /** Returns null if the snapshot is corrupt, or has just been removed. */
+  /** Returns the snapshot's offset and data, or null if it is corrupt or has just been removed. */
   readSnapshot(offset: number): StateAt | null {
     const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
     return bytes && decodeSnapshot(bytes, offset)
   }
 
   /**
-   * A commit is fsynced to the commit journal (a write-ahead file) before its segment is. So after
-   * a power cut the segments may lack commits until a writer has replayed the journal. Rejects with
-   * LogError BUSY until then.
+   * The writer makes records durable in the journal (a write-ahead file) before it fsyncs their
+   * segment. So after a power cut the segments may lack acknowledged records until a writer has
+   * replayed the journal. Rejects with LogError BUSY until then.
    */
   async checkRecovered(): Promise<void> {
-    // A `.pending` snapshot means that the writer has not finished restarting the log at it.
-    const isRestarting = this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
+    // A `.pending` snapshot is still being installed: the writer must truncate the log fully and
+    // start it at the snapshot's offset.
+    const isInstallingSnapshot = this.#disk
+      .list(this.#path)
+      .some(({ name }) => name.endsWith('.pending'))
     // A running writer may truncate between our reads of the journal and of the segment, so retry
     // once on a mismatch.
     if (
-      !isRestarting &&
+      !isInstallingSnapshot &&
       ((await this.#segmentsMatchJournal()) || (await this.#segmentsMatchJournal()))
     )
       return
