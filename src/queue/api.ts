@@ -190,8 +190,8 @@ export interface WorkOptions {
   /** How often a job may fail before it is a dead letter. Default: 10. */
   readonly attempts?: number | undefined
   /**
-   * The backoff after the first failure. It doubles with each further failure, up to an hour.
-   * Default: 1,000.
+   * The initial retry backoff: how long a job waits after its first failure. It doubles with each
+   * further failure, up to an hour. Default: 1,000.
    */
   readonly pauseMs?: number | undefined
   /** An attempt that takes longer than this counts as failed. Default: five minutes. */

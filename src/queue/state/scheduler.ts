@@ -139,9 +139,11 @@ export class Scheduler {
       const nextDueMs = dueTimeAfter(timing, dueMs)
       if (!(await this.#shared.commitIfOpen('reserveDueTime', { name, version, dueMs }))) return
       const id = `${name}@${new Date(dueMs).toISOString()}`
+      // A job's `claim` is its deduplication key and window.
       const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
       const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
       await store.requeue(job)
+      // The job is stored, so advance the schedule to its next due time.
       const change = { name, timingVersion, job: toJobRef(job), dueMs, nextDueMs }
       await this.#shared.commitIfOpen('passDueTime', change)
     } catch (error) {

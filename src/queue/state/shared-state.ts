@@ -43,7 +43,8 @@ export class SharedState {
   readonly #finder: TopicFinder
   readonly #machine: LazyHandle<Machine>
   readonly #log: LazyHandle<ReplicatedLog>
-  readonly #claims: Batcher<JobRef, unknown>
+  /** Batches the commits of jobs' deduplication keys and windows ("claims"). */
+  readonly #dedupBatcher: Batcher<JobRef, unknown>
   #isClosed = false
 
   /** @param report called with errors that concern snapshots */
@@ -61,7 +62,7 @@ export class SharedState {
       const { ReplicatedLog } = await loadReplicatedLog()
       return ReplicatedLog.open(fork, layout.state, { onEvent })
     })
-    this.#claims = new Batcher(client.io.clock, (jobs) => {
+    this.#dedupBatcher = new Batcher(client.io.clock, (jobs) => {
       const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as Change)
       return this.#useWithRetry(this.#log, (log) => log.commit(change))
     })
@@ -132,7 +133,7 @@ export class SharedState {
    * Throws QueueError.
    */
   recordDedupClaim(job: JobRef): Promise<unknown> {
-    return this.#claims.add(toJobRef(job)).outcome
+    return this.#dedupBatcher.add(toJobRef(job)).outcome
   }
 
   /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
@@ -218,6 +219,8 @@ export class SharedState {
 }
 
 function toQueueErrorCode({ code }: LogError): QueueError['code'] {
+  // Both error types have these codes: access is denied, or the cluster's configuration or version
+  // could lose data.
   if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
   return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
 }

@@ -26,7 +26,8 @@ export async function* fetchRecordPages(
   for (let { from } = range; from < range.to;) {
     const page: ConsumedRecord[] = []
     let sizeBytes = 0
-    const take = ({ records, offsetEnd }: FetchedBatch): Promise<number | null> => {
+    // Resolves with the offset at which the fetch loop must stop, or with null to continue.
+    const addToPage = ({ records, offsetEnd }: FetchedBatch): Promise<number | null> => {
       for (const record of records) {
         page.push(record)
         sizeBytes += record.value?.length ?? 0
@@ -35,7 +36,7 @@ export async function* fetchRecordPages(
       return Promise.resolve(isFull ? offsetEnd : null)
     }
     const { signal } = new AbortController()
-    const options = { isolation, signal, take, warn: () => {} }
+    const options = { isolation, signal, take: addToPage, warn: () => {} }
     const loop = new FetchLoop(client, [{ ...range, from }], options)
     await loop.run()
     from = loop.positions[0]?.position ?? range.to

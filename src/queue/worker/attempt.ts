@@ -16,9 +16,9 @@ export interface AttemptOptions<T> {
 /**
  * How an attempt has ended.
  *
- * - `aborted`: the handler returned after the loss of the job's acquisition lock had aborted its
- * signal, so its work may be incomplete.
- * - `handed back`: the queue's `close` reached its deadline, so the job is requeued unchanged.
+ * - `aborted`: the job lost its acquisition lock, which aborted its signal, and the handler then
+ *   returned. So its work may be incomplete.
+ * - `handed back`: the shutdown timeout of `close` expired, so the job is requeued unchanged.
  */
 export type Outcome =
   | { readonly kind: 'done' | 'aborted' | 'handed back' }

@@ -126,6 +126,7 @@ export class LeaderSession implements Fetcher {
     this.#wakeup = new Wakeup(options.client.io.clock)
   }
 
+  /** True if the last fetch returned jobs, so that this leader probably has more. */
   get isBusy(): boolean {
     return this.#lastFetchHadJobs && this.#assigned.length > 0
   }
@@ -203,6 +204,7 @@ export class LeaderSession implements Fetcher {
     const reservation = mayFetch ? slots.reserve(this) : null
     if (reservation !== null) return this.#fetch(session, reservation)
     const isAcknowledging = isRenewing || locksToAck.length > 0
+    // Leave the wait queue for slots, because this session will not fetch now.
     if (isAcknowledging || !mayFetch) slots.withdraw(this)
     if (isAcknowledging) return this.#acknowledge(session, isRenewing)
     await this.#wakeup.sleep(Math.min(renewalMs, isIdle ? this.#idleUntilMs : Infinity) - nowMs)
