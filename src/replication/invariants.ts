@@ -21,6 +21,7 @@ export function checkPartition(partition: Partition): void {
     check(partition, highWatermark <= log.logEnd, 'the high watermark is beyond the log end')
   }
   if (leader !== null) return checkLeader(partition, leader)
+  // Produce requests that wait for replication (acks=all), or for the local write (acks=1).
   const waitingCount = replica.commitWaiters.count + replica.ackableOffsetWaiters.count
   check(partition, waitingCount === 0, 'an append waits on a node that does not lead')
 }
@@ -33,6 +34,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   check(partition, hasNoCommittedWaiter, 'an append still waits although it is committed')
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
+  // `ackedEnd` is the follower's log end offset as of its last fetch, or -1 before its first fetch.
   for (const { nodeId, ackedEnd, idleSessionTimes } of state.followersWithoutRefresh) {
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')

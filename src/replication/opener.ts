@@ -24,6 +24,7 @@ interface OpenerEnv {
 
 /** What the opener needs from `Partitions`, which holds the partitions once they are open. */
 interface PartitionOwner {
+  /** The topics whose configuration this broker does not support, such as tiered storage. */
   readonly refusedTopics: RefusedTopics
   /**
    * A FIFO task queue that is shared with log deletions, so that opens and deletions stay ordered.

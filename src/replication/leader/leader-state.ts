@@ -6,6 +6,8 @@
  * A method that returns an `IsrProposal` has already recorded it as pending, which blocks all other
  * proposals. So the caller must pass it to `Leader.proposeIsrChange`, which sends it.
  *
+ * A follower's `ackedEnd` is its log end offset, as reported by its last fetch.
+ *
  * A handover is a proposal for an ISR without the leader, so that another member is elected. A
  * leadership confirmation proves that this node is still the leader (like Raft's ReadIndex): every
  * ISR member must fetch from it again.
@@ -229,8 +231,8 @@ export class LeaderState {
   }
 
   /**
-   * Computes the high watermark: the smallest acknowledged end in the maximal ISR and among the
-   * followers that are about to join it. It never decreases during a leader epoch, and does not
+   * Computes the high watermark: the lowest offset acknowledged by a member of the maximal ISR or
+   * by a follower that is about to join it. It never decreases during a leader epoch, and does not
    * move while the ISR is smaller than `min.insync.replicas`.
    */
   computeHighWatermark(offsets: LeaderOffsets, nowMs: number, lagMsMax: number): number {
