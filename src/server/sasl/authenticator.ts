@@ -197,14 +197,14 @@ export class Authenticator {
     }
     const { mechanism } = SaslHandshakeRequest.decode(body, version)
     const { offers } = this.#sasl.settings()
-    const mechanisms = offers.map((offer) => offer.mechanism)
+    const mechanisms = offers.map((enabled) => enabled.mechanism)
     const response = (errorCode: number): EncodedResponse =>
       encodeResponse(SaslHandshakeResponse, version, header.correlationId, {
         errorCode,
         mechanisms,
       })
-    const offer = offers.find((candidate) => candidate.mechanism === mechanism)
-    if (offer === undefined) {
+    const chosen = offers.find((candidate) => candidate.mechanism === mechanism)
+    if (chosen === undefined) {
       const reason = `its sasl.mechanism is not one of ${mechanisms.join(', ')}`
       return this.#failLogin(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
     }
@@ -213,9 +213,14 @@ export class Authenticator {
     }
     // The node has not loaded the credentials yet. Close the connection without an error code,
     // which clients would treat as fatal, so that the client retries.
-    if (!this.#sasl.knowsUsers(offer.mechanism))
+    if (!this.#sasl.knowsUsers(chosen.mechanism))
       return this.#failLogin('this node is still starting', null)
-    this.#state = { name: 'exchanging', offer, usesRawTokens: version === 0, step: offer.firstStep }
+    this.#state = {
+      name: 'exchanging',
+      offer: chosen,
+      usesRawTokens: version === 0,
+      step: chosen.firstStep,
+    }
     return response(errorCodes.NONE)
   }
 
