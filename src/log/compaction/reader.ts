@@ -48,8 +48,8 @@ export class SegmentReader {
   }
 
   /**
-   * Rejects with DamagedLog at a corrupt batch. The cleaner must not copy such a batch: it would
-   * get a new CRC, which would hide the corruption.
+   * Rejects with CorruptLogError at a corrupt batch. The cleaner must not copy such a batch: it
+   * would get a new CRC, which would hide the corruption.
    */
   async *chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for (const segment of segments) yield* this.#chunksOf(segment)

@@ -287,6 +287,8 @@ export class StoredLog {
       isDataLog: this.#origin !== 'metadataLog',
       isClean: this.#needsNoRecovery,
       isNewDirectory: !this.#hasRecoveryPoint,
+      // If flushed records were lost, finds an application snapshot from whose offset the log can
+      // continue.
       snapshotWithin: this.#options.snapshotWithin,
       mustNotTruncate: () =>
         this.#origin === 'metadataLog' &&

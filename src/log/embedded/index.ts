@@ -2,6 +2,7 @@
 export type { Clock, Disk, DiskFile, Entropy } from '../../io/index.ts'
 export { LogError } from '../errors.ts'
 export type { LogErrorCode } from '../errors.ts'
+// `CutTail` describes the torn or corrupt end of the log that recovery truncated.
 export type { CutTail } from '../results.ts'
 export type { Bytes, RecordInput, RecordParts } from './encoding.ts'
 export type {
@@ -16,7 +17,9 @@ export type {
 } from './contracts.ts'
 export type { Serializer, StateMachine, StateMachineOptions } from './machine/contracts.ts'
 export { openStateMachine } from './machine/state-machine.ts'
+// `machineIo` is the host's real file system, clock and random source.
 export { machineIo, openLog } from './open-log.ts'
+// `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
 export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 export type {
   ReadOnlyLog,

@@ -9,8 +9,8 @@
  * - the flush is "requested": the log has a new leader epoch, or `scheduleFullFlush` was called.
  *
  * A full flush takes several fsyncs, so each tick starts only a few for aged logs and a few for
- * requested flushes. A log that is far back in that queue gets a "commit" meanwhile: a cheaper
- * flush that makes only its records durable.
+ * requested flushes. A log that is far back in that queue gets a cheaper records-only flush
+ * meanwhile, which advances its `durableEnd` (the offset below which records are fsynced).
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
@@ -33,18 +33,18 @@ const FULL_FLUSHES_PER_TICK = 4
 /** How many full flushes run at the same time. */
 const CONCURRENT_FULL_FLUSHES = 2
 /**
- * This many logs at the front of the queue get their full flush within the next second. Committing
- * them first would only fsync them twice.
+ * This many logs at the front of the queue get their full flush within the next second. A
+ * records-only flush before that would only fsync them twice.
  */
 const FULL_FLUSHES_PER_SECOND = 4 * FULL_FLUSHES_PER_TICK
 /**
- * Limits the total weight of the background commits in flight, because a producer's flush may have
- * to wait behind them. A commit through the journal (the log dir's shared write-ahead file) weighs
- * 1, so that about one journal write is in flight. A commit that fsyncs the log's own segment
- * weighs 8, so at most three run, and one of the device's four concurrent fsyncs stays available to
- * other callers.
+ * Limits the total weight of the background records-only flushes in flight, because a producer's
+ * flush may have to wait behind them. One that joins a group commit of the journal (the log dir's
+ * shared write-ahead file) weighs 1, so that about one journal write is in flight. One that fsyncs
+ * the log's own segment weighs 8, so at most three run, and one of the device's four concurrent
+ * fsyncs stays available to other callers.
  */
-const COMMITS_WEIGHT_MAX = 24
+const RECORDS_FLUSH_WEIGHT_MAX = 24
 const SEGMENT_FSYNC_WEIGHT = 8
 
 export class Flusher {
@@ -56,8 +56,8 @@ export class Flusher {
   readonly #dirtyLogs = new Map<LogState, number>()
   readonly #fullFlushQueue = new Set<LogState>()
   readonly #flushing = new Set<LogState>()
-  readonly #logsToCommit = new Set<LogState>()
-  #commitsWeight = 0
+  readonly #recordsFlushQueue = new Set<LogState>()
+  #recordsFlushWeight = 0
   #workerCount = 0
   #timer: Timer | null = null
   #isClosed = false
@@ -85,7 +85,7 @@ export class Flusher {
     this.#timer = null
     this.#dirtyLogs.clear()
     this.#fullFlushQueue.clear()
-    this.#logsToCommit.clear()
+    this.#recordsFlushQueue.clear()
   }
 
   #tick(): void {
@@ -107,30 +107,33 @@ export class Flusher {
       const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (!isRequested && !isAged) continue
       const queuePosition = isRequested ? queueLengths.requested++ : queueLengths.aged++
-      const commitAfterMs =
+      const flushRecordsAfterMs =
         queuePosition < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (queuePosition < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
-      else if (log.ends.durableEnd < log.ends.logEnd && nowMs - unflushedSinceMs >= commitAfterMs) {
-        this.#logsToCommit.add(log)
+      else if (
+        log.ends.durableEnd < log.ends.logEnd &&
+        nowMs - unflushedSinceMs >= flushRecordsAfterMs
+      ) {
+        this.#recordsFlushQueue.add(log)
       }
     }
-    this.#startCommits()
+    this.#startRecordsFlushes()
     if (sumBytes >= DIR_RECOVERY_BYTES_MAX && largest !== null) this.#enqueueFullFlush(largest)
     if (this.#dirtyLogs.size > 0) this.#timer = this.#clock.after(TICK_MS, () => this.#tick())
   }
 
-  #startCommits(): void {
-    for (const log of this.#logsToCommit) {
+  #startRecordsFlushes(): void {
+    for (const log of this.#recordsFlushQueue) {
       const weight = log.env.journal?.wouldAcceptCommit(log) === true ? 1 : SEGMENT_FSYNC_WEIGHT
-      if (this.#commitsWeight + weight > COMMITS_WEIGHT_MAX) return
-      this.#logsToCommit.delete(log)
-      if (log.phase === 'open' && this.#dirtyLogs.has(log)) void this.#commit(log, weight)
+      if (this.#recordsFlushWeight + weight > RECORDS_FLUSH_WEIGHT_MAX) return
+      this.#recordsFlushQueue.delete(log)
+      if (log.phase === 'open' && this.#dirtyLogs.has(log)) void this.#flushRecords(log, weight)
     }
   }
 
-  async #commit(log: LogState, weight: number): Promise<void> {
+  async #flushRecords(log: LogState, weight: number): Promise<void> {
     this.#dirtyLogs.set(log, this.#clock.monotonicMs())
-    this.#commitsWeight += weight
+    this.#recordsFlushWeight += weight
     try {
       await whenDurable(log, log.ends.logEnd)
     } catch (error) {
@@ -138,8 +141,8 @@ export class Flusher {
       // still needs a flush, a later tick tries again.
       if (!(error instanceof LogError)) throw error
     }
-    this.#commitsWeight -= weight
-    this.#startCommits()
+    this.#recordsFlushWeight -= weight
+    this.#startRecordsFlushes()
   }
 
   #enqueueFullFlush(log: LogState): void {

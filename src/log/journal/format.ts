@@ -83,13 +83,14 @@ export interface JournalHeader {
   readonly ringBytes: number
 }
 
-/** Makes a replay ignore all older entries of a partition. */
+/** An invalidation entry (kind `void`) makes a replay ignore all older entries of a partition. */
 export interface InvalidationEntry {
   readonly kind: 'void'
   /** The name of the partition's directory. */
   readonly name: string
 }
 
+/** A data entry (kind `written`) holds a copy of bytes that were written to a segment. */
 interface DataEntryFields {
   readonly kind: 'written'
   readonly name: string

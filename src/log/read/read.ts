@@ -318,6 +318,7 @@ function* readAt(
   if (problem !== null) return { ...batchesResult(block, offsetEnd), problem }
   // After an empty read, `offsetEnd` may lie inside the batch at this position.
   if (sizeBytes === 0 || segment.isRemoved) return emptyRead
+  // True if another read has ended at the same offset, so that these batches are worth caching.
   const isRepeated = addReadHint(log, offsetEnd, segment, position + sizeBytes)
   const examinedBytes = stoppedAtOffsetLimit ? sizeBytes : bytes.length
   const isTail = offsetEnd === offsetEndMax
@@ -344,6 +345,7 @@ function verifyBatches(
     baseOffset,
     nextOffset,
     mayHaveGaps,
+    // Without the previous batch's end offset, check the first batch's offsets against the second.
     isStartUnproven: offsetMin === -1 && !wasScannedForDamage && !mayHaveGaps,
     epochs: log.epochs,
   })

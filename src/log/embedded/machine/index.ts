@@ -13,6 +13,7 @@ export { describeMove, readMoveMarker, writeMoveMarker } from '../move-mark.ts'
 export type { MoveMarker } from '../move-mark.ts'
 export { emitOrWarn, openIgnoringMoveMarker } from '../open-log.ts'
 export { DEFAULTS } from '../options.ts'
+// `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
 export type { LogEvent, LogIo, StateAt } from '../options.ts'
 export { outOfRangeError } from '../reading.ts'
 export type { LogRecord } from '../reading.ts'
