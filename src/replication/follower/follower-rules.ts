@@ -53,6 +53,7 @@ export interface LogRange {
 
 export type OutOfRangeAction =
   | { readonly kind: 'truncateTo'; readonly offset: number }
+  /** Delete all records and start the log at `offset` (truncateFullyAndStartAt in Apache Kafka). */
   | { readonly kind: 'restartAt'; readonly offset: number }
   | { readonly kind: 'none' }
 

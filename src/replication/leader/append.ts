@@ -42,8 +42,8 @@ const errorCodeByReason = {
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
   transactionCoordinatorFenced: errorCodes.TRANSACTION_COORDINATOR_FENCED,
   // The producer's state was evicted from memory, and the log is still being scanned for its
-  // earlier batches. All clients retry this error, and `RefusedBatches` keeps their later batches
-  // from being appended out of order.
+  // earlier batches. All clients retry this error, and the broker rejects their later batches
+  // until that retry (refused-batches.ts), so that none is appended out of order.
   searchingProducer: errorCodes.NOT_ENOUGH_REPLICAS,
 } as const
 

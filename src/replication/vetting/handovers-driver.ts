@@ -2,6 +2,9 @@
  * Hands the leadership over from an elected replica that has lost records, and has not started to
  * lead, to a successor with a more complete log. A handover consists of two ordinary AlterPartition
  * requests: the first adds the successor to the ISR, and the second removes this node.
+ *
+ * It is one outcome of "vetting": the check in which a newly elected replica that may have lost
+ * records (a "suspect") compares its log with those of the other replicas before it leads.
  */
 import { AssertionError } from '../../base/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
