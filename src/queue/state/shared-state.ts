@@ -219,8 +219,8 @@ export class SharedState {
 }
 
 function toQueueErrorCode({ code }: LogError): QueueError['code'] {
-  // Both error types have these codes: access is denied, or the cluster's configuration or version
-  // could lose data.
+  // Both error types have these codes: access is denied (NOT_ALLOWED), or the topic's configuration
+  // or the broker's version is incompatible (UNSUITABLE).
   if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
   return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
 }
