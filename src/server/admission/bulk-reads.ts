@@ -21,7 +21,7 @@ export class BulkReadPermits {
     this.#freeCount = Math.min(affordableCount, PERMITS_MAX)
   }
 
-  /** False while the requests from a bulk read would have to wait for memory. */
+  /** True if the Produce pool can serve a bulk read at once from its guaranteed share of memory. */
   get hasMemoryForBulkRead(): boolean {
     return this.#budget.pool('produce').canGrantWithoutBorrowing(BULK_READ_BYTES)
   }

@@ -51,7 +51,7 @@ export class RequestMemory {
     )
   }
 
-  /** See {@link Reservation.contendedBytes}. */
+  /** The size of the next request's reservation if its pool has waiters, otherwise 0. */
   get contendedBytes(): number {
     return this.#reservation?.contendedBytes ?? 0
   }
@@ -71,7 +71,8 @@ export class RequestMemory {
     if (costBytes <= UNRESERVED_REQUEST_BYTES && !isPipelined) return true
     const pool = this.#poolOf(next)
     // Under memory pressure each producer is limited to one request in flight, as in Kafka.
-    // Pipelining more would only lengthen the queues.
+    // Pipelining more would only lengthen the queues. A pool is under pressure when it has waiters,
+    // or would have to borrow memory beyond its guaranteed share of the budget.
     if (isPipelined && !pool.canGrantWithoutBorrowing(costBytes)) return false
     this.#reservation = pool.reserve(costBytes, this.#onGranted)
     return !this.#reservation.isWaiting

@@ -13,7 +13,10 @@ export interface FetchState {
   readonly broker: Broker
   readonly request: Request
   readonly context: RequestContext
-  /** The request's fetch session, if it has one (FetchContext in Apache Kafka). */
+  /**
+   * The request's fetch session, if any, and whether the response is full or incremental
+   * (FetchContext in Apache Kafka).
+   */
   readonly plan: FetchPlan
   readonly strategy: FetchStrategy
   yielder: Yielder

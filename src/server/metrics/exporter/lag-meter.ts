@@ -1,7 +1,8 @@
 /**
  * Measures the lag of the groups that this node coordinates. A coordinator knows the committed
  * offsets, but not the high watermarks of partitions that other brokers lead. While the metrics are
- * being scraped, it polls those leaders with ListOffsets in periodic rounds.
+ * being scraped, it polls those leaders with ListOffsets in periodic rounds. A group's "position"
+ * in a partition is its committed offset, or the equivalent for a share group.
  *
  * A round caches the lag, not the high watermark: a stale high watermark minus a fresh committed
  * offset would understate the lag of a busy consumer, or be negative. For the same reason a round

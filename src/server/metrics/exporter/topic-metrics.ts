@@ -104,7 +104,8 @@ function registerOffsets(broker: Broker): void {
 
 /**
  * The live broker with the lowest id reports the cluster-wide series. If it is partitioned from the
- * controller, it stops reporting before the controller fences it and the next broker takes over.
+ * controller, its lease (the controller's recent confirmation that it is unfenced) expires. So it
+ * stops reporting before the controller fences it and the next broker takes over.
  */
 function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
   const image = broker.image()
@@ -131,6 +132,7 @@ function* byPartition({ topics }: MetadataImage, valueOf: PartitionGauge): Sampl
   for (const topic of topics) {
     for (const partition of topic.partitions) {
       const value = valueOf(partition, topic)
+      // Null is not a sample, but gives the scrape a chance to yield to the event loop.
       if (value === null) yield null
       else yield { labels: { topic: topic.name, partition: String(partition.index) }, value }
     }
