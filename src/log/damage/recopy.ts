@@ -37,9 +37,9 @@ const FLUSH_POLLS_MAX = 30
 const FLUSH_POLL_MS = 100
 
 /**
- * Fetches the other replica's batches for the corrupt range. Returns null unless they have exactly
- * its size in bytes. The corrupt bytes cannot be compared, so an equal size has to serve as proof
- * that the records are the same.
+ * Fetches the other replica's batches for the corrupt range `damage`. Returns null unless their
+ * total size equals that of the range. The corrupt bytes cannot be compared, so an equal size has
+ * to serve as proof that the records are the same.
  */
 export async function fetchRangeIfSameSize(
   log: LogState,
@@ -57,7 +57,7 @@ export async function fetchRangeIfSameSize(
   return remainingBytes === 0 ? Buffer.concat(parts) : null
 }
 
-/** Atomically replaces all records by the other replica's. Returns how many bytes it copied. */
+/** Atomically replaces all records with the other replica's. Returns how many bytes it copied. */
 export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches): Promise<number> {
   const offsetEnd = await rollAndFlush(log)
   const oldSegments = segmentsBelow(log, offsetEnd)

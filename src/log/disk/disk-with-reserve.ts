@@ -48,6 +48,7 @@ export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
     openDirect: async () => file.openDirect?.() ?? null,
   })
   return {
+    // True on Windows, where an open file blocks its own rename or removal.
     holdsFiles: disk.holdsFiles ?? false,
     open: (path, mode) => wrapFile(withRetry(() => disk.open(path, mode))),
     openAsync: async (path, mode) =>

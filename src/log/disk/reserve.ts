@@ -186,6 +186,7 @@ export class DiskReserve {
     return true
   }
 
+  /** Records that reserved space is in use, and warns once (`log.reserve.drawn`). */
   #markNeedsRefill(): void {
     if (this.#needsRefill) return
     this.#needsRefill = true
@@ -217,7 +218,8 @@ export class DiskReserve {
     }
     if (this.reservedBytes === this.#targetBytes) this.#filler = null
     this.#timer = null
-    // Appends are refused until a used reserve has grown back, so it grows without a pause.
+    // After space was released, appends are rejected until the file is back at its target size, so
+    // take the next step without a delay.
     this.#scheduleResize(this.#needsRefill && hasChanged ? 0 : RESIZE_INTERVAL_MS)
   }
 

@@ -153,7 +153,7 @@ export class Producers {
     const entry = this.#entries.get(header.producerId) ?? null
     const rules = {
       checkSequence: origin === 'client',
-      mayHaveUnknownBatches: entry !== null && this.#mayHaveUnknownBatches(entry),
+      mayHaveUnknownBatches: entry !== null && this.#mayHaveBatchesInMissingRange(entry),
     }
     const rejection = checkBatch(entry, header, rules)
     if (rejection !== null || !isControl(header)) return rejection
@@ -270,8 +270,8 @@ export class Producers {
   }
 
   /**
-   * Restores the state that a search of `range` has found for a producer, unless the range has
-   * changed since.
+   * Restores an evicted producer from the state that a scan of the log's batches in `range` has
+   * found. Does nothing if the producer's evicted range has changed during the scan.
    */
   restoreEvicted(
     producerId: number,
@@ -333,10 +333,11 @@ export class Producers {
    */
   knowsNextSequence(producerId: number): boolean {
     const entry = this.#entries.get(producerId)
-    return entry !== undefined && !this.#mayHaveUnknownBatches(entry)
+    return entry !== undefined && !this.#mayHaveBatchesInMissingRange(entry)
   }
 
-  #mayHaveUnknownBatches(entry: ProducerEntry): boolean {
+  /** True if a missing range ends after the producer's last known batch. */
+  #mayHaveBatchesInMissingRange(entry: ProducerEntry): boolean {
     return this.#missingRanges.some(({ offsetEnd }) => lastOffset(entry) < offsetEnd)
   }
 

@@ -60,6 +60,7 @@ const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
   endsInDamage: false,
 }
 
+/** `isDataLog` is false only for the KRaft metadata log. */
 export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog'> {
   readonly env: LogEnv
   readonly config: LogConfig
@@ -80,6 +81,10 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
    * and the records stay.
    */
   readonly mustNotTruncate?: () => boolean
+  /**
+   * For an embedded log: returns the offset of the application's state snapshot in the given offset
+   * range, or null if there is none.
+   */
   readonly snapshotWithin?: LogManagerOptions['snapshotWithin']
 }
 
@@ -408,11 +413,14 @@ function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): Rea
   return false
 }
 
-/** Logs what recovery did, if an operator should know about it. */
+/**
+ * Logs recovery's warnings about indexes and corrupt ranges (the event `log.rebuilt`), and its
+ * truncation of the log (`log.cut`).
+ */
 function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
   const { cut, rebuilt, verifiedBytes } = outcome
-  for (const description of rebuilt)
-    log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${description}`)
+  for (const warning of rebuilt)
+    log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${warning}`)
   if (cut === null) return
   log.env.telemetry.log(
     'warn',

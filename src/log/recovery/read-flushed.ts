@@ -192,8 +192,8 @@ function* scanSkippingDamage(
 }
 
 /**
- * Returns the position of the batch that begins at `offset`, or with `isGapAllowed`, of the first batch at
- * or after `offset`. Skips a preceding batch whose base offset is corrupt.
+ * Returns the position of the batch that begins at `offset`, or with `isGapAllowed`, of the first
+ * batch at or after `offset`. Skips a preceding batch whose base offset is corrupt.
  */
 function* findBatchAtOffset(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,

@@ -2,8 +2,8 @@
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
  * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
- * and the {@link RecoveryInput} from the checkpoints. {@link RecoveryResult} says what the caller must
- * still do. Recovery fsyncs nothing. Its generator functions yield file reads (disk/read-steps.ts).
+ * and the {@link RecoveryInput} from the checkpoints. {@link RecoveryResult} says what the caller
+ * must still do. Recovery fsyncs nothing. Its generators yield file reads (disk/read-steps.ts).
  *
  * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
  * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
@@ -123,8 +123,10 @@ class Recovery {
   readonly #log: LogState
   readonly #input: RecoveryInput
   readonly #replay: ReplayBatch
-  readonly #repairMessages: string[] = []
+  /** Messages for the operator about rebuilt indexes, trimmed bytes and damage. */
+  readonly #warnings: string[] = []
   #verifiedBytes = 0
+  /** The invalid tail that is truncated from the log; null if there is none. */
   #truncation: CutTail | null = null
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
@@ -136,7 +138,7 @@ class Recovery {
   #hasGaps = false
   /**
    * A new leader epoch seen in the last flushed batch. It is held here until the next batch shows
-   * that it is no bit flip: see `#trackLeaderEpoch`.
+   * that it is not a bit flip: see `#trackLeaderEpoch`.
    */
   #unconfirmedEpoch: EpochEntry | null = null
 
@@ -183,7 +185,7 @@ class Recovery {
     return {
       verifiedBytes: this.#verifiedBytes,
       cut: this.#truncation,
-      rebuilt: this.#repairMessages,
+      rebuilt: this.#warnings,
     }
   }
 
@@ -259,7 +261,8 @@ class Recovery {
     this.tornSegment = null
     deleteSegments(log, log.segments.slice(0, index))
     // Reload the producer state, to drop what the batches of the deleted segments have added.
-    // `producerSnapshotOffset` lies in those segments or at their end, so all remaining batches are applied.
+    // `producerSnapshotOffset` lies in those segments or at their end, so all remaining batches are
+    // applied.
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
@@ -342,7 +345,7 @@ class Recovery {
       const problem = walker.peek(bytes, 0, end - position)
       if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
     }
-    this.#repairMessages.push(`the index of segment ${segment.baseOffset} did not fit its log`)
+    this.#warnings.push(`the index of segment ${segment.baseOffset} did not fit its log`)
     segment.indexes.offsets.file.reset()
     segment.indexes.times.reset()
     return yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
@@ -482,12 +485,12 @@ class Recovery {
   }
 
   /**
-   * Trims the bytes after the last batch of a segment that has all its records. Such bytes are no
+   * Trims the bytes after the last batch of a segment that has all its records. Such bytes are not a
    * reason to truncate the rest of the log.
    */
   #trimTrailingBytes(segment: Segment, end: number): void {
     const { baseOffset, sizeBytes } = segment
-    this.#repairMessages.push(
+    this.#warnings.push(
       `removed ${end - sizeBytes} bytes after the last batch of segment ${baseOffset}`,
     )
     segment.truncateLogFile()
@@ -554,7 +557,7 @@ class Recovery {
       if (affectsProducerState)
         producers.markMissing({ offset: Math.max(offset, producerSnapshotOffset), offsetEnd })
       const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
-      this.#repairMessages.push(message)
+      this.#warnings.push(message)
       this.damagedSegments.add(segment)
     }
   }

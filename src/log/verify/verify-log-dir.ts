@@ -81,6 +81,7 @@ export async function* verifyLogDir(
     const path = `${dir}/${name}`
     yield* ignoringDeletedPartition(disk, path, verifyPartition(disk, path, offsets, totals))
   }
+  // Report, but do not verify, the `…-stray` and `…-future` directories.
   for (const { name } of entries) {
     const dirSuffix = parseSuffixedDirName(name)?.suffix
     if (dirSuffix === undefined || dirSuffix === 'delete') continue
