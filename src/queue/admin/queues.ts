@@ -65,7 +65,10 @@ export async function deleteQueue(client: ClusterClient, layout: Layout): Promis
   return true
 }
 
-/** The names of the queue's groups that exist. Throws if one has members. */
+/**
+ * The names of the queue's groups that exist. Throws if one has members. A killed worker remains a
+ * member until its session times out.
+ */
 async function findEmptyGroupsOrThrow(
   client: ClusterClient,
   { name, delayed }: Layout,

@@ -84,7 +84,10 @@ export class FinishedJobs {
   }
 }
 
-/** Compares the values too, because an id may be given to a new job. */
+/**
+ * True if two records with the same job id are the same attempt of the same job. An id may be
+ * reused for a new job, so this also compares the values and the deduplication tokens (`claim`).
+ */
 function isSameAttempt(one: JobRecord, other: JobRecord): boolean {
   const isSameValue = one.value !== null && other.value?.equals(one.value) === true
   return isSameValue && one.attempts === other.attempts && one.claim?.token === other.claim?.token

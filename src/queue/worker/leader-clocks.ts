@@ -14,9 +14,9 @@ import { buildBatch } from '../../records/index.ts'
 import { CLOCK_PROBE, encodeJob } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
-/** How long a reading is cached: a leader's clock may jump too. It is only refreshed on demand. */
-const READING_TTL_MS = 10_000
-/** A slower response makes the reading too imprecise, so the probe is repeated once. */
+/** How long a measured skew is cached: a leader's clock may jump. It is refreshed on demand. */
+const SKEW_TTL_MS = 10_000
+/** A slower response makes the measurement too imprecise, so the probe is repeated once. */
 const SLOW_RESPONSE_MS = 250
 /** A larger shift of the wall clock against the monotonic clock counts as a clock jump. */
 const JUMP_MS = 100
@@ -24,8 +24,8 @@ const JUMP_MS = 100
 export class LeaderClocks {
   readonly #store: JobStore
   readonly #initialOriginMs: number
-  /** By the id of the leader. */
-  readonly #readings = new Map<number, { aheadMs: number | null; readMs: number }>()
+  /** By leader id: how far its clock is ahead, and when that was measured. */
+  readonly #cachedSkews = new Map<number, { aheadMs: number | null; readMs: number }>()
 
   constructor(store: JobStore) {
     this.#store = store
@@ -33,7 +33,7 @@ export class LeaderClocks {
   }
 
   /**
-   * True if this machine's clock was set, or the machine was suspended. All readings so far are
+   * True if this machine's clock was set, or the machine was suspended. All cached skews are
    * then wrong.
    */
   get hasLocalClockJumped(): boolean {
@@ -48,11 +48,11 @@ export class LeaderClocks {
   async measureSkewMs(leaderId: number): Promise<number | null> {
     const { client } = this.#store
     const startMs = client.nowMs()
-    const cached = this.#readings.get(leaderId)
-    if (cached !== undefined && startMs - cached.readMs < READING_TTL_MS) return cached.aheadMs
+    const cached = this.#cachedSkews.get(leaderId)
+    if (cached !== undefined && startMs - cached.readMs < SKEW_TTL_MS) return cached.aheadMs
     let aheadMs = await this.#probe(leaderId)
     if (client.nowMs() - startMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
-    this.#readings.set(leaderId, { aheadMs, readMs: client.nowMs() })
+    this.#cachedSkews.set(leaderId, { aheadMs, readMs: client.nowMs() })
     return aheadMs
   }
 

@@ -31,7 +31,7 @@ export class Slots {
   #free: number
   /** How many more jobs the rate limit lets start. */
   #permits: number
-  #isOpen = true
+  #isFetchingEnabled = true
   readonly #fetchers = new Set<Fetcher>()
   /** The fetchers that wait for a slot, in FIFO order. */
   readonly #waiting = new Set<Fetcher>()
@@ -42,10 +42,10 @@ export class Slots {
   }
 
   /** Resumes (true) or pauses (false) fetching. While paused, no fetcher gets a slot. */
-  setFetchingEnabled(isOpen: boolean): void {
-    if (isOpen === this.#isOpen) return
-    this.#isOpen = isOpen
-    if (!isOpen) this.#interruptAll()
+  setFetchingEnabled(isEnabled: boolean): void {
+    if (isEnabled === this.#isFetchingEnabled) return
+    this.#isFetchingEnabled = isEnabled
+    if (!isEnabled) this.#interruptAll()
     this.#wakeNext()
   }
 
@@ -64,7 +64,7 @@ export class Slots {
    */
   reserve(fetcher: Fetcher): SlotReservation | null {
     const [first] = this.#waiting.add(fetcher)
-    const mayReserve = this.#isOpen && this.#available > 0 && first === fetcher
+    const mayReserve = this.#isFetchingEnabled && this.#available > 0 && first === fetcher
     if (!mayReserve || fetcher.isBusy) this.#interruptAll()
     if (!mayReserve) return null
     this.#waiting.delete(fetcher)
@@ -102,7 +102,7 @@ export class Slots {
 
   #wakeNext(): void {
     const [first] = this.#waiting
-    if (this.#isOpen && this.#available > 0) first?.wake()
+    if (this.#isFetchingEnabled && this.#available > 0) first?.wake()
   }
 
   #interruptAll(): void {

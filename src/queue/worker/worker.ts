@@ -46,7 +46,7 @@ export interface WorkerOptions<T> {
   readonly concurrency: number
   /** The maximum number of attempts for a job. */
   readonly attempts: number
-  /** The backoff before a job's first retry. It grows with each further failure. */
+  /** The initial retry backoff, before a job's first retry. It grows with each further failure. */
   readonly pauseMs: number
   readonly timeoutMs: number
   readonly rateLimit: RateLimit | undefined
@@ -83,7 +83,7 @@ export class Worker<T> {
   readonly #rateTimers = new Set<Timer>()
   /** The deliveries whose handler has started, and so has used a rate-limit permit. */
   readonly #startedDeliveries = new WeakSet<Delivery>()
-  /** The long jobs that were already reported for head-of-line blocking (HELD_UP). */
+  /** The long jobs that were already reported for head-of-line blocking (error code HELD_UP). */
   readonly #reportedAsBlocking = new WeakSet<Delivery>()
   #pendingDoneReports: Promise<void> = Promise.resolve()
   /** Tasks that wait for {@link AdmissionGate.admit}. */
@@ -189,6 +189,8 @@ export class Worker<T> {
     // offsets.
     const job = decodeJob(record, partitionName(topicId, partition))
     const isQueueTopic = topic === this.#context.store.layout.name
+    // A record of an external topic is a new job, whatever its headers say: it has no earlier
+    // attempts, no delay and no deduplication key (`claim`).
     return isQueueTopic ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
   }
 
@@ -253,6 +255,7 @@ export class Worker<T> {
       this.#admittingCount -= 1
     }
     if (delivery.isLockLost || verdict === 'drop') return
+    // 'return' means to requeue the job without running it, for example while the queue is paused.
     if (verdict === 'return' || this.#context.stopping.aborted) {
       return void (await this.#requeue(task, job))
     }
@@ -262,6 +265,7 @@ export class Worker<T> {
     const outcome = await attempt.outcome
     this.#attempts.delete(attempt)
     if (outcome.kind === 'done') this.#finished.add(task, true)
+    // 'handed back' means that `requeueRunningJobs` has aborted the attempt.
     if (outcome.kind === 'handed back') await this.#requeue(task, job)
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLockLost) return
@@ -295,7 +299,7 @@ export class Worker<T> {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
       return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause)
     }
-    const pauseMs =
+    const backoffMs =
       requestedRetryDelayMs(cause) ??
       retryDelayMs(
         job.attempts - 1,
@@ -303,9 +307,9 @@ export class Worker<T> {
         initialBackoffMs,
       )
     const isStored = await this.#writeCheck.write(task.delivery, () =>
-      store.requeue({ ...job, dueMs: clock.wallMs() + pauseMs }),
+      store.requeue({ ...job, dueMs: clock.wallMs() + backoffMs }),
     )
-    const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${pauseMs} ms: ${failure.error}`
+    const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${backoffMs} ms: ${failure.error}`
     report(new QueueError('JOB_FAILED', message, { cause, jobId: job.id }))
     return isStored
   }
