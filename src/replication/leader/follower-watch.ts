@@ -92,6 +92,8 @@ export class FollowerWatch {
       (replica.highWatermark < replica.log.logEnd || lease.hasPendingConfirmation)
     if (!this.#isRunning) return false
     const nowMs = env.clock.monotonicMs()
+    // `ackableOffset` is how far the leader's own log is written, or fsynced if the topic requires
+    // that. If the high watermark has reached it, commits wait only for the leader's disk.
     const { ackableOffset, logEnd } = replica.log
     if (ackableOffset <= replica.highWatermark && ackableOffset < logEnd)
       this.#timeoutBaselineMs = nowMs

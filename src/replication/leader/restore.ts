@@ -18,10 +18,13 @@ import type { AppendOutcome } from './append.ts'
 import type { Leader } from './leader.ts'
 
 /**
- * One partition's data in a RestoreAppend request. The log must already reach the offset `after`.
- * Only the last step has an `ending`, and that step has no batches. The `ending` holds the
- * partition's log start and log end offsets at that point in time, and the producers whose open
- * transactions must be committed.
+ * One partition's data in a RestoreAppend request.
+ *
+ * - `after`: the minimum log end offset that the step requires. If the log is shorter, an earlier
+ *   step was lost.
+ * - `ending`: the parameters that finalize the restore. Only the last step has them, and that step
+ *   has no batches. `start` and `end` are the log start and log end offsets at the restored point
+ *   in time. `committing` lists the producer ids whose open transactions must be committed.
  */
 export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
 type RestoreEnding = NonNullable<RestoreStep['ending']>
@@ -119,7 +122,7 @@ function bytesAlreadyInLog(batches: Buffer, logEnd: number): number | string {
  * id, so a new leader that already has some of them appends exactly the remaining ones.
  */
 function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
-  const { end, committing, timestampMs, leaderEpoch } = ending
+  const { end, committing: producerIdsToCommit, timestampMs, leaderEpoch } = ending
   const batches: Buffer[] = []
   if (log.logEnd < end) {
     batches.push(buildEmptyBatch({ baseOffset: end - 1, timestampMs, leaderEpoch }))
@@ -133,7 +136,7 @@ function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
     // coordinator.
     const marker = {
       ...producer,
-      commit: committing.includes(producer.producerId),
+      commit: producerIdsToCommit.includes(producer.producerId),
       coordinatorEpoch: 0,
     }
     batches.push(buildEndTransactionMarker(marker, { baseOffset, timestampMs, leaderEpoch }))
