@@ -134,6 +134,8 @@ export class RecordFilter {
     // values of its key removed too.
     const isInOffsetMap = offsetEndOf(header) <= offsetMapEnd
     const dropsTombstones = isInOffsetMap && this.#isPastDeleteHorizon(header)
+    // `latestOffsets` is a bitmap of the offsets that are the newest for their key. Where it covers
+    // the batch, it replaces the slower lookup by key.
     const isInBitmap =
       isInOffsetMap && offsetMap.latestOffsets.covers(header.baseOffset, offsetEndOf(header))
     if (isInBitmap && !offsetMap.latestOffsets.hasAny(header.baseOffset, offsetEndOf(header)))

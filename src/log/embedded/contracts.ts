@@ -100,15 +100,15 @@ export interface Log extends AsyncDisposable {
    */
   roll(): void
   /**
-   * Applies `retentionMs` and `retentionBytes` now, and returns the number of deleted segments.
-   * Also runs automatically every `retentionCheckMs`.
+   * Runs retention now: deletes the old segments that exceed `retentionMs` or `retentionBytes`, and
+   * returns their number. Retention also runs automatically every `retentionCheckMs`.
    */
   retain(): Promise<number>
   /**
-   * Stores the program's state, so that the next start replays only later records. First flushes
-   * the log up to the snapshot's offset, so that a snapshot is never ahead of its log. The data is
-   * copied synchronously. The log keeps the two snapshots with the highest offsets, and the oldest
-   * one that covers its removed records.
+   * Stores a snapshot (`StateAt`: the program's serialized state as of an offset), so that the next
+   * start replays only later records. First flushes the log up to the snapshot's offset, so that a
+   * snapshot is never ahead of its log. The data is copied synchronously. The log keeps the two
+   * snapshots with the highest offsets, and the oldest one that covers its removed records.
    *
    * The offset is the one after the last record that the state includes. That is not {@link end}
    * while commits are in flight. `openStateMachine` keeps track of it for you.
@@ -148,9 +148,9 @@ export interface Recovery {
   /** Bytes whose checksums were verified: those after the last flush that was recorded on disk. */
   readonly verifiedBytes: number
   /**
-   * What recovery truncated at the end of the log, with the reason; null if nothing. The truncated
-   * part lay above the checkpointed recovery point. It includes records that were reported durable
-   * only if their bytes were corrupted afterwards.
+   * The invalid tail that recovery truncated ("cut") from the log, with the reason; null if there
+   * was none. The tail lay above the checkpointed recovery point. It includes records that were
+   * reported durable only if their bytes were corrupted afterwards.
    */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes, corruption, and work that a crash had interrupted. */
@@ -193,8 +193,8 @@ export interface IterateOptions extends ReadOptions {
   /** Stop before this offset. Default: the end of the log at the time of the call. */
   readonly offsetEnd?: number
   /**
-   * Called for unreadable records, which are then skipped. Without it the iteration throws LogError
-   * CORRUPT.
+   * Called for each range of corrupt ("damaged") records, which is then skipped. Without it the
+   * iteration throws LogError CORRUPT.
    */
   readonly onDamage?: (range: DamagedRange) => void
 }

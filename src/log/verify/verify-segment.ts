@@ -21,10 +21,10 @@ import { decodeAbortedTxns } from '../segments/txn-index.ts'
 /** One result of verifying a log dir. */
 export interface Finding {
   /**
-   * - `damage`: records or an essential file are damaged.
-   * - `derived`: an index, snapshot or checkpoint is wrong. The node rebuilds it or does without
-   *   it; no record is lost.
-   * - `note`: nothing is wrong, or only data that may never have been flushed.
+   * - `damage`: records or an essential file are corrupt.
+   * - `derived`: a file that is derived from the records (an index, snapshot or checkpoint) is
+   *   wrong. The node rebuilds it or does without it; no record is lost.
+   * - `note`: informational. Nothing is wrong, or only data that may never have been flushed.
    */
   readonly severity: 'damage' | 'derived' | 'note'
   /** Path of the file or directory. */

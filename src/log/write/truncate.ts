@@ -121,6 +121,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   // that get those offsets next.
   if (recoveryPoint > logEnd)
     throw log.ends.failAssertion(`cut below the recovery point ${recoveryPoint}`)
+  // Capture the log end offset that the fsyncs below will make durable.
   const flushTarget = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
   await runReadsAsync(reloadProducers(log, logEnd))

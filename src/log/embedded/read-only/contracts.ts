@@ -23,8 +23,8 @@ export interface ReadOnlyMachineOptions<State extends object, Change, Result>
  * If the writer truncates the end of the log below records that this reader has seen, every later
  * call rejects with LogError OUT_OF_RANGE: open it again. The truncation goes undetected only if,
  * since the last call, the writer has also deleted that segment by advancing the log start. Other
- * errors are CORRUPT, FAILED (the disk) and CLOSED. There is no `onDamage`: a corrupt batch also
- * makes the later records of its segment unreadable.
+ * errors are CORRUPT, FAILED (the disk) and CLOSED. There is no `onDamage` option to skip corrupt
+ * records: a corrupt batch also makes the later records of its segment unreadable.
  *
  * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment
  * is corrupt. After a power cut, commits may be only in the commit journal, the log's write-ahead
@@ -56,8 +56,8 @@ export interface ReadOnlyLog extends AsyncDisposable {
     options?: ReadOptions & { readonly signal?: AbortSignal },
   ): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * The newest uncorrupted snapshot whose offset lies between `start` and `end`; null if there is
-   * none and the log starts at offset 0.
+   * The newest uncorrupted snapshot (`StateAt`: serialized state as of an offset) whose offset lies
+   * between `start` and `end`; null if there is none and the log starts at offset 0.
    */
   loadSnapshot(): Promise<StateAt | null>
   /** Ends all `tail` iterators. */
