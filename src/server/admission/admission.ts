@@ -32,8 +32,8 @@ export type TrafficClass = 'cluster' | 'replication' | 'light' | 'medium' | 'tai
  * The kind of sender of a request.
  *
  * - `node`: claims to be a broker or controller, and has the CLUSTER_ACTION permission if there is
- * an authorizer.   Without an authorizer any client can make that claim. A `node` is exempt from
- * quotas, as in   Kafka, but is scheduled like a client.
+ *   an authorizer. Without an authorizer any client can make that claim. A `node` is exempt from
+ *   quotas, as in Kafka, but is scheduled like a client.
  * - `follower`: a node that also sends its current broker epoch, which is never disclosed to
  *   clients.
  */

@@ -290,6 +290,7 @@ export class Listener {
   #serve(connection: Connection, principal: string | null, acceptedMs?: number): void {
     const { sasl } = this.#options.security
     const { limits, io, admission, buffers } = this.#options
+    // A session's `proof` is its authentication method.
     const anonymous = anonymousSession(this.name, connection.remoteHost)
     const client = new ClientConnection({
       connection,
@@ -324,6 +325,8 @@ export class Listener {
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
+    // A Produce has timed out while the leader lease is expired. The disconnect makes the client
+    // refresh its metadata.
     if (problem instanceof LeadershipUnconfirmedError)
       return this.#log.log('info', 'connection.leader_in_doubt', message, { listener: this.name })
     // An UnwritableError means that the broker failed to encode its own message.
@@ -406,7 +409,10 @@ export class Listener {
   }
 }
 
-/** Returns the client's stall after one more sweep, or null if it holds little contended memory. */
+/**
+ * Returns the client's stall after one more sweep, or null if the memory that it holds and others
+ * wait for is no more than a small request may use without a reservation.
+ */
 function updateStall(
   { contendedBytesHeldByClient, transferredBytes }: ClientConnection,
   before: Stall | null,

@@ -38,7 +38,8 @@ export const consumerStrategy: FetchStrategy = {
       leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, target) : leaderOrError
     if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
     // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
-    // (KIP-207). If so, the fetch waits for this recovery and reads the partition again.
+    // (KIP-207). If so, the fetch waits for the high watermark to catch up (its "recovery"), and
+    // then reads the partition again.
     read.recovery = fetch.hasWaited ? null : partitionOrError.awaitRecovery(fetch.broker.io.clock)
     if (read.recovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
     try {

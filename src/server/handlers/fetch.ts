@@ -25,6 +25,7 @@ export const fetch = defineHandler(FetchApi, {
   longPollMaxWaitMs: ({ maxWaitMs }) => maxWaitMs,
   estimateResponseElements: skipMemoryReservation,
   authorize(request, authContext) {
+    // `access.has` and `access.may` both check an ACL. Only `may` writes to the audit log.
     const { access, apiVersion, serve } = authContext
     if (fetchingReplica(request, apiVersion) === null) {
       // The backup archiver, which copies logs to the backup storage, needs no topic ACLs. Nor does

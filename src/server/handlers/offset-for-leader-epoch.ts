@@ -23,6 +23,7 @@ type PartitionResponse = Draft<
 >['topics'][number]['partitions'][number]
 
 export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
+  // Identical concurrent requests may be answered with one shared response.
   sharesResponses: true,
   authorize: authorizeEachTopic((authContext) =>
     authContext.access.has('CLUSTER_ACTION', 'CLUSTER')

@@ -15,6 +15,10 @@ import type { GroupPosition } from './positions.ts'
  */
 type PositionGauge = (position: GroupPosition) => number | null
 
+/**
+ * @param limiters the cardinality limiters, which select the groups to report if there are too many
+ * @param lagMeter computes the lag from the high watermarks, which it polls
+ */
 export function registerGroupMetrics(
   broker: Broker,
   limiters: GroupLimiters,
