@@ -8,8 +8,8 @@
  * - `REFUSED`: the cluster has rejected the request for another reason.
  * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. A job has failed and will be retried, or has
  *   become a dead letter, respectively.
- * - `HELD_UP`: only for `onError`. On Apache Kafka, one long job blocks the delivery of later jobs
- *   (head-of-line blocking by `share.partition.max.record.locks`).
+ * - `HELD_UP`: head-of-line blocking; only for `onError`. On Apache Kafka, one long job holds up
+ *   the delivery of later jobs, because of `share.partition.max.record.locks`.
  * - `TIMED_OUT`, `LOCK_LOST`: the abort reasons of a job's signal, as is `CLOSED`.
  */
 export type QueueErrorCode =

@@ -119,7 +119,7 @@ export class JobQueue<T> implements Queue<T> {
 
   async add(value: T, options?: AddOptions): Promise<string> {
     const action = `add a job to queue '${this.name}'`
-    if (!this.#acceptsCalls) throw closed(action)
+    if (!this.#acceptsCalls) throw closedError(action)
     if (options !== undefined) checkOptions(action, options, ADD_OPTIONS)
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
@@ -141,10 +141,11 @@ export class JobQueue<T> implements Queue<T> {
 
   work(handler: Handler<T>, options: WorkOptions = {}): void {
     const action = `work on queue '${this.name}'`
-    if (this.#isClosing) throw closed(action)
+    if (this.#isClosing) throw closedError(action)
     if (typeof handler !== 'function')
       throw invalidArgumentError(`Cannot ${action}: wanted a function`)
     checkOptions(action, options, WORK_OPTIONS)
+    // `pauseMs` is the initial retry backoff of a failed job. It is unrelated to `pause()`.
     const { concurrency = 1, attempts = 10, pauseMs = 1_000, timeoutMs = 300_000 } = options
     const queue = this.#options
     const rateLimit = options.rateLimit && { ...options.rateLimit }
@@ -179,13 +180,14 @@ export class JobQueue<T> implements Queue<T> {
 
   async counts(): Promise<JobCounts> {
     const status = await this.#call('count the jobs of', () => this.#admin.status())
+    // `status()` has thrown if a count was unavailable, so none is null here.
     const count = (key: keyof JobCounts) => present(status[key], 'A missing count was thrown')
     return { waiting: count('waiting'), delayed: count('delayed'), dead: count('dead') }
   }
 
   async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {
     const action = `list the jobs of queue '${this.name}'`
-    if (!this.#acceptsCalls) throw closed(action)
+    if (!this.#acceptsCalls) throw closedError(action)
     checkArgument(action, 'state', state, JOB_STATE)
     try {
       for await (const { job } of this.#admin.jobs(state)) {
@@ -219,7 +221,7 @@ export class JobQueue<T> implements Queue<T> {
 
   async *deadLetters(): AsyncGenerator<DeadLetter<T>> {
     const action = `read the dead letters of queue '${this.name}'`
-    if (!this.#acceptsCalls) throw closed(action)
+    if (!this.#acceptsCalls) throw closedError(action)
     try {
       for await (const letter of readDeadLetters(this.#store.client, this.#store.layout)) {
         const { job, error, stack, timestampMs } = letter
@@ -276,16 +278,20 @@ export class JobQueue<T> implements Queue<T> {
   }
 
   /**
-   * Adds a job with a caller-chosen id. Its "claim" reserves that id for the deduplication window,
-   * and is recorded in the shared state only after the job is stored. Otherwise, if storing failed,
-   * the caller's retry would be dropped as a duplicate of a job that does not exist.
+   * Adds a job with a caller-chosen id, which is its deduplication key. The key and its time window
+   * (the job's `claim`) are recorded in the shared state only after the job is stored. Otherwise,
+   * if storing failed, the caller's retry would be dropped as a duplicate of a job that does not
+   * exist.
    */
   async #addDeduplicated(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
     const { entropy, clock } = this.#store.client.io
-    const claimed = { ...job, claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
+    const jobWithDedupKey = {
+      ...job,
+      claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs),
+    }
     await this.#sharedState.prepareDeduplication()
-    await this.#store.add(claimed, signal)
-    await this.#sharedState.recordDedupClaim(claimed)
+    await this.#store.add(jobWithDedupKey, signal)
+    await this.#sharedState.recordDedupClaim(jobWithDedupKey)
   }
 
   #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
@@ -307,7 +313,7 @@ export class JobQueue<T> implements Queue<T> {
   /** @param verb for error messages: "Cannot <verb> queue 'NAME'" */
   async #call<R>(verb: string, work: (action: string) => Promise<R>): Promise<R> {
     const action = `${verb} queue '${this.name}'`
-    if (!this.#acceptsCalls) throw closed(action)
+    if (!this.#acceptsCalls) throw closedError(action)
     try {
       return await this.#track(work(action))
     } catch (error) {
@@ -349,7 +355,7 @@ export class JobQueue<T> implements Queue<T> {
   }
 }
 
-function closed(action: string): QueueError {
+function closedError(action: string): QueueError {
   return new QueueError('CLOSED', `Cannot ${action}: it is closed`)
 }
 

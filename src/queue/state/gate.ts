@@ -1,16 +1,16 @@
 /**
  * Decides whether a worker may start a job (`run`), must drop it because it is cancelled or a
- * duplicate (`drop`), or must requeue it because the queue is paused (`return`).
+ * duplicate (`drop`), or must return it to the queue because the queue is paused (`return`).
  *
- * The check is a commit to the queue's "shared state", a replicated state machine on a topic
- * (machine.ts). It is always needed for a job with a "claim", which is a deduplication key with a
- * time window. Other jobs skip it, unless the queue was ever paused or a job cancelled.
+ * To check a job, the worker commits a command to the queue's shared state, a replicated state
+ * machine on a topic (machine.ts). The check is always needed for a job with a deduplication key
+ * (`job.claim`). Other jobs skip it, unless the queue was ever paused or a job cancelled.
  *
- * The first `pause` or `cancel` sets the flag `asksForAll`, which makes workers check every job. It
- * then waits until each member of the share group has "enrolled": recorded in the state that it has
- * seen the flag. A member that joins later reads the state before its first job. A member without a
- * recent heartbeat may have been removed from the group, and then nobody waits for it, so it reads
- * the state before each job.
+ * The first call of `pause` or `cancel` sets a flag that makes workers check all jobs (stored as
+ * `asksForAll`). The call then waits until each member of the share group has registered in the
+ * state, which acknowledges the flag. A member that joins later reads the state before its first
+ * job. A member without a recent heartbeat may have been removed from the group, and then nobody
+ * waits for it, so it reads the state before each job.
  */
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
@@ -93,6 +93,7 @@ export class AdmissionGate {
     this.#wakeup = new Wakeup(client.io.clock)
     this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
+      // The `take` command requests permission to start the jobs, and returns a verdict for each.
       return shared.commitIfOpen('take', { jobs, ends: this.#listDeliveredEnds(), nowMs })
     })
   }
@@ -104,11 +105,12 @@ export class AdmissionGate {
   /** Call it for each share group member that the worker creates. */
   readonly addMember = (topic: string, member: Membership): void => {
     this.#members.set(topic, member)
-    if (this.#unenrolledMemberIds().length > 0) this.#wakeup.wake()
+    if (this.#unregisteredMemberIds().length > 0) this.#wakeup.wake()
   }
 
   /**
-   * Refreshes the state periodically and enrols the members, until the queue closes. Never rejects.
+   * Refreshes the state periodically and registers the members in it, until the queue closes. Never
+   * rejects.
    */
   async run(): Promise<void> {
     const { stopping } = this.#context
@@ -124,7 +126,7 @@ export class AdmissionGate {
       const round = Math.floor(client.nowMs() / intervalMs)
       try {
         if (round !== refreshedRound) await this.#refresh(round)
-        await this.#enrol()
+        await this.#registerMembers()
       } catch (error) {
         // Only report the error: the next refresh is the retry. The worker's other loops report
         // outages.
@@ -187,7 +189,8 @@ export class AdmissionGate {
     if (this.#mustRefresh(position) || (mustLoadState && !this.#isAccessDenied))
       await this.#refreshFromAllBrokers()
     const state = this.#shared.current
-    if (state === null && this.#isAccessDenied && job.claim?.key === job.id) this.#reportDenied(job)
+    if (state === null && this.#isAccessDenied && job.claim?.key === job.id)
+      this.#reportSkippedDeduplication(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
     const { index, outcome } = this.#admissionBatcher.add(toJobRef(job))
@@ -208,6 +211,7 @@ export class AdmissionGate {
     if (this.#isAccessDenied || this.#shared.current?.asksForAll) return false
     const member = this.#members.get(topic)
     if (member === undefined || this.#heartbeatAgeMs(member) > MEMBERSHIP_LEASE_MS) return true
+    // Refresh once after the member has joined, or has reconnected to its coordinator.
     return (member.connectedMs ?? Infinity) > (this.#refreshedFromAllBrokersAtMs ?? -Infinity)
   }
 
@@ -262,7 +266,8 @@ export class AdmissionGate {
     // The state machine was unloaded, because it failed or its topic was deleted. Force a refresh,
     // which finds out which.
     if (state === null) this.#refreshedFromAllBrokersAtMs = null
-    if (this.#unenrolledMemberIds().length > 0) this.#wakeup.wake()
+    if (this.#unregisteredMemberIds().length > 0) this.#wakeup.wake()
+    // `overflowCount` counts the deduplication keys that were evicted because of the size limit.
     this.#reportEvictedKeys(state?.overflowCount ?? null)
     if (this.#isPaused === (state?.isPaused ?? false)) return
     this.#isPaused = !this.#isPaused
@@ -270,15 +275,16 @@ export class AdmissionGate {
     this.#onPausedOrResumed()
   }
 
-  #unenrolledMemberIds(): string[] {
+  #unregisteredMemberIds(): string[] {
     const state = this.#shared.current
     if (!state?.asksForAll) return []
     const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
     return ids.filter((id) => !state.members.has(id))
   }
 
-  async #enrol(): Promise<void> {
-    const members = this.#unenrolledMemberIds()
+  /** Commits the `enrol` command, which records that these members now check all jobs. */
+  async #registerMembers(): Promise<void> {
+    const members = this.#unregisteredMemberIds()
     if (members.length === 0) return
     await this.#shared.commitIfOpen('enrol', { members, ends: this.#listDeliveredEnds() })
   }
@@ -300,15 +306,19 @@ export class AdmissionGate {
     ])
   }
 
-  #reportDenied({ id: jobId }: JobRecord): void {
+  #reportSkippedDeduplication({ id: jobId }: JobRecord): void {
     const { name, state } = this.#shared.layout
     const message = `Job ${jobId} of queue '${name}' runs although it may be a duplicate: this worker needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     this.#context.report(new QueueError('NOT_ALLOWED', message, { jobId }))
   }
 
-  #reportEvictedKeys(count: number | null): void {
-    const hasGrown = count !== null && count > (this.#evictedKeyCount ?? count)
-    this.#evictedKeyCount = count
+  /**
+   * Reports that deduplication keys were evicted before they expired. The message calls these keys
+   * "own ids", because the application chooses them as job ids.
+   */
+  #reportEvictedKeys(evictedCount: number | null): void {
+    const hasGrown = evictedCount !== null && evictedCount > (this.#evictedKeyCount ?? evictedCount)
+    this.#evictedKeyCount = evictedCount
     if (!hasGrown) return
     const message = `Queue '${this.#shared.layout.name}' has over ${DEDUP_KEYS_MAX} own ids, and forgets the oldest early. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))

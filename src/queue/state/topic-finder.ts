@@ -11,7 +11,10 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { Batcher } from './batcher.ts'
 
-/** `hidden`: TOPIC_AUTHORIZATION_FAILED, which a broker returns whether or not the topic exists. */
+/**
+ * `hidden` means that ACLs hide the topic: a broker returns TOPIC_AUTHORIZATION_FAILED whether or
+ * not the topic exists.
+ */
 export type TopicPresence = { readonly topicId: Uuid } | 'absent' | 'hidden'
 
 /** How long to wait for the other brokers after the first has reported the topic as absent. */

@@ -78,7 +78,7 @@ export async function findBacklogs(
   const group = groupOf(layout, state)
   const { topicId } = await client.topic(group.group)
   const partitions = await partitionsOf(client, [group.group], null)
-  const earlierEnds =
+  const endsBeforeLagRead =
     state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
   const offsets = await offsetsOf(client, group)
   const ends = await logEnds(client, partitions, 'read_committed')
@@ -87,15 +87,17 @@ export async function findBacklogs(
     const { start = 0, end = 0 } = ends.get(name) ?? {}
     const committed = offsets.find((it) => partitionName(it) === name)
     const acquiredEnd =
-      committed === undefined ? start : estimateAcquiredEnd(committed, earlierEnds?.get(name)?.end)
+      committed === undefined
+        ? start
+        : estimateAcquiredEnd(committed, endsBeforeLagRead?.get(name)?.end)
     const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
     const isEstimate = committed !== undefined && acquiredEnd > committed.offset
-    const finished =
+    const finishedEnd =
       isExact && isEstimate ? await fetchFinishedEndOffset(client, group.group, partition) : 0
     return {
       ...partition,
       start,
-      from: Math.max(start, acquiredEnd, finished),
+      from: Math.max(start, acquiredEnd, finishedEnd),
       to: end,
       partitionLabel,
     }

@@ -19,7 +19,10 @@ export interface JobRecord {
   readonly interruptions: number
   /** The wall time before which it must not run; 0 for none. */
   readonly dueMs: number
-  /** The job's deduplication key and time window. Null unless the job is deduplicated. */
+  /**
+   * The deduplication key that the job claims for a time window (not a worker's lease on the job).
+   * Null unless the job is deduplicated.
+   */
   readonly claim: DedupClaim | null
 }
 

@@ -93,6 +93,7 @@ export class JobStore {
     if (remainingMs <= 0)
       return this.#dueWriter.write(encodeJob({ ...job, dueMs: 0 }), headroomBytes, signal)
     const record = withWaitHeader(encodeJob(job), remainingMs)
+    // Each partition of the topic of delayed jobs is one level of a timing wheel (delay-levels.ts).
     const partition = levelFor(remainingMs)
     return this.#delayedWriter.write({ ...record, partition, timestampMs }, headroomBytes, signal)
   }

@@ -101,6 +101,7 @@ export class TopicWriter {
       bySignal: new Map(),
     }
     this.#allSettled = this.#allSettled.then(async () => {
+      // Collect the remaining records of this event loop iteration.
       await nextTurn(this.#client.io.clock)
       this.#unsentWrite = null
       await this.#sendWithRetries(pending.records).then(pending.resolve, pending.reject)
@@ -147,6 +148,7 @@ export class TopicWriter {
       batchBytes: BATCH_BYTES,
       // An auto-created topic would have the default retention, which deletes waiting jobs.
       mayCreateTopic: false,
+      // Fail with UNKNOWN_PRODUCER_ID if a refresh finds that the topic was deleted and recreated.
       endsWithTopic: true,
     })
   }
