@@ -53,9 +53,9 @@ export class ReplicaDirectories {
   }
 
   /**
-   * Reports that the replica's log has lost records, by assigning it to SHORT, a reserved directory
-   * id that no broker has. The controller does not elect the replica until its real log dir is
-   * reported again.
+   * Reports that the replica's log has lost records, by assigning it to `SHORT`, the reserved
+   * directory id for a log with missing records. No broker has that id, so the controller does not
+   * elect the replica until its real log dir is reported again.
    */
   reportMissingRecords(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return

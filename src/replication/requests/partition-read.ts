@@ -13,7 +13,10 @@ type ReadOptionKeys =
   | 'buffers'
   | 'cache'
 
-/** The parameters for reading one partition. */
+/**
+ * The parameters for reading one partition. With `neededNowBytes`, the fetcher needs only that many
+ * bytes, and the rest of `maxBytes` is read-ahead for the cache.
+ */
 export interface FetchSpec extends Pick<CachedReadOptions, ReadOptionKeys> {
   readonly offset: number
   readonly readCommitted: boolean

@@ -1,6 +1,6 @@
 /**
- * Decides whether an elected replica that may have lost records leads, or which other replica
- * should. Pure.
+ * The rules for vetting a new leader: an elected replica that may have lost records compares its
+ * log with those of its peers, to decide whether it leads or which other replica should. Pure.
  *
  * The controller elects from the ISR without seeing any log. Its choice is correct unless a disk
  * has lost data. So a peer's log is preferred only if it cannot lack a committed record that the
@@ -36,7 +36,7 @@ export interface LogComparisonInput {
   /** The highest end offset that the partition is known to have reached. */
   readonly highestKnownEnd: number
   /**
-   * The leader epoch in which this replica was first elected since it became suspected of a loss.
+   * The leader epoch of this replica's first election after it may have lost records.
    */
   readonly firstElectedEpoch: number
   readonly replicaCount: number
