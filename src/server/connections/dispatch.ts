@@ -197,9 +197,9 @@ class RequestExecution<Services extends NodeServices> {
     const respond = () =>
       memory.isConnectionClosed ? null : this.#buildOrReuseResponse(sequence, sizeBytes, reader)
     try {
-      const granted = memory.reserveForListResponse(sizeBytes)
-      if (granted === null && !this.#isLarge) return await respond()
-      await granted
+      const pendingReservation = memory.reserveForListResponse(sizeBytes)
+      if (pendingReservation === null && !this.#isLarge) return await respond()
+      await pendingReservation
       this.#moveToHeavyClass()
       return await this.#yielder.runInLaterTurn(respond)
     } finally {
@@ -237,8 +237,9 @@ class RequestExecution<Services extends NodeServices> {
   }
 
   /**
-   * Moves the request to the event loop scheduler of the `heavy` traffic class. Even if the request
-   * is small, building its large response must not delay clients with cheap requests.
+   * Moves the request to the event loop scheduler for expensive requests (the `heavy` traffic
+   * class). Even if the request is small, building its large response must not delay clients with
+   * cheap requests.
    */
   #moveToHeavyClass(): void {
     const scheduler = this.#dependencies.admission.scheduler.heavy

@@ -20,7 +20,7 @@ const BULK_READ_FRAME_BYTES_MAX = 64 * 1024
  * Limits for unauthenticated clients: the bytes that may be allocated ahead of what was received,
  * and the number of queued frames.
  */
-const UNAUTHENTICATED_SPARE_BYTES_MAX = 32 * 1024
+const UNAUTHENTICATED_PREALLOCATED_BYTES_MAX = 32 * 1024
 const UNAUTHENTICATED_FRAMES_MAX = 16
 
 export interface StreamOptions {
@@ -74,7 +74,8 @@ export class RequestStream {
    */
   setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
-    this.reader.spareBytesMax = sizeBytesMax === null ? Infinity : UNAUTHENTICATED_SPARE_BYTES_MAX
+    this.reader.spareBytesMax =
+      sizeBytesMax === null ? Infinity : UNAUTHENTICATED_PREALLOCATED_BYTES_MAX
   }
 
   /**

@@ -96,6 +96,7 @@ async function deleteOnLeader(
   })
   if (isInternalTopic(name))
     return refuse(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
+  // A newly elected leader first gets a short time to recover its high watermark.
   const partitionOrError = await findLeaderAfterRecovery(
     broker,
     { name },
