@@ -179,6 +179,8 @@ export class LogEnds {
   /**
    * Reports a failed assertion about this log: takes its log dir offline, and returns the error to
    * throw.
+   *
+   * @param action the invalid operation; the message begins with "Cannot <action>"
    */
   failAssertion(action: string): Error {
     return this.#health.failAssertion(

@@ -152,7 +152,7 @@ export interface ActiveProducer {
   readonly currentTxnStartOffset: number
 }
 
-/** What opening a log found and did. */
+/** The result of log recovery, which runs when a log is opened. */
 export interface RecoveryOutcome {
   /** Bytes whose checksums were verified: all that lay above the recovery point. */
   readonly verifiedBytes: number

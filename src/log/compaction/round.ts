@@ -43,8 +43,8 @@ export interface RoundResult {
 }
 
 /**
- * Rejects with RecordsError or LogError. CLOSED means that the log has changed during the round.
- * The segments that were swapped until then stay compacted.
+ * Rejects with RecordsError or LogError. The error code CLOSED means that the log has changed
+ * during the round. The segments that were swapped until then stay compacted.
  */
 export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
   return log.env.health.withErrorHandling(() => {

@@ -45,21 +45,22 @@ export class IndexCheck {
   problems(isSealed: boolean): IndexProblems {
     const unmatched = this.#pendingEntry ?? this.#offsetEntries[this.#offsetsMatched]
     if (unmatched !== undefined) this.#addProblem('offsetIndex', describeMismatch(unmatched))
-    const time = this.#timeEntries[this.#timesMatched]
-    if (time !== undefined) {
-      const { timestampMs, offset } = time
+    // Each time index entry must match a batch that raised the segment's max timestamp.
+    const unmatchedTimeEntry = this.#timeEntries[this.#timesMatched]
+    if (unmatchedTimeEntry !== undefined) {
+      const { timestampMs, offset } = unmatchedTimeEntry
       this.#addProblem(
         'timeIndex',
         `no batch that ends at ${offset} has the time ${timestampMs} first`,
       )
     }
-    const lastMs = this.#timeEntries.at(-1)?.timestampMs ?? -1
+    const lastIndexedMs = this.#timeEntries.at(-1)?.timestampMs ?? -1
     // Tolerate a missing entry for timestamp 0: as the index's only entry it may be all zero bytes,
     // which is read as an empty index.
-    if (isSealed && Math.max(lastMs, 0) < this.#maxTimestampMs) {
+    if (isSealed && Math.max(lastIndexedMs, 0) < this.#maxTimestampMs) {
       this.#addProblem(
         'timeIndex',
-        `its times end at ${lastMs}, those of the log at ${this.#maxTimestampMs}`,
+        `its times end at ${lastIndexedMs}, those of the log at ${this.#maxTimestampMs}`,
       )
     }
     return this.#problems

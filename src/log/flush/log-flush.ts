@@ -197,6 +197,7 @@ async function runFullFlush(log: LogState): Promise<void> {
   log.ends.advanceRecoveryPoint(logEnd)
   flushState.bytesSinceFullFlush -= bytesSinceFullFlush
   flushState.dirtySinceMs = flushState.bytesSinceFullFlush > 0 ? env.clock.monotonicMs() : null
+  // The KRaft metadata log has no checkpoint entries.
   if (log.isDataLog) env.checkpoints.scheduleWrite('recoveryPoint')
   removeOldSnapshots(log)
 }

@@ -44,9 +44,9 @@ export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | 
  */
 export function createProducerReplayer(log: LogState, highWatermark: number): ReplayBatch {
   const { producers } = log
-  const now = producerExpiryContextOf(log)
+  const expiryContext = producerExpiryContextOf(log)
   return (header, buffer) => {
-    const aborted = producers.replay(header, buffer, now)
+    const aborted = producers.replay(header, buffer, expiryContext)
     if (isControl(header)) producers.onHighWatermark(highWatermark)
     return aborted
   }
@@ -106,9 +106,9 @@ export function* loadSnapshot(
   offsetMax: number,
   producers: Producers = log.producers,
 ): ReadSteps<number> {
-  const now = producerExpiryContextOf(log)
-  const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
-  producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
+  const expiryContext = producerExpiryContextOf(log)
+  const snapshot = log.snapshots.read(offsetMax, expiryContext.monotonicMs)
+  producers.load(snapshot?.producers ?? [], expiryContext, snapshot ?? undefined)
   // Without a snapshot, replay from the first segment, even below the log start offset: the
   // producer state included those batches before it was reloaded.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart

@@ -2,9 +2,9 @@
  * Finds the batch that holds an offset. The index is only a hint: the search checks each entry that
  * it uses against the log, and rebuilds an index that is wrong or too sparse.
  *
- * The functions are generators that yield file reads (disk/read-steps.ts). No truncation may run between
- * two of those reads: hold the log's lock, or use `restartOnTruncation`. `inPageCache` means that
- * the bytes are expected in the page cache, so they may be read on the event loop.
+ * The functions are generators that yield file reads (disk/read-steps.ts). No truncation may run
+ * between two of those reads: hold the log's lock, or use `restartOnTruncation`. `inPageCache`
+ * means that the bytes are expected in the page cache, so they may be read on the event loop.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -38,7 +38,7 @@ export interface BatchLocation {
 /**
  * The first batch that ends after `offset`; null when the segment ends before.
  *
- * @throws DamagedLog if the `.log` file itself is corrupt, and not just its index
+ * @throws CorruptLogError if the `.log` file itself is corrupt, and not just its index
  */
 export function* locateBatch(
   log: LogState,

@@ -11,8 +11,8 @@ const COPY_CHUNK_BYTES = 1024 * 1024
  * Keeps a copy of records that are truncated although no user or retention policy deleted them:
  * those that recovery truncates from a log that may have been restored from a backup, and committed
  * records that a follower has to truncate. They go into a `…-stray` directory (Kafka's suffix for a
- * directory that is no replica of the broker) next to the partition's directory. The node never
- * reads or deletes that directory.
+ * directory that is not one of the broker's replicas) next to the partition's directory. The node
+ * never reads or deletes that directory.
  */
 export class StrayDir {
   readonly #log: LogState
