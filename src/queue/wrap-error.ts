@@ -36,6 +36,7 @@ function isAuthorizationError(error: unknown): boolean {
   return error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
+/** The "option topic" is the existing topic that the queue's `topic` option names. */
 function describeRequiredAcls({ name, delayed, dead }: Layout): string {
   return (
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +

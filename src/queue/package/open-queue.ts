@@ -20,14 +20,14 @@ const WARNING_INTERVAL_MS = 60_000
  *
  * @throws QueueError if the cluster cannot be reached, or its ACLs or settings could lose jobs
  */
-// oxlint-disable-next-line no-explicit-any -- as from `JSON.parse`, so that a handler needs no cast
+// oxlint-disable-next-line no-explicit-any -- like `JSON.parse`, so that a handler needs no cast
 export async function openQueue<T = any>(
   name: string,
   options: QueueOptions<T>,
 ): Promise<Queue<T>> {
   checkOptions('open a queue', options, QUEUE_OPTIONS)
   const client = clientFor(options)
-  const report = callingInMicrotask(options.onError ?? throttledWarnings(client.io.clock))
+  const report = deferToMicrotask(options.onError ?? throttledWarnings(client.io.clock))
   const queue = await keepingAlive(() => JobQueue.open(client, name, { ...options, report }))
   void keepingAlive(() => queue.closed)
   return queue
@@ -66,6 +66,6 @@ function throttledWarnings(clock: Clock): (error: QueueError) => void {
  * Calls `onError` in a microtask. If it throws, that is an uncaught exception, as in any callback,
  * and does not fail a job.
  */
-function callingInMicrotask(onError: (error: QueueError) => void): (error: QueueError) => void {
+function deferToMicrotask(onError: (error: QueueError) => void): (error: QueueError) => void {
   return (error) => queueMicrotask(() => onError(error))
 }

@@ -32,7 +32,8 @@ export interface StoredDeadLetter extends Failure {
 }
 
 /**
- * A broker adds this header to the dead letters that it writes (KIP-1191), after the record's own.
+ * A broker adds this header to the dead letters that it writes (KIP-1191), after the record's
+ * original headers. Its value is the share group's id.
  */
 const GROUP_HEADER = '__dlq.errors.group'
 
@@ -89,8 +90,11 @@ export async function removeDeadLetters(
     const { job, origin, timestampMs } = letter
     if (!shouldRemove(letter)) return store.writeDeadLetter(job, letter, timestampMs)
     if (purpose === 'delete') return
+    // A claim is a deduplication key with a time window. Deduplication needs the same replicated
+    // state machine as the lock, so without the lock the job is requeued without a claim.
     const claim =
       lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
+    // `interruptions` counts the deliveries that a worker never acknowledged, as after a crash.
     await store.requeue({ ...job, attempts: 0, interruptions: 0, claim })
   }
   let count = 0
