@@ -136,8 +136,8 @@ export class AlterPartitionManager {
     const { name } = leader.replica
     const outcome = leader.handleIsrResponse(proposal, result)
     const fields = { partition: name, epoch: proposal.leaderEpoch, isr: proposal.isr.join(',') }
-    // A handover proposes an ISR without the leader. The controller reports its success as
-    // NEW_LEADER_ELECTED.
+    // A handover (leadership transfer) proposes an ISR without the leader. The controller reports
+    // its success as NEW_LEADER_ELECTED.
     const isHandedOver =
       proposal.kind === 'handover' && result.errorCode === errorCodes.NEW_LEADER_ELECTED
     if (outcome === 'committed' || isHandedOver) {

@@ -174,7 +174,7 @@ export class Leader {
     return 0
   }
 
-  /** See {@link LeaderState.recordReread}. */
+  /** Records that a follower's delayed fetch reads the log again, just before it is answered. */
   recordReread(fetch: FollowerFetch): void {
     this.state.recordReread(fetch, this.env.clock.monotonicMs())
   }
@@ -241,7 +241,8 @@ export class Leader {
    */
   onDiskFull(): void {
     const { env, state } = this
-    // The broker's settings may restrict leaders to Kafka's own ISR rules, which have no handover.
+    // If the broker's settings disable fast failure detection of followers, leaders follow only
+    // Apache Kafka's ISR rules, which have no handover.
     if (!env.detector.timing.watchesFollowers) return
     const nowMs = env.clock.monotonicMs()
     if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))

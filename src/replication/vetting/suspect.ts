@@ -1,8 +1,9 @@
 /**
- * The state of a suspect: a replica that may have lost records. When a suspect is elected, it
- * probes the other replicas for their log ends, and then decides whether to lead, to hand the
- * leadership over, or to withdraw (tell the controller not to elect it). This check is called
- * vetting. No I/O.
+ * The state of a replica that may have lost records (a "suspect"). When it is elected leader, it
+ * first compares its log with those of the other replicas ("vetting"), much like the unclean
+ * recovery of KIP-966. It probes them for their log ends, and then decides whether to lead, to
+ * transfer the leadership to a replica with a better log, or to withdraw (tell the controller not
+ * to elect it). No I/O.
  */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
@@ -17,7 +18,7 @@ const LOG_RECOVERY_WAIT_MS_MAX = 60_000
  */
 const ELECTION_RETRY_MS = 30_000
 
-/** What an elected suspect does next. */
+/** What the replica does next, after it was elected leader. */
 export type VettingDecision =
   | { readonly kind: 'lead' }
   | { readonly kind: 'probe' }
@@ -56,8 +57,8 @@ interface RecordedProbeResult {
 export class SuspectReplica {
   readonly #nodeId: number
   /**
-   * An offset that the partition is known to have reached. Infinity if it is only known to have had
-   * more records than this log has.
+   * The highest end offset that the partition is known to have reached. Infinity if the end offset
+   * before the loss is unknown, so that every log counts as incomplete.
    */
   highestKnownEnd = 0
   /** True if records may be missing although no checkpoint shows it, as after a power failure. */
@@ -185,8 +186,8 @@ export class SuspectReplica {
     { cluster, controllerFoundMs, responseTimeoutMs }: VettingInput,
   ): number {
     if (cluster.isActive(nodeId)) {
-      const isOpening = this.#probeResults.get(nodeId)?.result === 'opening'
-      return this.#electedMs + (isOpening ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
+      const isPeerRecoveringLog = this.#probeResults.get(nodeId)?.result === 'opening'
+      return this.#electedMs + (isPeerRecoveringLog ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
     }
     if (this.#isForcedElection) return -Infinity
     // A fenced broker that registered after this one may still be starting up, and be unfenced
