@@ -17,8 +17,8 @@ import type { Broker } from './services.ts'
 import { downgradeTransactionAbortable } from './error-downgrades.ts'
 
 /**
- * From this version on, the leader adds the partition to the transaction itself (transaction
- * version 2, TV2).
+ * From this version of Produce on, the leader adds the partition to the transaction itself
+ * (transaction version 2, TV2).
  */
 const ADDS_PARTITIONS_SINCE = 12
 
@@ -66,6 +66,7 @@ export async function verifyProduce(
     producer,
     partitions: [...partitions],
     addsPartitions,
+    // Ask the coordinator again while the producer's previous transaction is still completing.
     retries: addsPartitions,
   }
   return broker.transactionVerifier.verify(transactionalWrite, (verification) =>

@@ -66,8 +66,8 @@ export function estimateDescribedGroups({ groups }: Broker, groupIds: readonly s
 export function estimateCommittedOffsets({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) => {
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
-    // A shard is the state of one `__consumer_offsets` partition. It counts as empty here unless
-    // this broker is sure to be its coordinator.
+    // A shard is the coordinator's state for one `__consumer_offsets` partition. The lookup returns
+    // null if this broker does not lead that partition, or cannot confirm that it still does.
     const topics = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)
     return sumOf(topics?.values() ?? [], ({ size }) => 1 + size)
   })

@@ -303,9 +303,11 @@ export class ClientConnection implements ResponseOwner {
 
   #mayPipeline(last: InFlightRequest, apiKey: number): boolean {
     if (this.#inFlight.length >= IN_FLIGHT_MAX) return false
-    // The handlers of append requests (Produce and RestoreAppend) enforce request order themselves
-    // (`in-flight-request.ts`). During authentication, the first bytes of a raw SASL token may
-    // happen to equal the API key of an append.
+    // A request may start once all earlier ones are applied: they have taken effect, though their
+    // responses may still wait for an fsync or for replication. An append (Produce or
+    // RestoreAppend) may start behind another append even before that, because their handlers
+    // enforce request order themselves (`in-flight-request.ts`). That must not happen during
+    // authentication, when the first bytes of a raw SASL token may equal the API key of an append.
     return (
       last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isAuthenticating)
     )
@@ -344,6 +346,7 @@ export class ClientConnection implements ResponseOwner {
     const isPipelining = this.#inFlight.length > 0 || this.stream.frames.length > 1
     if (this.#wasLastRequestHeavy || isPipelining || this.stream.isReceivingLargeFrame)
       return 'heavy'
+    // Small fetches with small responses, as from a consumer that reads the tail of the log.
     if (this.#wasLastRequestFetch) return 'tailing'
     return (this.stream.frames[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
       ? 'medium'

@@ -29,7 +29,7 @@ type ActAsUser = Decoded<typeof ActAsUserRequest>
 export interface ImpersonationOptions {
   readonly authorizer: Authorizer | null
   readonly interBrokerName: string
-  /** The HTTP routes that HttpCall serves. */
+  /** The handler of the HTTP routes that HttpCall serves. A "visitor" is the requesting user. */
   readonly routes?: VisitorHandler
   /**
    * Set for a private port that only this node's web console or backup archiver uses. Such a port
@@ -54,7 +54,8 @@ export function withImpersonation(next: Dispatch, options: ImpersonationOptions)
   return {
     start(frame, origin) {
       if (user !== null) {
-        // As for a request forwarded in an Envelope (KIP-590), a node vouches for the principal.
+        // `proof` says how the principal was authenticated. Here a node vouches for it, as for a
+        // request that is forwarded in an Envelope (KIP-590).
         const session: Session = canTrustCaller
           ? { ...origin.session, ...user, proof: 'envelope' }
           : origin.session
@@ -94,6 +95,7 @@ function mayImpersonate(
  */
 function decodeActAsUser(frame: Buffer): { user: ActAsUser; successResponse: Buffer[] } | null {
   const legacyEncoding = actAsUserInSasl
+  // The carrier is the Kafka API that tunnels the request, here SaslAuthenticate.
   const isLegacy = isRequest(frame, legacyEncoding.carrier)
   const request = isLegacy || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
   if (request?.ok !== true) return null

@@ -23,7 +23,10 @@ import type { GroupPosition } from './positions.ts'
 const RECENTLY_ACTIVE_MS = 3_600_000
 const RANK_WITH_MEMBERS = Number.MAX_SAFE_INTEGER
 
-/** One cardinality limiter for each family of group metrics. */
+/**
+ * One cardinality limiter for each family of group metrics. A limiter ranks its items, and reports
+ * the series of only the highest-ranked ones.
+ */
 export interface GroupLimiters {
   /** For committed offsets and lag. An item is a group's offsets in one topic. */
   readonly offsets: CardinalityLimiter<ConsumedTopic>
