@@ -78,7 +78,7 @@ export class OpenedLog implements Log {
     this.#options = parts.options
     this.#changeWaiters = parts.changeWaiters
     this.#commits = new UnwrittenCommits(parts.partition, {
-      append: (batches) => this.#appendTogether(batches),
+      append: (batches) => this.#appendBufferedBatches(batches),
       failLog: (cause) => this.#failLog(cause),
     })
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
@@ -89,6 +89,7 @@ export class OpenedLog implements Log {
     const internals: LogInternals = {
       io: parts.io,
       partition: parts.partition,
+      // The truncation history, from which a backup learns that records it has read were removed.
       cuts: this.#truncations,
       state: () => (this.#closing !== null ? 'closed' : this.#isTruncating ? 'truncating' : 'open'),
     }
@@ -148,7 +149,7 @@ export class OpenedLog implements Log {
     })
   }
 
-  #appendTogether(batches: readonly Buffer[]): number {
+  #appendBufferedBatches(batches: readonly Buffer[]): number {
     const { logEnd: offset } = this.#partition
     const count = this.#partition.appendLeaderBatches(batches, APPEND_OPTIONS)
     let sizeBytes = 0
@@ -274,12 +275,13 @@ export class OpenedLog implements Log {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
 
+  /** @param state the snapshot: the application's serialized state as of an offset */
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
     if (this.#closing !== null) {
       throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
     }
     const { offset } = state
-    // Copy before the first `await`, because the program may then change its buffer.
+    // Copy before the first `await`, because the application may then change its buffer.
     const bytes = encodeSnapshot(state)
     if (options.truncate === true && this.#isBeyondEnd(offset))
       return this.#restartAt(offset, bytes)

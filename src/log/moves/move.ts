@@ -28,6 +28,7 @@ const RETRY_MS = 250
 const CHUNKS_PER_SECOND = 10
 
 export interface MoveContext {
+  /** The node's registry of partition directories. */
   readonly catalog: Catalog
   /** This move's share of the node's throttle rate for moves. */
   bytesPerSecond(): number
@@ -39,6 +40,7 @@ export interface MoveContext {
 }
 
 export class Move {
+  /** The handle on the partition's directory. Its `parentDir` is the log dir that holds it now. */
   readonly stored: StoredLog
   readonly target: LogDir
   readonly #context: MoveContext

@@ -128,6 +128,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
       })
       next += records.length
       for (const record of records) if (!shouldStop()) yield record
+      // The clock's timers are unref'd, so keep the process from exiting between two polls.
       if (records.length === 0) await keepingAlive(() => sleep(this.#io.clock, POLL_MS))
     }
   }
@@ -172,6 +173,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
    */
   async #refreshStartAndEnd(): Promise<void> {
     const files = this.#files
+    // `highwater log move` may be migrating the log to or from a cluster, or may have done so.
     throwIfMoved(this.#io.disk, this.path)
     for (let start = files.logStart(); ; start = files.logStart()) {
       const flushedEnd = files.recoveryPoint()
