@@ -1,7 +1,8 @@
 /**
  * A distributed lock that lets only one caller at a time retry or delete dead letters. It is a
- * lease in the queue's "shared state", a replicated state machine on a topic. Its `version` changes
- * with each renewal.
+ * lease in the queue's "shared state", a replicated state machine on a topic (machine.ts). There it
+ * is stored as `letterLock`, and the commands `lockLetters`, `renewLetterLock` and `unlockLetters`
+ * acquire, renew and release it. Its `version` changes with each renewal.
  */
 import { randomUuid } from '../../base/index.ts'
 import { repeat } from '../../io/index.ts'
@@ -43,7 +44,10 @@ export class DeadLetterLock {
     return new DeadLetterLock(shared, owner)
   }
 
-  /** Renews the lock. Throws QueueError if another caller has taken it over. */
+  /**
+   * Renews the lock. Throws QueueError if another caller has taken it over, or if the state machine
+   * is no longer open, for example because another client has deleted it.
+   */
   async renewOrThrow(): Promise<void> {
     if (await this.#shared.commitIfOpen('renewLetterLock', { owner: this.#owner })) return
     const message = `Cannot go on with the dead letters of queue '${this.#shared.layout.name}': this call has lost its turn to another`

@@ -1,10 +1,17 @@
 /**
- * The state that all clients of a queue share, and the changes to it: deduplication, cancellation,
- * pausing, schedules and the dead-letter lock. It is a deterministic state machine: every client
- * applies the same changes in the same order. ../README.md says how the features use them.
+ * The replicated state machine that all clients of a queue share, for deduplication, cancellation,
+ * pausing, schedules and the dead-letter lock. It is deterministic: every client applies the same
+ * commands (type {@link Change}) in the same order. ../README.md says how the features use them.
  *
- * Changes and snapshots are persisted as JSON, so their types and fields must not be renamed or
- * change their meaning.
+ * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
+ * change their meaning. Some of these stored names need explaining:
+ *
+ * - `claim`: a job's deduplication key, with a time window and a token that identifies the job.
+ * - `winners`: the deduplication table, which holds the first job for each key.
+ * - `take`: the command with which a worker requests permission to start jobs.
+ * - `asksForAll`: the mode in which every job needs that permission.
+ * - `enrol`: the command with which a worker acknowledges that mode.
+ * - `forgetMs`: the expiry time of an entry.
  */
 import { crc32c, present } from '../../base/index.ts'
 import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
@@ -23,7 +30,7 @@ export type Verdict = 'run' | 'drop' | 'return'
 
 /**
  * For each partition (named by topic id and index), the offset after the last job that a worker has
- * taken, that is, acquired in order to run it.
+ * acquired in order to run it.
  */
 export type TakenEnds = ReadonlyArray<readonly [partition: string, end: number]>
 
@@ -31,8 +38,11 @@ export type Timing =
   | { readonly cron: string; readonly timeZone: string; readonly everyMs: null }
   | { readonly cron: null; readonly timeZone: null; readonly everyMs: number }
 
-/** The first job with a deduplication key. Later ones within its time window are duplicates. */
-interface Winner extends Omit<DedupClaim, 'key'> {
+/**
+ * An entry of the deduplication table: the first job with a key. Later jobs with that key within
+ * its time window are duplicates.
+ */
+interface DedupEntry extends Omit<DedupClaim, 'key'> {
   /**
    * When this entry expires. Null until the job has started, because a duplicate may wait in the
    * queue as long as the job itself.
@@ -62,25 +72,25 @@ export interface StoredSchedule {
   lastDueMs: number | null
   /** True once a worker has reserved the right to add the job for `nextDueMs`. */
   isReserved: boolean
-  /** The log offset of the change that set `timing`. */
+  /** The log offset of the command that set `timing`. */
   readonly timingVersion: number
   /** The log offset of the last change to `nextDueMs` or `isReserved`. */
   version: number
 }
 
 export interface QueueState {
-  /** The first job for each deduplication key, by that key. */
-  readonly winners: Map<string, Winner>
+  /** The deduplication table: the first job for each deduplication key, by that key. */
+  readonly winners: Map<string, DedupEntry>
   /** The jobs that must not start, by {@link discardKey} or {@link finishedKey}. */
   readonly discards: Map<string, Discard>
-  /** See {@link TakenEnds}. */
+  /** By partition, the offset after the last job that a worker has acquired in order to run it. */
   readonly takenEnds: Map<string, number>
   readonly schedules: Map<string, StoredSchedule>
-  /** Members of the share group that have seen `asksForAll`, oldest first. */
+  /** The share group members that have acknowledged `asksForAll` with `enrol`, oldest first. */
   readonly members: Set<string>
   /**
-   * If true, workers must commit a `take` change before starting any job, not only a deduplicated
-   * one. Set by the first pause or cancellation, and never reset.
+   * If true, workers must request permission (commit a `take` command) before starting any job, not
+   * only a deduplicated one. Set by the first pause or cancellation, and never reset.
    */
   asksForAll: boolean
   isPaused: boolean
@@ -100,7 +110,10 @@ export interface QueueState {
 /** The limit on tracked deduplication keys. That many take about 200 MB in each worker. */
 export const DEDUP_KEYS_MAX = 1_000_000
 export const SCHEDULES_MAX = 10_000
-/** A group has at most 1,000 members. One that is evicted from the set enrols again. */
+/**
+ * The limit on `members`. A share group has at most 1,000 members, and one that is evicted from the
+ * set commits `enrol` again.
+ */
 const MEMBERS_MAX = 2_000
 const SWEEP_INTERVAL_MS = 600_000
 /** A crash may have duplicated a discarded job, so its entry is kept after one copy was dropped. */
@@ -123,10 +136,10 @@ export function initialState(): QueueState {
 }
 
 /**
- * The state machine's commands, by change type. Each must tolerate being applied twice, because a
+ * The state machine's commands, by type. Each must tolerate being applied twice, because a
  * caller retries a commit whose response was lost.
  */
-const CHANGES = {
+const COMMANDS = {
   /** Records the deduplication claims of jobs that have been written. */
   claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
     for (const job of jobs) claim(state, job)
@@ -255,7 +268,7 @@ const CHANGES = {
     return true
   },
 
-  /** Advances a schedule, after the job for this due time has been written. */
+  /** Advances a schedule to its next due time, after the job for `dueMs` has been written. */
   passDueTime(
     state: QueueState,
     change: {
@@ -303,16 +316,16 @@ const CHANGES = {
   },
 }
 
-export type ChangeType = keyof typeof CHANGES
-export type FieldsOf<Type extends ChangeType> = Parameters<(typeof CHANGES)[Type]>[1]
-export type ResultOf<Type extends ChangeType> = ReturnType<(typeof CHANGES)[Type]>
+export type ChangeType = keyof typeof COMMANDS
+export type FieldsOf<Type extends ChangeType> = Parameters<(typeof COMMANDS)[Type]>[1]
+export type ResultOf<Type extends ChangeType> = ReturnType<(typeof COMMANDS)[Type]>
 export type Change = { readonly type: ChangeType }
 
 export function apply(state: QueueState, change: Change, offset: number): unknown {
-  if (!Object.hasOwn(CHANGES, change.type)) {
+  if (!Object.hasOwn(COMMANDS, change.type)) {
     throw new Error(`the change '${change.type}' needs a later version of Highwater`)
   }
-  return CHANGES[change.type](state, change as never, offset)
+  return COMMANDS[change.type](state, change as never, offset)
 }
 
 /** Strips the job's key, value and headers. */
@@ -347,9 +360,9 @@ function discardKey({ id, claim }: JobRef): string {
 }
 
 function isDuplicate({ winners }: Readonly<QueueState>, { claim }: JobRef): boolean {
-  const winner = claim === null ? undefined : winners.get(claim.key)
-  if (claim === null || winner === undefined || winner.token === claim.token) return false
-  return claim.fromMs < winner.untilMs && winner.fromMs < claim.untilMs
+  const entry = claim === null ? undefined : winners.get(claim.key)
+  if (claim === null || entry === undefined || entry.token === claim.token) return false
+  return claim.fromMs < entry.untilMs && entry.fromMs < claim.untilMs
 }
 
 /**
@@ -366,10 +379,11 @@ function claim(state: QueueState, job: JobRef): void {
     // Delete first, so that the map's insertion order stays oldest first.
     state.winners.delete(key)
     state.winners.set(key, { token, fromMs, untilMs, forgetMs: null })
-    if (state.winners.size > DEDUP_KEYS_MAX) evictOldestWinners(state)
+    if (state.winners.size > DEDUP_KEYS_MAX) evictOldestDedupEntries(state)
   }
 }
 
+/** Decides whether a worker may start the job, and records the outcome. */
 function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
   claim(state, job)
   if (state.discards.has(discardKey(job))) {
@@ -379,8 +393,8 @@ function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
     state.discards.set(discardKey(job), { status: 'dropped', dueMs: 0, forgetMs })
     return 'drop'
   }
-  const winner = winnerOf(state, job)
-  if (winner) winner.forgetMs ??= Math.max(nowMs, winner.fromMs) + winner.untilMs - winner.fromMs
+  const entry = dedupEntryOf(state, job)
+  if (entry) entry.forgetMs ??= Math.max(nowMs, entry.fromMs) + entry.untilMs - entry.fromMs
   return 'run'
 }
 
@@ -388,18 +402,18 @@ function cancel(state: QueueState, job: JobRef): void {
   if (state.discards.get(discardKey(job))?.status !== 'dropped') {
     state.discards.set(discardKey(job), { status: 'waiting', dueMs: job.dueMs, forgetMs: null })
   }
-  const winner = winnerOf(state, job)
-  if (winner === null) return
+  const entry = dedupEntryOf(state, job)
+  if (entry === null) return
   // A job id that the caller chose may be reused after a cancellation. The deduplication key of a
   // scheduled run or a retried dead letter stays in use.
   if (present(job.claim, 'A winner has a claim').key === job.id) state.winners.delete(job.id)
-  else winner.forgetMs ??= winner.untilMs + DISCARD_RETENTION_MS
+  else entry.forgetMs ??= entry.untilMs + DISCARD_RETENTION_MS
 }
 
 /** The entry for the job's deduplication key, or null unless it belongs to this job. */
-function winnerOf({ winners }: QueueState, { claim }: JobRef): Winner | null {
-  const winner = claim === null ? undefined : winners.get(claim.key)
-  return winner !== undefined && winner.token === claim?.token ? winner : null
+function dedupEntryOf({ winners }: QueueState, { claim }: JobRef): DedupEntry | null {
+  const entry = claim === null ? undefined : winners.get(claim.key)
+  return entry !== undefined && entry.token === claim?.token ? entry : null
 }
 
 function advanceTakenEnds({ takenEnds }: QueueState, ends: TakenEnds): void {
@@ -423,7 +437,7 @@ function removeExpiredEntries(state: QueueState, nowMs: number): void {
 }
 
 /** Evicts 1 % at once, because iterating a Map from its start has to skip the deleted entries. */
-function evictOldestWinners(state: QueueState): void {
+function evictOldestDedupEntries(state: QueueState): void {
   for (const key of state.winners.keys()) {
     if (state.winners.size <= DEDUP_KEYS_MAX * 0.99) break
     state.winners.delete(key)

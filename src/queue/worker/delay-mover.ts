@@ -9,6 +9,9 @@
  * A new leader may have lost the end of a log, and reuses those offsets for new jobs. So a mover
  * stops at any leader change. The next mover starts from the committed offsets, which the
  * coordinator has rewound.
+ *
+ * A level may also hold clock probes: dummy records that are written to measure the skew of a
+ * leader's clock (leader-clocks.ts). The mover drops them.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -34,7 +37,10 @@ import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Trimmer } from './trimmer.ts'
 
-/** The backoff after a failed fetch, and the polling interval of a clock from the option `now`. */
+/**
+ * The backoff after a failed fetch. Also how often to poll the application's custom clock, if it
+ * supplies one with the option `now`.
+ */
 const POLL_INTERVAL_MS = 2 * PRECISION_MS
 /** How often to read the system clock, which jumps when the machine resumes from sleep. */
 const CLOCK_CHECK_MS = 5_000
@@ -131,6 +137,7 @@ class DelayMover {
     // Only one worker needs to delete the queue's consumed records: the owner of partition 0.
     const ownsFirstPartition = levels.some(({ partition }) => partition === 0)
     const trimmer = ownsFirstPartition ? new Trimmer(this.#context) : null
+    // `outdated` is aborted when a rebalance changes the assignment, or the membership fails.
     const signals = [stopping, this.#assignment.outdated]
     for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
     try {
@@ -265,6 +272,7 @@ class DelayMover {
       return leaving.filter(({ job }) => !isClockProbe(job)).map(({ job }) => store.requeue(job))
     })
     await Promise.all(writes)
+    // `lost` is aborted when the coordinator has removed this member from the group.
     await commitAsMember(client, this.#member, layout.delayed, commits, this.#assignment.lost)
   }
 
@@ -310,28 +318,26 @@ class DelayMover {
         source.timestampType === 'logappend' &&
         records.some((it) => !isClockProbe(decodeJob(it, ''))),
     )
-    const aheadMs = needsClock
-      ? ((await this.#clocks?.measureSkewMs(level.leaderId)) ?? null)
-      : null
+    const skewMs = needsClock ? ((await this.#clocks?.measureSkewMs(level.leaderId)) ?? null) : null
     const nowMs = this.#context.store.client.io.clock.wallMs()
     level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
-    level.head = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, aheadMs))
+    level.head = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, skewMs))
   }
 }
 
 /**
  * Converts the times of a batch's jobs to this worker's clock.
  *
- * @param aheadMs how far the leader's clock is ahead of this worker's; null to use the producer's
+ * @param skewMs how far the leader's clock is ahead of this worker's; null to use the producer's
  * times
  */
 function delayedJobsOf(
   { records, source }: FetchedBatch,
   nowMs: number,
-  aheadMs: number | null,
+  skewMs: number | null,
 ): DelayedJob[] {
   const { partition: level, leaderEpoch, timestampType } = source
-  const usesLeaderClock = aheadMs !== null && timestampType === 'logappend'
+  const usesLeaderClock = skewMs !== null && timestampType === 'logappend'
   return records.map((record) => {
     const { offset, timestampMs } = record
     const job = decodeJob(record, partitionName(source))
@@ -340,7 +346,7 @@ function delayedJobsOf(
     const waitMs = waitMsOf(record)
     const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
     // Clamp a timestamp in the future, which would block the jobs behind this one.
-    const enteredMs = Math.min(usesLeaderClock ? timestampMs - aheadMs : writtenMs, nowMs)
+    const enteredMs = Math.min(usesLeaderClock ? timestampMs - skewMs : writtenMs, nowMs)
     const dueMs = usesLeaderClock && waitMs !== null ? enteredMs + waitMs : job.dueMs
     return {
       job: { ...job, dueMs },
