@@ -244,7 +244,9 @@ export class Producers {
     this.#evicted?.mergeDownTo(staleProducersMax)
   }
 
-  /** @param lastWrittenOffset the last offset of the producer's last batch or marker; -1 if unknown */
+  /**
+   * @param lastWrittenOffset the last offset of the producer's last batch or marker; -1 if unknown
+   */
   #evict(producerId: number, lastWrittenOffset: number): void {
     const entry = this.#entries.get(producerId)
     // Never evict a producer with an open transaction. It can be marked as stale again when its

@@ -485,8 +485,8 @@ class Recovery {
   }
 
   /**
-   * Trims the bytes after the last batch of a segment that has all its records. Such bytes are not a
-   * reason to truncate the rest of the log.
+   * Trims the bytes after the last batch of a segment that has all its records. Such bytes are not
+   * a reason to truncate the rest of the log.
    */
   #trimTrailingBytes(segment: Segment, end: number): void {
     const { baseOffset, sizeBytes } = segment
