@@ -156,7 +156,7 @@ export interface ActiveProducer {
 export interface RecoveryOutcome {
   /** Bytes whose checksums were verified: all that lay above the recovery point. */
   readonly verifiedBytes: number
-  /** What recovery truncated at the end; null if it truncated nothing. */
+  /** The tail that recovery truncated ("cut") from the log; null if it truncated nothing. */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes, removed trailing bytes, and corrupt ranges. */
   readonly rebuilt: readonly string[]
