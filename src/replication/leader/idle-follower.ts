@@ -43,6 +43,7 @@ class IdleFollower implements DataListener, DataSubscription {
     leader.replica.followerFetchWaiters.add(this)
   }
 
+  /** @param stableBytes the new bytes below the last stable offset */
   notify(newBytes: number, stableBytes: number): void {
     this.#leader.state.endIdle(this.#nodeId, this.#sessionTimes)
     this.#session.notify(newBytes, stableBytes)

@@ -49,6 +49,7 @@ class CachedPartition implements DataListener {
     this.#onReplicaChange = onReplicaChange
   }
 
+  /** @param stableBytes the new bytes below the last stable offset */
   notify(newBytes: number, stableBytes: number): void {
     this.#onReplicaChange(this, newBytes, stableBytes)
   }

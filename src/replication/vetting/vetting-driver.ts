@@ -1,10 +1,15 @@
 /**
- * Vetting keeps a replica that may have lost records (a suspect) from leading until it has compared
- * its log with those of the other replicas. An elected suspect probes its peers in rounds. It then
- * leads, hands the leadership over to a peer with a more complete log, or withdraws: it tells the
- * controller not to elect it until an unreachable peer is online again. A probe is a Fetch request
- * that reveals the peer's last leader epoch and log end offset. README.md in this folder explains
- * the design.
+ * Vetting is a log completeness check before a replica becomes leader, like Raft's election
+ * restriction. It applies to a "suspect": a replica that may have lost records, for example in an
+ * unclean shutdown. README.md in this folder explains the design.
+ *
+ * When the controller elects a suspect, the suspect first probes the other replicas, in rounds. A
+ * probe is a Fetch request that reveals the peer's last leader epoch and log end offset. The
+ * suspect then does one of three things:
+ *
+ * - It becomes leader.
+ * - It hands the leadership over to a peer with a more complete log.
+ * - It withdraws: it tells the controller not to elect it until an unreachable peer is back online.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -79,7 +84,8 @@ export class Vetting {
   /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
   #isEveryLogSuspect = false
   #wasCleanShutdown = false
-  #controllerFoundMs: number
+  /** When this node first reached a controller after its start (monotonic). */
+  #firstControllerContactMs: number
   #backoffMs: number = BACKOFF_MS[0]
   #timer: Timer | null = null
   #runningRound: Promise<void> | null = null
@@ -89,7 +95,7 @@ export class Vetting {
     this.#env = env
     this.#owner = owner
     this.#handovers = new Handovers(env, (partition) => owner.withdrawFromElection(partition))
-    this.#controllerFoundMs = env.clock.monotonicMs()
+    this.#firstControllerContactMs = env.clock.monotonicMs()
   }
 
   /** True if a replica that can be elected has yet to be vetted. */
@@ -104,7 +110,7 @@ export class Vetting {
   setPreviousShutdown(wasCleanShutdown: boolean): void {
     this.#wasCleanShutdown = wasCleanShutdown
     this.#isEveryLogSuspect = !wasCleanShutdown
-    this.#controllerFoundMs = this.#env.clock.monotonicMs()
+    this.#firstControllerContactMs = this.#env.clock.monotonicMs()
   }
 
   /**
@@ -122,9 +128,11 @@ export class Vetting {
         if (!this.#isEveryLogSuspect && hasLocalLog && isDirectoryOnline(cluster, image, nodeId))
           continue
         const { suspect } = this.#getOrCreateEntry(topic.id, index)
+        // Records may be missing although no checkpoint shows it, as after a power failure.
         suspect.mayHaveSilentLoss = true
-        // `SHORT` is the placeholder log dir id that a replica reports when it withdraws because it
-        // lacks records. Such a replica starts as withdrawn, as does one whose log dir is lost.
+        // A replica that withdraws because its log is incomplete reports the sentinel directory id
+        // `SHORT` to the controller. Such a replica starts as withdrawn, as does one whose log dir
+        // is lost.
         const wasWithdrawnBeforeRestart =
           image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
         if (
@@ -171,6 +179,8 @@ export class Vetting {
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
+    // `possibleLossEpoch` is the last leader epoch in which this replica was allowed to lead
+    // despite possible data loss.
     if (leader !== null || partition.possibleLossEpoch === image.leaderEpoch) return true
     const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
     const isSuspect =
@@ -372,7 +382,7 @@ export class Vetting {
       allowsUncleanElection,
       mayReuseLeaderEpoch: this.#mayReuseLeaderEpoch(image),
       nowMs,
-      controllerFoundMs: this.#controllerFoundMs,
+      controllerFoundMs: this.#firstControllerContactMs,
       responseTimeoutMs: this.#env.settings().get('broker.session.timeout.ms'),
     })
     this.#logDecision(elected, decision)
