@@ -1,7 +1,7 @@
 /**
  * The configuration resource BROKER_LOGGER (KIP-412; RuntimeLoggerManager in Apache Kafka). Each
  * node handles requests for its own loggers. A change is not persisted, and lasts until the node
- * restarts.
+ * restarts. A `Threshold` is a logger's configured level, from TRACE to FATAL.
  */
 import { present } from '../base/index.ts'
 import { errorFields } from '../controller/index.ts'

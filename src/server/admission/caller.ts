@@ -10,7 +10,9 @@ import type { CallerKind } from './admission.ts'
 
 /**
  * The client ids of brokers. Some of their requests, such as fetches that repair a corrupt replica
- * and automatic topic creation, differ from a client's only in the client id.
+ * and automatic topic creation, differ from a client's only in the client id. The suffix names the
+ * component that sends the request: `histories` looks up leader epochs for the coordinators, and
+ * `reminders` tells partition leaders of a share group's pending dead letters.
  */
 const BROKER_CLIENT_ID =
   /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/
@@ -33,6 +35,7 @@ export function classifyCaller(
   const claimsToBeNode =
     replica !== null || apiKey === WriteTxnMarkersRequest.key || BROKER_CLIENT_ID.test(clientId)
   if (!claimsToBeNode) return 'client'
+  // 'quotas' is only a label for the audit log.
   const access = services.authorizer?.accessOf(session, 'quotas')
   if (access?.has('CLUSTER_ACTION', 'CLUSTER') === false) return 'client'
   if (replica === null) return 'node'

@@ -41,6 +41,7 @@ import { consumerGroupHandlers } from './consumer-groups.ts'
 import { unsupportedApiHandlers } from './unsupported.ts'
 
 const commonHandlers = [apiVersions, ...unexpectedSaslHandlers, describeAcls, describeConfigs]
+/** The admin APIs that the controller executes, whichever node receives the request. */
 const controllerBoundHandlers = [...topicHandlers, ...clusterAdminHandlers]
 
 export const handlers = brokerHandlerList([
@@ -73,11 +74,12 @@ export const handlers = brokerHandlerList([
   ...quorumForwarders,
   ...consumerGroupHandlers,
   ...unsupportedApiHandlers,
-  httpCall,
-  actAsUser,
-  restoreAppend,
-  appendAtEnd,
-  holdTransactions,
+  // The remaining APIs are private to Highwater.
+  httpCall, // Tunnels an HTTP request of the web console.
+  actAsUser, // Makes the connection impersonate a user of the web console.
+  restoreAppend, // Appends batches from a backup at their original offsets.
+  appendAtEnd, // A compare-and-swap append, conditional on the log end offset.
+  holdTransactions, // Briefly pauses transaction state changes, for a consistent backup.
 ])
 
 /** The APIs that brokers may forward to the controller in an Envelope. */

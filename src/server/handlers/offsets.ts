@@ -83,8 +83,9 @@ export const offsetHandlers: readonly Handler[] = [
       const { apiVersion } = context
       if (!Number.isSafeInteger(producerId))
         return TxnOffsetCommitApi.refuse(request, errorCodes.INVALID_PRODUCER_ID_MAPPING)
-      // Look up the epochs of the offsets in their partitions' logs first, because that may wait.
-      // The transaction verification (KIP-890) must still be valid when the offsets are appended.
+      // Look up the leader epoch of each offset to commit, in the log of its partition. That may
+      // wait, so do it before the transaction verification (KIP-890), whose result must still be
+      // valid when the offsets are appended.
       const offsetEpochs = await lookUpTxnOffsetEpochs(broker.groups, request, context)
       const index = broker.groups.partitionFor(groupId)
       const partitionOrError = await findPartition(broker, { name: OFFSETS_TOPIC }, index)
@@ -94,6 +95,7 @@ export const offsetHandlers: readonly Handler[] = [
         producer: { transactionalId, producerId, producerEpoch },
         partitions: [partitionOrError],
         addsPartitions: apiVersion >= ADDS_PARTITION_SINCE,
+        // Do not retry the verification while the previous transaction completes.
         retries: false,
       }
       return broker.transactionVerifier.verify(transactionalWrite, async (verification) => {

@@ -47,7 +47,8 @@ export class HourlyHistory {
   })
   /**
    * The sum of each group's committed offsets in each topic. The key is `topic group`, which is
-   * unambiguous because topic names contain no spaces.
+   * unambiguous because topic names contain no spaces. Each sample carries a label: the encoded set
+   * of partitions that the sum covers.
    */
   readonly #commits = new OffsetHistory({ seriesMax: ACTIVE_GROUP_TOPICS_MAX, isMonotonic: false })
   /**
@@ -83,7 +84,10 @@ export class HourlyHistory {
     yield* this.#highWatermarks.evictBefore(firstSlot)
   }
 
-  /** Reports the traffic of one topic, or, if `topic` is null, the sum over all visible topics. */
+  /**
+   * Reports the traffic of one topic, or, if `topic` is null, the sum over all visible topics. The
+   * report's `figures` holds one time series per metric.
+   */
   *traffic(topic: string | null, isTopicVisible: TopicFilter): Generator<void, TrafficReport> {
     const slots = this.#slots
     const visibleTopics: string[] = []
@@ -120,10 +124,10 @@ export class HourlyHistory {
     for (const key of this.#commits.keys()) {
       const topic = key.slice(0, key.indexOf(' '))
       if (key === `${topic} ${groupId}` && isTopicVisible(topic)) {
-        const labels = runLengthEncode(slots, (slot) => this.#commits.labelAt(key, slot))
+        const partitionSets = runLengthEncode(slots, (slot) => this.#commits.labelAt(key, slot))
         topics.push({
           topic,
-          partitions: labels.map(([slot, label]) => [slot, decodePartitionSet(label)]),
+          partitions: partitionSets.map(([slot, encoded]) => [slot, decodePartitionSet(encoded)]),
           sums: runLengthEncode(slots, (slot) => this.#commits.valueAt(key, slot) ?? null),
         })
       }
@@ -132,7 +136,7 @@ export class HourlyHistory {
     return { stepMs: SAMPLE_INTERVAL_MS, slots, topics }
   }
 
-  /** Reports the high watermarks ("ends") of the partitions of the named topics. */
+  /** Reports the high watermarks of the named topics' partitions, in the report's field `ends`. */
   *ends(topicNames: readonly string[]): Generator<void, EndsReport> {
     const slots = this.#slots
     const partitions: Array<EndsReport['partitions'][number]> = []
@@ -215,12 +219,12 @@ export class HourlyHistory {
     const key = partitionName(topic.name, image.index)
     const openPartition = this.#broker.partitions.getIfOpen(topic.id, image.index)
     if (openPartition === undefined) {
-      const end = leaderOffsets(this.#broker, topic, image)?.highWatermark ?? null
-      return (slot) => this.#highWatermarks.valueAt(key, slot) ?? end
+      const unopenedLogEnd = leaderOffsets(this.#broker, topic, image)?.highWatermark ?? null
+      return (slot) => this.#highWatermarks.valueAt(key, slot) ?? unopenedLogEnd
     }
     return (slot) => {
-      const end = this.#highWatermarks.valueAt(key, slot)
-      return end === undefined ? openPartition.logEndAtOpen : end
+      const sampled = this.#highWatermarks.valueAt(key, slot)
+      return sampled === undefined ? openPartition.logEndAtOpen : sampled
     }
   }
 }
