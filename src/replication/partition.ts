@@ -37,7 +37,7 @@ import type { TopicPolicy, TopicProduceRules } from './policy.ts'
  * start of its epoch. With live followers that takes milliseconds. With a dead follower, an
  * unbounded wait would delay the request's other partitions for seconds.
  */
-const RECOVERY_WAIT_MS = 500
+const HIGH_WATERMARK_WAIT_MS = 500
 
 const NOT_LEADER: AppendOutcome = {
   ok: false,
@@ -63,13 +63,16 @@ export class Partition {
   #follower: Follower | null = null
   #leaderEpoch = -1
   /** When requests stop waiting in {@link awaitRecovery}, on the monotonic clock. */
-  #recoveryDeadlineMs = 0
+  #highWatermarkDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
   #startNextRole: (() => void) | null = null
   /** Resolves when the truncation has finished and the next role has started. */
   #truncation: Promise<void> | null = null
-  /** Set while this node is elected but must verify its log first: see {@link enterVetting}. */
+  /**
+   * Set during "vetting": this node was elected leader, but its log may have lost records, so it
+   * compares that log with those of the other replicas before it leads.
+   */
   #vetting: PromiseWithResolvers<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
@@ -167,18 +170,18 @@ export class Partition {
   }
 
   /**
-   * Returns a promise that resolves when a request should check a recovering leader again, or null
-   * if the request should not wait. The leader of a single-replica partition only waits for its own
-   * flush, so that wait has no timeout.
+   * Lets a request wait for a new leader's high watermark to reach the start of its epoch. Returns
+   * a promise that resolves then or at a timeout, or null if the request should not wait. The
+   * leader of a single-replica partition only waits for its own flush, so that wait has no timeout.
    */
   awaitRecovery(clock: Clock): Promise<void> | null {
-    const recovery = this.#leader?.highWatermarkRecovery ?? null
-    if (recovery === null || this.#leader?.state.followers.length === 0) return recovery
-    const waitMs = this.#recoveryDeadlineMs - clock.monotonicMs()
+    const caughtUp = this.#leader?.highWatermarkRecovery ?? null
+    if (caughtUp === null || this.#leader?.state.followers.length === 0) return caughtUp
+    const waitMs = this.#highWatermarkDeadlineMs - clock.monotonicMs()
     if (waitMs <= 0) return null
     return new Promise((resolve) => {
       const timer = clock.after(Math.ceil(waitMs), resolve)
-      void recovery.then(() => timer.cancel()).then(resolve)
+      void caughtUp.then(() => timer.cancel()).then(resolve)
     })
   }
 
@@ -218,7 +221,7 @@ export class Partition {
         throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
       this.replica.initialSyncLeaderId = null
-      this.#recoveryDeadlineMs = env.clock.monotonicMs() + RECOVERY_WAIT_MS
+      this.#highWatermarkDeadlineMs = env.clock.monotonicMs() + HIGH_WATERMARK_WAIT_MS
       this.#assignEpoch(assignment.leaderEpoch)
       this.#leader = new Leader(this.replica, assignment, this.#policy, env)
     }

@@ -10,7 +10,8 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /**
  * Makes every producer count as expired, which keeps the producer state small. That is safe,
- * because only open transactions matter here.
+ * because only open transactions matter here. `staleProducersMax` limits how many expired producers
+ * stay in memory.
  */
 const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
   monotonicMs: 0,
@@ -33,8 +34,8 @@ export class TxnIndexCheck {
     const stored = producers.map((entry) => ({ entry, lastSeenWallMs: null }))
     this.#producers.load(stored, ALL_PRODUCERS_EXPIRED)
     this.#isHistoryIncomplete = isCompacted || this.#producers.missingRanges.length > 0
-    // A producer state that has missed a marker would merge two transactions into one, so discard
-    // it.
+    // The producer state lacks the batches in `missingRanges`, which are corrupt or deleted. If one
+    // of them is a marker, the state would merge two transactions into one, so discard it.
     if (this.#isHistoryIncomplete) this.#producers.clear()
   }
 

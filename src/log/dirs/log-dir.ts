@@ -155,9 +155,10 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.reserve?.open()
       this.directoryId = await this.#checkOrWriteMetaProperties()
       const lastShutdown = readCleanShutdown(disk, this.path)
-      // This marker file lets recovery treat an offset gap between unflushed segments of a
-      // compacted log as data loss instead of compaction. Without a log cleaner nothing is
-      // compacted, so no marker is needed.
+      // Write a marker file which states that unflushed segments are contiguous: each begins at the
+      // offset where the previous one ends, even in a compacted log. Recovery can then treat a gap
+      // between them as data loss. Without a log cleaner nothing is compacted, so no marker is
+      // needed.
       if (this.#options.cleaner !== undefined && (lastShutdown.clean || !this.#hasPartitions())) {
         await writeContiguousMarker(disk, this.path)
       }
@@ -194,6 +195,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     return cordoned.includes(this.path) || cordoned.length === dirs.length
   }
 
+  /** True on Windows, where a rename has to wait while any process holds the file open. */
   get openFilesBlockRenames(): boolean {
     return this.#rawDisk.holdsFiles === true
   }
@@ -231,7 +233,10 @@ export class LogDir implements LogEnv, LogDirStatus {
     return producerExpirationMsOf(this.#options)
   }
 
-  /** How many producers that look expired each log may keep in memory. */
+  /**
+   * How many stale producers each log may keep in memory. A producer is stale if its last batch was
+   * replicated or replayed with a timestamp older than `producer.id.expiration.ms`.
+   */
   staleProducersMax(): number {
     return staleProducersKept(this.#options.logCount())
   }

@@ -28,7 +28,7 @@ const PARTITION = 0
  */
 const POOL_BYTES = 1024 * 1024
 
-/** The file system, clock and randomness of this machine. */
+/** The default for the `io` option: the host's real file system, clock and random source. */
 export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nodeEntropy }
 
 /**
@@ -91,8 +91,8 @@ export function openForReading(path: string, options: ReadOnlyOptions): Promise<
 export async function openForWriting(path: string, options: OpenLogOptions): Promise<Log> {
   const log = await openIgnoringMoveMarker(path, options)
   try {
-    // Check only now that we hold the directory's lock, because `highwater log move` writes its
-    // marker under that lock.
+    // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
+    // directory. It writes that file under the directory's lock, so check only now that we hold it.
     throwIfMoved((options.io ?? machineIo).disk, path)
     return log
   } catch (error) {
@@ -148,7 +148,8 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   const clean = storedLog?.isRecovered ?? true
   const partition = await (storedLog?.open() ??
     manager.openOrCreate(TOPIC, PARTITION, newId(), config))
-  // `cut` is the tail that recovery has truncated, if any.
+  // `cut` is the tail that recovery has truncated, if any. `rebuilt` has messages about its other
+  // repairs, such as rebuilt indexes.
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
@@ -156,7 +157,8 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // directory fsync.
   if (!clean || partition.sizeBytes === 0) await partition.syncOpenedLog()
   await partition.flush()
-  // A crash may have interrupted a restart of the log at a snapshot beyond its end. Complete it.
+  // A crash may have interrupted the installation of a snapshot beyond the log end, which empties
+  // the log and starts it at the snapshot's offset. Complete that installation.
   const { pending } = snapshots
   const notes = [...rebuilt]
   if (pending !== null) notes.push(`finished beginning anew at ${pending}`)

@@ -4,8 +4,8 @@
  * moment it is complete or absent. A checksum detects corruption, and the previous snapshot is kept
  * for that case.
  *
- * A snapshot beyond the log's end is named `snapshot-<offset>.pending` until the log has restarted
- * there ({@link finishRestart}).
+ * A snapshot beyond the log's end is installed as in Raft: the log is emptied, and starts at the
+ * snapshot's offset. Until then it is named `snapshot-<offset>.pending` ({@link finishRestart}).
  *
  * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
  * the data.
@@ -69,14 +69,14 @@ export class SnapshotStore {
     return this.#offsets[0] ?? null
   }
 
-  /** Offset of the snapshot at which the log must still restart; null when there is none. */
+  /** The offset of the snapshot whose installation is unfinished; null when there is none. */
   get pending(): number | null {
     return this.#pending
   }
 
   /**
-   * The newest uncorrupted snapshot within `[offsetMin, offsetMax]`; null when there is none.
-   * Throws LogError.
+   * Returns the offset and data (`StateAt`) of the newest uncorrupted snapshot within
+   * `[offsetMin, offsetMax]`; null when there is none. Throws LogError.
    */
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
@@ -256,9 +256,9 @@ function asLogError(error: unknown): unknown {
   return new LogError(isRetriable ? code : 'SNAPSHOT_FAILED', message, error)
 }
 
-// Lets a log restart at a snapshot beyond its end, as a Raft follower must when it installs its
-// leader's snapshot. The snapshot and the records are separate files, so this takes three durable
-// steps:
+// Installs a snapshot beyond the log's end, as a Raft follower must with its leader's snapshot. The
+// public API calls this "restarting" the log. The snapshot and the records are separate files, so
+// it takes three durable steps:
 //
 // 1. Store the snapshot as pending. This is the commit point.
 // 2. Remove all records, and start the log at the snapshot's offset.
@@ -268,7 +268,10 @@ function asLogError(error: unknown): unknown {
 // 3. Step 1 needs the special name because opening the log deletes every ordinary snapshot beyond
 // the end: such a snapshot may reflect records that the log no longer has.
 
-/** Half of the safe integers, so that the offsets of later records stay exact. */
+/**
+ * The highest offset at which a snapshot may be installed. It is half of the largest safe integer,
+ * so that the offsets of later records stay exact.
+ */
 export const RESTART_OFFSET_MAX = 2 ** 52
 
 /** Performs steps 2 and 3 if a snapshot is pending. Rejects with LogError. */
@@ -278,7 +281,7 @@ export async function finishRestart(
 ): Promise<void> {
   const offset = snapshots.pending
   if (offset === null) return
-  // The old log ended below the snapshot, so records beyond it were appended after the restart, and
+  // The old log ended below the snapshot, so records beyond it were appended after step 2, and
   // must be kept. Such records coexist with a pending snapshot if a killed process did not fsync
   // step 3, and a later power cut undid the rename.
   if (partition.logEnd <= offset) {

@@ -7,12 +7,13 @@
  * After its header page, the file is a ring buffer of frames. A "commit" is the flush of one log's
  * new records, as in "group commit". Each write to the journal is one frame, with the new bytes of
  * all logs that wait for a commit. A frame's logical position is the byte position that it would
- * have if the ring never wrapped. A frame is "needed" until its bytes are fsynced in the segments
- * and a later durable frame records that. Then its space can be reused.
+ * have if the ring never wrapped. A frame is needed for crash recovery until its bytes are fsynced
+ * in the segments and a later durable frame records that. Then its space can be reused.
  *
  * Invariants:
  *
- * - Every record that a log reports as durable is in an fsynced segment or in a needed frame.
+ * - Every record that a log reports as durable is in an fsynced segment, or in a frame that a
+ *   replay would apply.
  * - A replay never writes stale bytes. Before a log is truncated or its name is reused, an
  *   invalidation entry cancels its older entries.
  * - Beyond its fsynced length, a segment file holds only bytes that this process appended. If older
@@ -43,9 +44,9 @@ const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
 const FREE_SPACE_FACTOR_MIN = 4
 /**
- * When the ring fills up, segments are fsynced to free space ("draining"). If that takes more than
- * one segment fsync per this many frames written, the ring is too small and is resized. One such
- * fsync delays the commits as much as ten frame writes do.
+ * When the ring fills up, segments are fsynced to reclaim space, as in a database's WAL checkpoint.
+ * If that takes more than one segment fsync per this many frames written, the ring is too small and
+ * is resized. One such fsync delays the commits as much as ten frame writes do.
  */
 const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
 
@@ -94,7 +95,7 @@ export class Journal implements CommitJournal {
    * The number of frames written (`#counts.flushes`) when segments were last fsynced to free space
    * in the ring.
    */
-  #frameCountAtLastDrain = 0
+  #frameCountAtLastReclaim = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
   /**
@@ -127,6 +128,7 @@ export class Journal implements CommitJournal {
     return this.#fileLock.isFree
   }
 
+  /** False for the KRaft metadata log, which never uses the journal. */
   wouldAcceptCommit(log: LogState): boolean {
     return this.isReady && log.isDataLog && isJournalable(log, this.#entryBytesMax)
   }
@@ -162,8 +164,8 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Makes a log independent of the journal: fsyncs its segments, and invalidates its entries. The
-   * caller holds the log's exclusive lock.
+   * Detaches a log from the journal: fsyncs its segments, and invalidates its entries. The caller
+   * holds the log's exclusive lock, so that no commit adds new entries meanwhile.
    */
   async release(log: LogState): Promise<void> {
     assert(!log.lock.isAvailable('flush'), 'no commit journals a log again while it is released')
@@ -173,7 +175,7 @@ export class Journal implements CommitJournal {
     await this.invalidate(log.name)
   }
 
-  /** Stops tracking the log's segments, so that they no longer keep any frame needed. */
+  /** Stops tracking the log's segments, so that they no longer pin any frame in the ring. */
   forget(log: LogState): void {
     this.#segments.forget(log)
   }
@@ -300,7 +302,7 @@ export class Journal implements CommitJournal {
     } catch (error) {
       this.#logDir.health.handleBackgroundError(error)
     }
-    this.#drainIfNeeded(file)
+    this.#reclaimSpaceIfHalfFull(file)
   }
 
   /**
@@ -328,7 +330,7 @@ export class Journal implements CommitJournal {
           )
         : this.#pendingStep === null
     health.throwIfFailed()
-    if (isJournalUsable) this.#drainIfNeeded(file)
+    if (isJournalUsable) this.#reclaimSpaceIfHalfFull(file)
     else await this.#flushAndRemove(file)
     for (const name of invalidatedNames) {
       this.#pendingInvalidations.delete(name)
@@ -360,22 +362,22 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Once half of the ring is used, fsyncs the segments with the oldest frames, until less than a
-   * quarter of the ring is needed.
+   * Once half of the ring is used, fsyncs the segments with the oldest frames, until the frames
+   * that recovery still needs fill less than a quarter of the ring.
    */
-  #drainIfNeeded(file: JournalFile): void {
+  #reclaimSpaceIfHalfFull(file: JournalFile): void {
     const { ring } = file
     if (ring.usedBytes * 2 < ring.ringBytes) return
     this.#startBackgroundTask(async () => {
       await this.#segments.flushUntil(this.#logDir.health, (flushedCount) => {
-        // Decide on a resize during the drain, not after it: under a steady load on many partitions
-        // the drain never completes.
-        const framesSinceLastDrain = this.#counts.flushes - this.#frameCountAtLastDrain
-        if (flushedCount * FRAMES_PER_SEGMENT_FSYNC_MIN > framesSinceLastDrain)
+        // Decide on a resize between the fsyncs, not after the last one: under a steady load on
+        // many partitions this task never completes.
+        const framesSinceLastReclaim = this.#counts.flushes - this.#frameCountAtLastReclaim
+        if (flushedCount * FRAMES_PER_SEGMENT_FSYNC_MIN > framesSinceLastReclaim)
           this.#startResize(file)
         return ring.head - (this.#segments.oldestNeededFrame() ?? ring.head) < ring.ringBytes / 4
       })
-      this.#frameCountAtLastDrain = this.#counts.flushes
+      this.#frameCountAtLastReclaim = this.#counts.flushes
       for (const name of this.#lastFrameByPartition.keys())
         if (!this.#mayHaveEntriesOf(name)) this.#lastFrameByPartition.delete(name)
     })

@@ -1,6 +1,7 @@
 /**
  * Schedules the moves of logs between the log dirs of a node (AlterReplicaLogDirs, KIP-113). A
- * partition has at most one move at a time.
+ * partition has at most one move at a time. As in Kafka, a move copies the log into a "future"
+ * replica in the target log dir.
  */
 import { partitionName, present } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
@@ -97,18 +98,20 @@ export class Moves {
    * restarts the moves that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
-    for (const future of this.#catalog.moveLeftovers.takeLeftoverFutures()) {
-      void this.#requestQueue.run(future.name, async () => {
-        if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, future)
+    for (const futureDir of this.#catalog.moveLeftovers.takeLeftoverFutures()) {
+      void this.#requestQueue.run(futureDir.name, async () => {
+        if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, futureDir)
       })
     }
-    for (const future of this.#catalog.moveLeftovers.takeInterruptedFutures()) {
-      const resumed = this.#requestQueue.run(future.name, () => this.#resume(future))
+    for (const futureDir of this.#catalog.moveLeftovers.takeInterruptedFutures()) {
+      const resumed = this.#requestQueue.run(futureDir.name, () => this.#resume(futureDir))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
         if (error.code === 'CLOSED') return
-        const message = `${future.name} cannot go on moving to ${future.dir.path}: ${error.message}`
-        future.dir.telemetry.log('warn', 'log.move.failed', message, { partition: future.name })
+        const message = `${futureDir.name} cannot go on moving to ${futureDir.dir.path}: ${error.message}`
+        futureDir.dir.telemetry.log('warn', 'log.move.failed', message, {
+          partition: futureDir.name,
+        })
       })
     }
   }
@@ -132,10 +135,10 @@ export class Moves {
     return this.#movesByPartition.size - this.#queuedMoves.size
   }
 
-  async #resume(future: MoveDir): Promise<void> {
-    const { name, dir, topicId } = future
+  async #resume(futureDir: MoveDir): Promise<void> {
+    const { name, dir, topicId } = futureDir
     if (this.#isStopped) return
-    await removeFuture(this.#catalog, future)
+    await removeFuture(this.#catalog, futureDir)
     if (topicId !== null && this.#catalog.get(name)?.belongsTo(topicId))
       await this.#startMove(name, dir)
   }

@@ -62,8 +62,8 @@ export class StaleProducers {
   }
 
   /**
-   * Once there are `2 * keepCount` producers, keeps the `keepCount` producers with the highest offsets,
-   * and calls `evict` for each of the others.
+   * Once there are `2 * keepCount` producers, keeps the `keepCount` producers with the highest
+   * offsets, and calls `evict` for each of the others.
    */
   evictOldest(keepCount: number, evict: (producerId: number, offset: number) => void): void {
     if (this.#offsets.size < 2 * keepCount) return

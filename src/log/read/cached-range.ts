@@ -46,7 +46,7 @@ export interface BatchExtent {
 
 export class CachedRange {
   readonly log: LogState
-  /** Where the batches came from. `readAhead` (read-ahead) becomes `read` at the first use. */
+  /** Where the batches came from. `readAhead` becomes `read` at the first cache hit. */
   origin: 'append' | 'read' | 'readAhead'
   readonly extent: BatchExtent
   /** The size of the block's underlying ArrayBuffer, all of which the block keeps alive. */
@@ -138,6 +138,7 @@ export class CachedRange {
       endsInsideRange ||
       this.offsetEnd === offsetEndMax ||
       start + maxBytes <= extent.examinedBytes ||
+      // A reader that sets `neededNowBytes` uses the rest of `maxBytes` only as read-ahead.
       end - start >= (options.neededNowBytes ?? Infinity) ||
       (options.isConsumer === true &&
         end - start >= Math.max(REMAINDER_BYTES_MIN, maxBytes * REMAINDER_FRACTION_MIN))

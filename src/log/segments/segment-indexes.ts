@@ -20,8 +20,8 @@ export interface IndexTruncation {
 
 /**
  * The offset, time and transaction index of one segment. Each is created lazily, so that old
- * segments take little memory. The generator methods yield file reads (disk/read-steps.ts), which may
- * run on the event loop if `inPageCache` is true.
+ * segments take little memory. The generator methods yield file reads (disk/read-steps.ts), which
+ * may run on the event loop if `inPageCache` is true.
  */
 export class SegmentIndexes {
   /**

@@ -249,7 +249,8 @@ function appendToOneSegment(
 
 /**
  * Throws if the append would need the disk space that is set aside for recovering from a full disk.
- * Only the metadata log may use that space, because deleting data begins with a metadata record.
+ * Only the KRaft metadata log (the one log for which `isDataLog` is false) may use that space,
+ * because deleting data begins with a metadata record.
  */
 function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
@@ -332,7 +333,7 @@ function writeBatches(
 /**
  * Updates the indexes, producers and other derived state for a batch that was just written.
  *
- * @param replayedAt the current time and the producer expiration limits, if the batch may be old
+ * @param expiryContext the current time and the producer expiration limits, if the batch may be old
  *   enough for its producer to have expired; null if the batch is known to be new
  */
 function applyBatch(
@@ -367,6 +368,8 @@ function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): vo
     log.compaction.firstDirtyOffset = 0
     log.flushState.hasUncheckpointedGap = true
   }
+  // If the write is still queued, track it: `pageCacheEnd` is the offset up to which appends have
+  // reached the page cache.
   if (activeSegment(log).log.hasQueuedChanges) log.pageCacheEnd.recordAppend(log.ends.logEnd)
   log.ends.advanceLogEnd(offsetEnd)
 }

@@ -1,7 +1,8 @@
 /**
  * Plans and applies the truncation of one segment. All reads come before the first change, so that
  * a failed read leaves the segment unchanged and the truncation can be retried. "Damage" is a range
- * of flushed bytes that fail validation. The generator functions yield file reads (disk/read-steps.ts).
+ * of flushed bytes that fail validation. The generator functions yield file reads
+ * (disk/read-steps.ts).
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'

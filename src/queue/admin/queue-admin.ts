@@ -4,8 +4,8 @@
  *
  * The queue's "shared state" is a replicated state machine on a topic (state/machine.ts). It holds
  * the pause flag, the schedules, the cancellations and the deduplication keys. A job has several
- * "copies" (records) if it was written again, for example when it was moved from the topic of
- * delayed jobs to the main topic.
+ * "copies" (records) if it was written again, for example when it became due and was promoted from
+ * the topic of delayed jobs to the main topic.
  */
 import { findGroup } from '../../client/admin/index.ts'
 import { orMissing } from '../../client/index.ts'
@@ -59,8 +59,8 @@ const SCHEDULE_BYTES_MAX = 16 * 1024
  */
 const WORKER_REGISTRATION_TIMEOUT_MS = 60_000
 const WORKER_REGISTRATION_POLL_MS = 250
-/** How long a worker may take to commit a delayed job's offset after it has moved the job. */
-const MOVE_COMMIT_DELAY_MS = 1_000
+/** How long a worker may take to commit a delayed job's offset after it has promoted the job. */
+const PROMOTION_COMMIT_DELAY_MS = 1_000
 
 export class QueueAdmin {
   readonly #client: ClusterClient
@@ -123,7 +123,8 @@ export class QueueAdmin {
     const duplicates = allCopies
       .filter((it) => !copies.includes(it))
       .map(({ job }) => toJobRef(job))
-    // Make the workers check the shared state before every job, so that they see the cancellation.
+    // By default, workers check the shared state only before jobs with a deduplication key. The
+    // stored flag `asksForAll` makes them check before every job, so they see the cancellation.
     if (!this.#shared.current?.asksForAll) await this.#shared.commit('askForAll', undefined)
     await this.#awaitWorkerRegistration(`cancel a job of queue '${this.#layout.name}'`)
     await this.#shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
@@ -199,8 +200,8 @@ export class QueueAdmin {
   }
 
   /**
-   * The unconsumed offset range of each partition, without the offsets that workers have recorded
-   * in the shared state as delivered to them.
+   * The unconsumed offset range of each partition, without the jobs that workers have acquired.
+   * `takenEnds` has, for each partition, the offset after the last acquired job.
    */
   async #backlogs(jobState: JobState, isExact = true): Promise<Backlog[]> {
     const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
@@ -222,8 +223,8 @@ export class QueueAdmin {
       copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
     const [delayed, waiting] = [await this.#backlogs('delayed'), await this.#backlogs('waiting')]
     if (waiting.some(hasCopy)) return true
-    // A delayed copy remains unconsumed until its move to the main topic is complete, and a worker
-    // may already have received the moved copy. So search the delivered ranges for the job too.
+    // A delayed copy remains unconsumed until its promotion is complete, and a worker may already
+    // have received the promoted copy. So search the delivered ranges for the job too.
     const deliveredRanges = waiting.map((it) => ({
       ...it,
       from: it.start,
@@ -231,7 +232,9 @@ export class QueueAdmin {
     }))
     if (delayed.some(hasCopy) && (await this.#findCopies(id, deliveredRanges)).length === 0)
       return true
-    await this.#client.pause(MOVE_COMMIT_DELAY_MS)
+    await this.#client.pause(PROMOTION_COMMIT_DELAY_MS)
+    // `claim` holds a job's deduplication key and a random token. The token is the same in all
+    // copies of one job, but differs in a duplicate that was added separately.
     const dedupTokens = copies.map(({ job }) => job.claim?.token)
     return (await this.#findUnstartedCopies(id)).some(({ job }) =>
       dedupTokens.includes(job.claim?.token),

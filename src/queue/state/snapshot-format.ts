@@ -7,6 +7,14 @@ import { slices } from '../../base/index.ts'
 import { initialState } from './machine.ts'
 import type { QueueState } from './machine.ts'
 
+/**
+ * The maps of `QueueState`, by their stored names:
+ *
+ * - `winners`: for each deduplication key, the first job that was added with it.
+ * - `discards`: the cancelled and duplicate jobs, which must not start.
+ * - `takenEnds`: for each partition, the offset after the last job that a worker has acquired.
+ * - `schedules`: the cron and interval schedules.
+ */
 const MAPS = ['winners', 'discards', 'takenEnds', 'schedules'] as const
 const ENTRIES_PER_LINE = 1_000
 const NEWLINE = 0x0a

@@ -1,6 +1,9 @@
 /**
- * Deletes the records below the groups' offsets with DeleteRecords: finished jobs, and delayed jobs
- * that were moved. A queue's topics have no retention.
+ * A queue's topics have no retention, so this deletes their consumed records with DeleteRecords:
+ *
+ * - In the main topic, the finished jobs below the share group's start offsets.
+ * - In the topic of delayed jobs, those below the consumer group's committed offsets. They have
+ *   been promoted to the main topic, or rewritten to a partition for shorter delays.
  */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'

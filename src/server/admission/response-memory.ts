@@ -28,9 +28,9 @@ export interface ResponseOwner {
   readonly budget: MemoryBudget
   readonly buffers: BufferPool
   /**
-   * True if the peer is a follower or uses a controller listener. Responses to such peers are
-   * neither accounted nor limited, because replication frees memory, and votes and heartbeats keep
-   * the cluster available.
+   * True if the peer is another node of the cluster: a follower, or any peer on a controller
+   * listener. Responses to such peers are neither accounted nor limited, because replication frees
+   * memory, and votes and heartbeats keep the cluster available.
    */
   readonly isNode: boolean
 }
@@ -59,8 +59,8 @@ export class ResponseMemory {
    */
   #listReservation: Reservation | null = null
   /**
-   * True from {@link reserveForListResponse} until {@link endBuilding}. A handler keeps running after its
-   * client disconnects, so a granted list reservation must outlive the connection.
+   * True from {@link reserveForListResponse} until {@link endBuilding}. A handler keeps running
+   * after its client disconnects, so a granted list reservation must outlive the connection.
    */
   #isBuilding = false
   #heldRecordBytes = 0

@@ -74,13 +74,13 @@ function storeOutcome(
 
 function respondOrWait(fetch: FetchState): FetchResult {
   const { broker, request, context, reads, strategy, readBytes } = fetch
+  // If this broker has just become the leader of a partition, its high watermark may not have
+  // reached the start of the new epoch yet (KIP-207). `recovery` is the wait for that.
   if (reads.some(({ recovery }) => recovery !== null)) {
-    // This broker has just become the leader of some partitions, whose high watermark has not yet
-    // reached the start of the new epoch (KIP-207). Wait for all of them concurrently, so that
-    // their fsyncs overlap.
-    const recoveries = reads.flatMap(({ recovery }) => recovery ?? [])
+    // Wait for all such partitions concurrently, so that their fsyncs overlap.
+    const highWatermarkWaits = reads.flatMap(({ recovery }) => recovery ?? [])
     dropRecords(fetch)
-    return Promise.all(recoveries).then(() => readAgain(fetch))
+    return Promise.all(highWatermarkWaits).then(() => readAgain(fetch))
   }
   if (!shouldWait(fetch)) return buildFetchResponse(fetch)
   const session = fetch.plan.sessionPartitions
@@ -135,7 +135,7 @@ function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
     if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) continue
     hasExistingPartition = true
-    // A new leader may recover its high watermark during the wait.
+    // A new leader's high watermark may catch up during the wait.
     if (errorCode === errorCodes.OFFSET_NOT_AVAILABLE) continue
     if (errorCode !== 0 || outcome.divergingEpoch !== null || preferredReplica >= 0) return false
     if (outcome.hasMore || (wasLimitedByMemory && readBytes > 0 && outcome.records.length === 0))

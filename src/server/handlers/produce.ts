@@ -263,6 +263,7 @@ class ProduceCall {
     const context = this.#context
     const pending = this.#pendingAcks
     if (this.#request.acks === 0) disconnectOnError(this.#request, this.#responses, context)
+    // The appends are done, so the connection's next request may run while this one waits for acks.
     context.order.markApplied()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#buildResponse()

@@ -28,6 +28,7 @@ const shareFetch = defineHandler(ShareFetchApi, {
       return ShareFetchApi.refuse(request, results.errorCode, results.errorMessage)
     }
     return buildResponse(broker, request.groupId, context, results, (result) => ({
+      // A partition has two errors: one for the fetch, and one for its acknowledgements.
       ...(result.refused ?? NO_ERROR),
       acknowledgeErrorCode: result.acknowledgeError?.errorCode ?? 0,
       acknowledgeErrorMessage: result.acknowledgeError?.errorMessage ?? null,

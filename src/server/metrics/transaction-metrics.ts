@@ -7,7 +7,7 @@ import { byOpenLog, countPartitions, openLogOf } from './collecting.ts'
  * A transaction counts as late once its producer's last write is older than
  * `transaction.max.timeout.ms` plus this padding (KIP-664).
  */
-const LATE_AFTER_MS = 5 * 60_000
+const LATE_TRANSACTION_PADDING_MS = 5 * 60_000
 
 export function registerTransactionMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
@@ -44,18 +44,18 @@ export function registerTransactionMetrics(broker: Broker): void {
 function registerCoordinator({ io, transactions }: Broker): void {
   const { metrics } = io.telemetry
   // One state for each partition of `__transaction_state` that this node has loaded.
-  const shardStates = () => transactions.states()
+  const partitionStates = () => transactions.states()
   metrics.register({
     name: 'highwater_transactional_ids',
     help: 'Transactional ids that this node coordinates',
     kind: 'gauge',
-    collect: () => [{ value: sum(shardStates().map(({ stored }) => stored.size)) }],
+    collect: () => [{ value: sum(partitionStates().map(({ stored }) => stored.size)) }],
   })
   metrics.register({
     name: 'highwater_transactions_ongoing',
     help: 'Open transactions that this node coordinates',
     kind: 'gauge',
-    collect: () => [{ value: sum(shardStates().map(({ ongoing }) => ongoing.size)) }],
+    collect: () => [{ value: sum(partitionStates().map(({ ongoing }) => ongoing.size)) }],
   })
   metrics.register({
     name: 'highwater_transaction_markers_pending',
@@ -63,7 +63,7 @@ function registerCoordinator({ io, transactions }: Broker): void {
     kind: 'gauge',
     collect: () => {
       // The map has, for each prepared transaction, the partitions that still lack its marker.
-      const pending = shardStates().flatMap(({ partitionsAwaitingMarker }) => [
+      const pending = partitionStates().flatMap(({ partitionsAwaitingMarker }) => [
         ...partitionsAwaitingMarker.values(),
       ])
       return [{ value: sum(pending.map(({ length }) => length)) }]
@@ -85,7 +85,7 @@ function registerCoordinator({ io, transactions }: Broker): void {
 function hasLateTransaction(broker: Broker, log: PartitionLog | null): boolean {
   if (log === null || log.firstUnstableOffset === null) return false
   const timeoutMs = broker.brokerSettings().get('transaction.max.timeout.ms')
-  const cutoffMs = broker.io.clock.wallMs() - timeoutMs - LATE_AFTER_MS
+  const cutoffMs = broker.io.clock.wallMs() - timeoutMs - LATE_TRANSACTION_PADDING_MS
   return log
     .activeProducers()
     .some(
