@@ -3,7 +3,7 @@
  *
  * - In the main topic, the finished jobs below the share group's start offsets.
  * - In the topic of delayed jobs, those below the consumer group's committed offsets. They have
- *   been promoted to the main topic, or rewritten to a partition for shorter delays.
+ *   been promoted to the main topic, or written again to wait for the rest of their delay.
  */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
