@@ -191,6 +191,7 @@ export class Cleaner {
     stats.lastRound = { ...result, tookMs }
     const partition = partitionName(log)
     const message = `${partition}: compacted below offset ${firstDirtyOffset}, from ${bytesBefore} to ${bytesAfter} bytes in ${Math.round(tookMs)} ms`
+    // The log event's field `cleanEnd` is the first dirty offset.
     const fields = { partition, cleanEnd: firstDirtyOffset, bytesBefore, bytesAfter }
     this.#deps.telemetry.log('info', 'log.compacted', message, fields)
   }

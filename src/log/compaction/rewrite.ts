@@ -5,8 +5,8 @@
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
  * step that creates or renames a file takes the log's lock, and aborts with LogError CLOSED if the
  * log has changed. The lock modes are named after the operations that normally take them: `flush`
- * blocks truncation and closing, `advanceLogStart` also blocks advancing the log start offset, and `exclusive` is
- * exclusive.
+ * blocks truncation and closing, `advanceLogStart` also blocks advancing the log start offset, and
+ * `exclusive` blocks every other holder of the lock.
  */
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'

@@ -97,8 +97,8 @@ function* skipBadBatch(
     }
   }
   // The length field cannot be trusted, so search the bytes for the next valid batch. The match may
-  // be a batch that a user stored as the value of a record, so set `isStartUnproven`: the scan then
-  // accepts the match only if the following batch continues its offsets.
+  // be a batch that a user stored as the value of a record, so tell the scan to accept the match
+  // only if the following batch continues its offsets.
   const nextBatchPosition = yield* findNextBatch({ ...range, from: from + 1 })
   return { ...range, from: nextBatchPosition ?? end, isStartUnproven: true }
 }

@@ -1,6 +1,6 @@
 /**
- * Renames partition directories to `…-delete`, `…-stray` or `…-future`, and removes them after a
- * deletion.
+ * Renames partition directories to `…-delete`, `…-stray` (kept, but no longer a replica) or
+ * `…-future` (the copy of a move between log dirs), and removes them after a deletion.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'

@@ -7,9 +7,9 @@
  * process leaves a prefix of them. The exception is that an append may be merged into an earlier
  * queued write to the same file.
  *
- * Small appends are coalesced: if a segment gets several in one turn (one iteration of the event
- * loop), they are queued too, and share one write at the end of the turn. Only appends to other
- * segments may overtake such a write.
+ * Small appends are coalesced: if a segment gets several in one event loop iteration, they are
+ * queued too, and share one write at the end of the iteration. Only appends to other segments may
+ * overtake such a write.
  *
  * A queued change is not yet visible in the file system. Read segment files through `LogFile`,
  * which serves queued bytes from memory. Await {@link DirWriter.whenWritten} before you list or
@@ -58,8 +58,8 @@ export interface FileChange {
    */
   readonly createsPath?: string
   /**
-   * The change is an append that is queued only to be coalesced with the other appends of this
-   * turn.
+   * The change is an append that is queued only to be coalesced with the other appends of this event
+   * loop iteration.
    */
   readonly isCoalesced?: boolean
 }
@@ -79,8 +79,9 @@ export class DirWriter {
   #coalescedWrite: Promise<void> | null = null
   #iterationId = 0
   /**
-   * `endNotScheduled`: no macrotask is scheduled to detect the end of the current turn. `endScheduled`: one is
-   * scheduled. `ended`: it has run, so the next {@link eventLoopIterationId} returns a new id.
+   * - `endNotScheduled`: no macrotask is scheduled to detect the end of the current iteration.
+   * - `endScheduled`: such a macrotask is scheduled.
+   * - `ended`: it has run, so the next {@link eventLoopIterationId} returns a new id.
    */
   #iterationState: 'endNotScheduled' | 'endScheduled' | 'ended' = 'ended'
   /**
@@ -118,8 +119,8 @@ export class DirWriter {
   }
 
   /**
-   * True if an append of this size may be deferred to the end of the turn, because the reserved
-   * disk space covers it, so that it cannot fail with ENOSPC.
+   * True if an append of this size may be deferred to the end of the event loop iteration, because
+   * the reserved disk space covers it, so that it cannot fail with ENOSPC.
    */
   mayCoalesce(sizeBytes: number): boolean {
     return !this.#synchronousWrites && this.writeAdmission.isCoveredByReserve(sizeBytes)
@@ -143,7 +144,7 @@ export class DirWriter {
 
   /**
    * Resolves after the queue's next run, which writes the coalesced appends unless the device is
-   * too slow for that. Null if this turn has no coalesced appends.
+   * too slow for that. Null if this event loop iteration has no coalesced appends.
    */
   get coalescedWrite(): Promise<void> | null {
     return this.#coalescedWrite
@@ -253,8 +254,8 @@ export class DirWriter {
   }
 
   /**
-   * On Windows (`holdsFiles`), a rename or removal blocks while another program has the file open.
-   * So there it is queued for the thread pool, unless `synchronousWrites` is set.
+   * On Windows, a rename or removal blocks while another program has the file open. So there it is
+   * queued for the thread pool, unless `synchronousWrites` is set.
    */
   #renameOrRemove(change: FileChange): void {
     if (this.#disk.holdsFiles === true && !this.#synchronousWrites) this.queue.add(change.runAsync)

@@ -44,8 +44,8 @@ export interface LogInternals {
   readonly io: LogIo
   readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
   /**
-   * The log's truncation history. `tookBelow` tells whether a truncation has removed records below
-   * an offset.
+   * The log's truncations ("cuts"). `tookBelow` tells whether one of them has removed records below
+   * an offset. Other versions of the backup library rely on both names.
    */
   readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>
   /**

@@ -2,19 +2,19 @@
  * Tracks the directories that moves between log dirs (KIP-113) leave behind, and decides at startup
  * what they mean. There are two kinds:
  *
- * - A "future" (`…-future`) is the copy. Without its marker it cannot be used as the log: it may be
- *   incomplete or stale.
- * - A "marker" is the source directory after the rename that commits the move: a `…-delete`
- *   directory whose name has the same move id as its future. It stays until the controller knows
- *   the new log dir. Until then the metadata still names the old log dir, so without the marker, a
- *   startup at which the new log dir is missing would create an empty log.
+ * - A future directory (`…-future`) is the copy. Unless the move has committed, it cannot be used
+ *   as the log: it may be incomplete or stale.
+ * - A renamed source is the original directory after the rename that commits the move: a `…-delete`
+ *   directory whose name has the same move id as its future. It stays, as a marker of the commit,
+ *   until the controller knows the new log dir. Until then the metadata still names the old log
+ *   dir, so without it, a startup at which the new log dir is missing would create an empty log.
  *
  * | startup finds | conclusion |
  * |---|---|
  * | the log and a future | not committed: the move restarts |
- * | a future and its marker | committed: the future becomes the log |
- * | the log and a marker | finished: the node reports the new log dir to the controller |
- * | only a future or a marker | the log is in a missing log dir: both stay as they are |
+ * | a future and its renamed source | committed: the future becomes the log |
+ * | the log and a renamed source | finished: the node reports the new log dir to the controller |
+ * | only a future or a renamed source | the log is in a missing log dir: both stay as they are |
  * | a future in the log's own log dir, or without topic id and records | leftover: it is removed |
  *
  * Call the mutating methods from the per-partition task queue of the `Catalog` (the node's registry
@@ -31,14 +31,14 @@ import type { MissingLog } from '../manager-options.ts'
 import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
 import type { DirSuffix } from '../names.ts'
 
-/** A future or a marker directory. */
+/** A directory that a move between log dirs has left behind: a future or a renamed source. */
 export interface MoveDir extends TopicPartition {
   /** `topic-partition` */
   readonly name: string
   readonly dir: LogDir
   readonly dirName: string
   readonly path: string
-  /** The id that pairs a future with its marker. Null for a future that Apache Kafka created. */
+  /** Pairs a future with its renamed source. Null for a future that Apache Kafka created. */
   readonly moveId: string | null
   readonly topicId: Uuid | null
 }
@@ -51,10 +51,10 @@ interface StoredLogView {
 
 export class MoveDirRegistry {
   /**
-   * The markers by partition name. A log that moves again before the controller has responded has
-   * several.
+   * The renamed sources by partition name. A log that moves again before the controller has
+   * responded has several.
    */
-  readonly #sourceMarkers = new Map<string, MoveDir[]>()
+  readonly #renamedSources = new Map<string, MoveDir[]>()
   /**
    * The future directories that startup has found. After {@link classifyFutures}, only those
    * without a log.
@@ -64,13 +64,14 @@ export class MoveDirRegistry {
   #leftoverFutures: MoveDir[] = []
 
   /**
-   * Registers a directory of a log dir if it is a future or a marker. Returns false for any other.
+   * Registers a directory of a log dir if it is a future or a renamed source. Returns false for any
+   * other.
    */
   add(dir: LogDir, dirName: string): boolean {
     const parsedName = parseSuffixedDirName(dirName)
     const moveId = moveIdOf(dirName)
-    const isMarker = parsedName?.suffix === 'delete' && moveId !== null
-    if (parsedName === null || !(isMarker || parsedName.suffix === 'future')) return false
+    const isRenamedSource = parsedName?.suffix === 'delete' && moveId !== null
+    if (parsedName === null || !(isRenamedSource || parsedName.suffix === 'future')) return false
     const { topic, partition } = parsedName
     const [name, path] = [partitionName(parsedName), `${dir.path}/${dirName}`]
     const moveDir = {
@@ -83,7 +84,8 @@ export class MoveDirRegistry {
       moveId,
       topicId: readTopicIdOrNull(dir, path),
     }
-    if (isMarker) this.#sourceMarkers.set(name, [...(this.#sourceMarkers.get(name) ?? []), moveDir])
+    if (isRenamedSource)
+      this.#renamedSources.set(name, [...(this.#renamedSources.get(name) ?? []), moveDir])
     else this.#futures.push(moveDir)
     return true
   }
@@ -97,7 +99,7 @@ export class MoveDirRegistry {
     const finished: MoveDir[] = []
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
-      const marker = this.#markerOf(future)
+      const marker = this.#renamedSourceOf(future)
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
         // A killed process may not have fsynced the rename that committed the move.
@@ -121,13 +123,14 @@ export class MoveDirRegistry {
    */
   classifyFutures(logOf: (name: string) => StoredLogView | null): void {
     this.#leftoverFutures = this.#futures.filter(
-      (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
+      (future) =>
+        this.#renamedSourceOf(future) === undefined && isLeftOver(future, logOf(future.name)),
     )
     this.#futures = this.#futures.filter((future) => !this.#leftoverFutures.includes(future))
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
       const log = logOf(name)
-      // A future without a log may belong to a committed move whose marker is in a missing log dir.
+      // A future without a log may belong to a committed move whose source is in a missing log dir.
       // The future then becomes the log later, so keep its checkpoint entries.
       if (log === null) dir.checkpoints.retainEntries(name)
       else if (isCopyOf(log, future)) this.#interruptedFutures.push(future)
@@ -146,28 +149,29 @@ export class MoveDirRegistry {
     return this.#leftoverFutures.splice(0)
   }
 
-  /** The partitions that have markers. */
+  /** The partitions that have renamed sources. */
   movedPartitionNames(): string[] {
-    return [...this.#sourceMarkers.keys()]
+    return [...this.#renamedSources.keys()]
   }
 
   has(name: string): boolean {
-    return this.#sourceMarkers.has(name) || this.#futures.some((future) => future.name === name)
+    return this.#renamedSources.has(name) || this.#futures.some((future) => future.name === name)
   }
 
-  /** The partitions that have a future or a marker on this node, but no log. */
+  /** The partitions that have a future or a renamed source on this node, but no log. */
   missingLogs(hasLog: (name: string) => boolean): MissingLog[] {
-    return [...[...this.#sourceMarkers.values()].flat(), ...this.#futures]
+    return [...[...this.#renamedSources.values()].flat(), ...this.#futures]
       .filter(({ name }) => !hasLog(name))
       .map(({ topic, partition, topicId }) => ({ topic, partition, topicId }))
   }
 
   /**
-   * Renames the partition's markers and futures, so that none of them can become the log any more.
-   * Skips offline log dirs. Rejects with LogError.
+   * Turns the partition's futures and renamed sources into plain deleted or stray directories, so
+   * that none of them can become the log any more. Skips offline log dirs. Rejects with
+   * LogError.
    *
-   * @param logLocation the log dir that has the log. If it is `unknown`, a marker may be the last
-   *   copy of the records, and is kept as a stray directory.
+   * @param logLocation the log dir that has the log. If it is `unknown`, a renamed source may be
+   *   the last copy of the records, and is kept as a stray directory.
    */
   async retireMoveDirs(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
     const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
@@ -175,16 +179,16 @@ export class MoveDirRegistry {
     if (currentLogDir !== undefined)
       await currentLogDir.health.awaitOrFailDir(currentLogDir.syncLogDirectory())
     const newSuffix = logLocation === 'unknown' ? 'stray' : 'delete'
-    for (const marker of this.#sourceMarkers.get(name) ?? [])
-      await renameMoveDir(marker, newSuffix, currentLogDir)
-    this.#sourceMarkers.delete(name)
+    for (const source of this.#renamedSources.get(name) ?? [])
+      await renameMoveDir(source, newSuffix, currentLogDir)
+    this.#renamedSources.delete(name)
     for (const future of this.#futures)
       if (future.name === name) await renameMoveDir(future, 'stray', currentLogDir)
     this.#futures = this.#futures.filter((other) => other.name !== name)
   }
 
-  #markerOf({ name, moveId }: MoveDir): MoveDir | undefined {
-    return this.#sourceMarkers.get(name)?.find((other) => other.moveId === moveId)
+  #renamedSourceOf({ name, moveId }: MoveDir): MoveDir | undefined {
+    return this.#renamedSources.get(name)?.find((other) => other.moveId === moveId)
   }
 }
 
@@ -221,7 +225,8 @@ function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveDir): boolea
 }
 
 /**
- * Durably renames a future or a marker to a plain `…-delete` or `…-stray` name, without a move id.
+ * Durably gives a future or a renamed source a plain `…-delete` or `…-stray` name, without a move
+ * id.
  */
 async function renameMoveDir(
   moveDir: MoveDir,

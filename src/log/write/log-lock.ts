@@ -4,7 +4,8 @@ import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
  * The kind of operation that holds the lock:
  *
  * - `flush`: fsyncs the records. Conflicts only with `exclusive`.
- * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and `exclusive`.
+ * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and
+ *   `exclusive`.
  * - `advanceLogStart`: advances the log start offset. Conflicts with itself and `exclusive`.
  * - `exclusive`: truncates the log's end, or closes the log. Conflicts with every mode.
  */

@@ -3,7 +3,8 @@
  *
  * The commit point is the write of `log-start-offset-checkpoint`. Segments are deleted after that
  * checkpoint is durable, and opening the log deletes any segments that a crash left below it.
- * Without a checkpoint (metadata log, full disk), the directory is fsynced after each deletion.
+ * Without a checkpoint, the directory is fsynced after each deletion. That applies on a full disk,
+ * and to the KRaft metadata log, the only log for which `isDataLog` is false.
  */
 import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint } from '../flush/log-flush.ts'
