@@ -33,6 +33,7 @@ export const JOB_STATE: Rule = {
 }
 export const SCHEDULE_NAME = textRule(200)
 
+/** When a schedule repeats: a cron pattern with a time zone, or a fixed interval. */
 export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
   cron: textRule(1_000),
   timeZone: textRule(100),
@@ -57,6 +58,7 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
 export const WORK_OPTIONS: Rules<WorkOptions> = {
   concurrency: integerBetween(1, 1_000),
   attempts: integerBetween(1, 1_000),
+  // The initial retry backoff.
   pauseMs: integerBetween(0, YEAR_MS),
   timeoutMs: integerBetween(1, YEAR_MS),
   rateLimit: {

@@ -1,11 +1,14 @@
-/** Computes when a schedule is due. Pure: the caller passes the time. */
+/**
+ * Computes when a schedule is due from its {@link Timing}: a cron pattern or a fixed interval.
+ * Pure: the caller passes the time.
+ */
 import type * as Croner from 'croner'
 import { loadPackage } from '../../base/index.ts'
 import type { Timing } from './machine.ts'
 
 /**
- * The first due time after `afterMs`; null if there is none. Throws an Error whose message says what
- * is wrong with the pattern or the time zone.
+ * The first due time after `afterMs`; null if there is none. Throws an Error whose message says
+ * what is wrong with the pattern or the time zone.
  */
 export function dueTimeAfter(timing: Timing, afterMs: number): number | null {
   if (timing.cron === null) return (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs

@@ -3,6 +3,9 @@
  * Kafka's defaults would: a new share group starts at the end of a topic, and retention deletes
  * jobs that still wait. Opening a queue that is already set up needs no CREATE or ALTER_CONFIGS
  * ACL.
+ *
+ * A {@link Layout} holds the names of the queue's topics and groups: `name` for the jobs that are
+ * due, `delayed` (`NAME.delayed`) for the delayed jobs, and `dead` for the dead letters.
  */
 import {
   alterConfigs,
@@ -130,24 +133,30 @@ export async function setUpQueue(
   }
 }
 
-function unsuitableError({ name }: Layout, reason: string): QueueError {
+/** The error for a cluster whose version or configuration cannot run the queue safely. */
+function unsuitableClusterError({ name }: Layout, reason: string): QueueError {
   return new QueueError('UNSUITABLE', `Cannot open queue '${name}': ${reason}`)
 }
 
 /** Returns the level of the feature `share.version`. */
 async function checkVersions(client: ClusterClient, layout: Layout): Promise<number> {
   if (((await client.any()).versionOf(ShareFetchRequest) ?? 0) < 2) {
-    throw unsuitableError(
+    throw unsuitableClusterError(
       layout,
       'the broker cannot renew locks; needed is Highwater or Apache Kafka 4.4',
     )
   }
-  const levels = new Map((await listFeatures(client)).map(({ name, level }) => [name, level]))
+  const featureLevels = new Map(
+    (await listFeatures(client)).map(({ name, level }) => [name, level]),
+  )
   for (const feature of ['share.version', 'group.version']) {
-    if (levels.get(feature)) continue
-    throw unsuitableError(layout, `${feature} is 0; run 'highwater feature upgrade ${feature}=1'`)
+    if (featureLevels.get(feature)) continue
+    throw unsuitableClusterError(
+      layout,
+      `${feature} is 0; run 'highwater feature upgrade ${feature}=1'`,
+    )
   }
-  return levels.get('share.version') ?? 0
+  return featureLevels.get('share.version') ?? 0
 }
 
 function topicNames({ name, delayed, dead }: Layout, { topic }: SetupOptions): string[] {
@@ -164,11 +173,11 @@ async function findQueueTopics(
   const { topic: externalTopic } = options
   const topics = await findTopics(client, topicNames(layout, options))
   if (externalTopic !== undefined && !topics.has(externalTopic)) {
-    throw unsuitableError(layout, `there is no topic '${externalTopic}'`)
+    throw unsuitableClusterError(layout, `there is no topic '${externalTopic}'`)
   }
   // Workers write to the queue's topic and delete from it, so never adopt an unrelated topic.
   if (topics.has(name) && !topics.has(delayed)) {
-    throw unsuitableError(
+    throw unsuitableClusterError(
       layout,
       `topic '${name}' exists and belongs to no queue. To run its records as jobs, give the queue another name and the option topic: '${name}'`,
     )
@@ -190,7 +199,7 @@ async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<v
     const kind = (await tryOptional(() => findGroup(client, name)))?.kind
     if (kind === undefined || kinds.some((it) => it === kind)) continue
     const reason = `group '${name}' exists as a ${kind} group, so no job would run. Give the queue another name, or run 'highwater group delete ${name}'`
-    throw unsuitableError(layout, reason)
+    throw unsuitableClusterError(layout, reason)
   }
 }
 
@@ -220,7 +229,7 @@ async function setUpTopics(
       if (valueOf(topic, key) === expected) continue
       const alternative =
         topic === externalTopic ? ', or accept that with the option allowRetention' : ''
-      throw unsuitableError(
+      throw unsuitableClusterError(
         layout,
         `topic '${topic}' has ${key}=${valueOf(topic, key)}, which can delete jobs that wait. Set ${key}=${expected}${alternative}`,
       )
@@ -249,11 +258,13 @@ export async function checkWritable(client: ClusterClient, layout: Layout): Prom
     if (topic.partitions.some(({ leaderId }) => leaderId < 0)) {
       throw new KafkaError(errorCodes.LEADER_NOT_AVAILABLE, action)
     }
-    const shrunk = topic.partitions.filter((it) => it.isrNodes.length < it.replicaNodes.length)
-    if (shrunk.length === 0) continue
+    const underReplicated = topic.partitions.filter(
+      (it) => it.isrNodes.length < it.replicaNodes.length,
+    )
+    if (underReplicated.length === 0) continue
     const configs = await describeTopicConfigs(client, [name], null)
-    const inSyncMin = Number(settingOf(configs.get(name), 'min.insync.replicas'))
-    if (shrunk.some(({ isrNodes }) => isrNodes.length < inSyncMin)) {
+    const minIsr = Number(settingOf(configs.get(name), 'min.insync.replicas'))
+    if (underReplicated.some(({ isrNodes }) => isrNodes.length < minIsr)) {
       throw new KafkaError(errorCodes.NOT_ENOUGH_REPLICAS, action)
     }
   }
@@ -295,6 +306,7 @@ function topicsToCreate(
   return [
     {
       name: delayed,
+      // One partition for each delay level, like the levels of a hierarchical timing wheel.
       partitions: LEVEL_COUNT,
       configs: { ...configs, [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value },
     },
@@ -341,10 +353,10 @@ function checkTopics(
   externalTopic: string | undefined,
 ): void {
   const { name, delayed, dead } = layout
-  const levelCount = topics.get(delayed)?.partitions.length ?? 0
-  if (levelCount < LEVEL_COUNT) {
-    const reason = `topic '${delayed}' has ${levelCount} partitions, needed are ${LEVEL_COUNT}`
-    throw unsuitableError(layout, reason)
+  const partitionCount = topics.get(delayed)?.partitions.length ?? 0
+  if (partitionCount < LEVEL_COUNT) {
+    const reason = `topic '${delayed}' has ${partitionCount} partitions, needed are ${LEVEL_COUNT}`
+    throw unsuitableClusterError(layout, reason)
   }
   const isAllowed = (operation: number, topic: string): boolean =>
     allows(topics.get(topic), operation)
@@ -435,7 +447,7 @@ async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> 
     actual: string | null,
     expected: string | number,
   ): QueueError =>
-    unsuitableError(
+    unsuitableClusterError(
       layout,
       `group '${name}' has ${key}=${actual}, which can lose or repeat jobs. Run 'highwater config set group ${name} ${key}=${expected}'`,
     )
