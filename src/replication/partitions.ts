@@ -103,10 +103,12 @@ export class Partitions {
   readonly #fullDiskHandler: FullDiskHandler
   readonly #opener: ReplicaOpener
   readonly #repairScheduler: RepairScheduler
-  readonly #refusedTopics: RefusedTopics
+  /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
+  readonly #unsupportedTopics: RefusedTopics
   /**
    * Prevents an elected replica that may have lost records (a suspect) from leading until it has
-   * compared its log with those of the other replicas. That comparison is called vetting.
+   * compared its log with those of the other replicas. That comparison is called vetting. If a peer
+   * is unreachable, the replica may withdraw: it asks the controller not to elect it for now.
    */
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
@@ -146,8 +148,8 @@ export class Partitions {
     })
     this.#alterPartitionManager = new AlterPartitionManager(options)
     this.#repairScheduler = new RepairScheduler(options)
-    this.#refusedTopics = new RefusedTopics(options)
-    this.#directories = new ReplicaDirectories(options, this.#refusedTopics, () =>
+    this.#unsupportedTopics = new RefusedTopics(options)
+    this.#directories = new ReplicaDirectories(options, this.#unsupportedTopics, () =>
       this.onDirFailure(),
     )
     this.#fullDiskHandler = new FullDiskHandler(options, {
@@ -156,7 +158,7 @@ export class Partitions {
       reportDiskFull: (topicId, index) => this.#directories.reportDiskFull(topicId, index),
     })
     this.#opener = new ReplicaOpener(options, {
-      refusedTopics: this.#refusedTopics,
+      refusedTopics: this.#unsupportedTopics,
       logTaskQueue: this.#logTaskQueue,
       isOpen: (topicId, index) => this.getIfOpen(topicId, index) !== undefined,
       addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
@@ -227,6 +229,8 @@ export class Partitions {
     if (this.#options.image().cluster.broker(brokerId) === undefined) return
     const [lastMs, nowMs] = [this.#leaderEnv.lastFetchMsOf(brokerId), clock.monotonicMs()]
     this.#lastFetchMsByBroker.set(brokerId, nowMs)
+    // The broker fetches steadily if the time since its previous fetch, without this node's own
+    // pauses, is within the failure detector's timeout. The timeout grows while this node is slow.
     const isSteady = detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.slowdown
     this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
   }
@@ -291,7 +295,7 @@ export class Partitions {
     const topic = this.#options.image().topics.byId(topicId)
     const isOffline =
       topic === undefined ||
-      this.#refusedTopics.has(topic.name) ||
+      this.#unsupportedTopics.has(topic.name) ||
       this.hasOpenFailed(topic, index) ||
       this.getIfOpen(topicId, index)?.isUsable === false
     return failedFetch(isOffline ? errorCodes.KAFKA_STORAGE_ERROR : errorCodes.OFFSET_NOT_AVAILABLE)
@@ -350,8 +354,9 @@ export class Partitions {
 
   /**
    * Marks the logs that the metadata does not assign to this node as strays: their files are kept,
-   * but no longer managed. They may be copies that an operator has restored.
-   * `node/storage/last-run.ts` identifies the logs that are not such copies.
+   * but no longer managed. They are not deleted, because they may be copies that an operator has
+   * restored. `node/storage/reconcile.ts` deletes the logs of topics that are known to have been
+   * deleted while this broker was down.
    */
   #markStrayLogs(topics: TopicsImage): void {
     const { logs, nodeId } = this.#options
@@ -474,7 +479,7 @@ export class Partitions {
   }
 
   #reconfigureTopic(topic: TopicImage): void {
-    const affected = this.#refusedTopics.has(topic.name)
+    const affected = this.#unsupportedTopics.has(topic.name)
       ? topic.partitions
       : this.#byTopic.get(topic.id)
     for (const index of affected?.keys() ?? []) this.#scheduleRefresh(topic.id, index)
@@ -517,7 +522,7 @@ export class Partitions {
       if (isOpenOrOpening) this.#deleteReplica(topic, image.index)
       return
     }
-    if (this.#refusedTopics.has(topic.name)) return this.#stopRefusedReplica(topic, image)
+    if (this.#unsupportedTopics.has(topic.name)) return this.#stopUnsupportedReplica(topic, image)
     this.#vetting.onMetadata(topic.id, image)
     if (partition === undefined) {
       const { logs } = this.#options
@@ -540,12 +545,12 @@ export class Partitions {
    * Stops serving a replica of an unsupported topic, and disables retention and compaction to keep
    * its files. Another in-sync replica takes over.
    */
-  #stopRefusedReplica(topic: TopicImage, { index, isr }: PartitionImage): void {
+  #stopUnsupportedReplica(topic: TopicImage, { index, isr }: PartitionImage): void {
     const log = this.#closeReplica(topic, index)?.log
     log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
     const canLeaveIsr = isr.length > 1 && isr.includes(this.#options.nodeId)
     if (canLeaveIsr) this.#directories.reportLost(topic.id, index)
-    this.#refusedTopics.logRefusalOnce(topic.name)
+    this.#unsupportedTopics.logRefusalOnce(topic.name)
   }
 
   #addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
@@ -590,7 +595,10 @@ export class Partitions {
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
     this.#fullDiskHandler.onDiskFull(topicId, index)
 
-  /** Clears the marker which records that the replica's log has lost records from its end. */
+  /**
+   * Removes the marker file which records that the replica's log has lost records from its end.
+   * `endBeforeLoss` is the log end offset before that loss, and is 0 without a marker.
+   */
   #clearLossMarker({ topic, index }: LocalReplica): void {
     const storedLog = this.#options.logs.get(topic, index)
     if (storedLog !== null && storedLog.endBeforeLoss > 0) storedLog.clearLoss()

@@ -331,7 +331,8 @@ export class Follower {
   /**
    * Records whether compaction has left offset gaps in `records`. Call it after appending them at
    * `offset`. A later truncation must know which part of the log was already compacted when it was
-   * fetched: see {@link LocalReplica.highWatermarkAtCompactedCopy}.
+   * fetched. So if there are gaps, this saves the leader's high watermark: the newer records that
+   * superseded the removed records are all below it.
    */
   #recordCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
