@@ -1,7 +1,8 @@
 /**
  * HoldTransactions, a private API of Highwater: briefly pauses appends to `__transaction_state`,
  * and returns the high watermarks of its partitions. A backup uses it to read the end offsets of
- * all logs while no transaction changes its state. A `holdMs` of 0 ends the pause.
+ * all logs while no transaction changes its state. `holdMs` is the duration of the pause (the
+ * "hold"), and 0 ends it.
  */
 import { HOLD_MS_MAX } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'

@@ -42,7 +42,7 @@ const READ_COMMITTED = 1
 const CONSUMER_REPLICA_ID = -1
 
 /** The first version with OFFSET_NOT_AVAILABLE. Older clients get LEADER_NOT_AVAILABLE. */
-const NOT_AVAILABLE_SINCE = 5
+const OFFSET_NOT_AVAILABLE_MIN_VERSION = 5
 
 /** The sentinel timestamps, each with the first API version that supports it. */
 const MIN_VERSION_BY_TIMESTAMP: ReadonlyMap<number, number> = new Map([
@@ -130,7 +130,8 @@ function lookUpOffset(
   // go backwards (KIP-207).
   if (partitionOrError.isHighWatermarkUnconfirmed && needsHighWatermark(visibility, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
-    const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
+    const errorCode =
+      apiVersion < OFFSET_NOT_AVAILABLE_MIN_VERSION ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
     return { partitionIndex, errorCode }
   }
   const toStorageError = (error: unknown): PartitionResponse => {

@@ -54,7 +54,8 @@ class RestoreCall {
   readonly #results: PartitionResult[] = []
   /**
    * The log start offsets to set once the appends are committed. Only the last request for a
-   * partition, which has the field `ending`, carries one.
+   * partition carries one. Its field `ending` describes the partition's final state, and
+   * `ending.start` is the log start offset.
    */
   readonly #pendingLogStarts: Array<{
     partition: Partition
@@ -124,16 +125,16 @@ class RestoreCall {
    * Advances the log start offset. Resolves with 0 when all live replicas have done so, or with an
    * error code.
    */
-  async #advanceLogStart(partition: Partition, start: number): Promise<number> {
+  async #advanceLogStart(partition: Partition, logStart: number): Promise<number> {
     if (partition.leader === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
     try {
-      await partition.log.deleteRecordsBefore(start)
+      await partition.log.deleteRecordsBefore(logStart)
     } catch (error) {
       if (error instanceof LogError) return errorCodes.KAFKA_STORAGE_ERROR
       throw error
     }
     const timeoutMs = Math.max(0, this.#request.timeoutMs)
-    return awaitLogStart(partition, start, this.#broker.io.clock, timeoutMs)
+    return awaitLogStart(partition, logStart, this.#broker.io.clock, timeoutMs)
   }
 }
 

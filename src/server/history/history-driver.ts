@@ -51,8 +51,10 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
   return {
     traffic: (topic, isTopicVisible) =>
       runInBackground(clock, history.traffic(topic, isTopicVisible)),
+    // The history of a group's committed offsets.
     commits: (groupId, isTopicVisible) =>
       runInBackground(clock, history.commits(groupId, isTopicVisible)),
+    // The history of the high watermarks of the partitions that this node has led.
     ends: (topics) => runInBackground(clock, history.ends(topics)),
     close() {
       timer?.cancel()

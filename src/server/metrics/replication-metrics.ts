@@ -140,8 +140,8 @@ function registerLags(broker: Broker): void {
 }
 
 /**
- * Registers the "exposure" metrics: committed records that are fsynced on so few replicas that a
- * power failure could lose them.
+ * Registers `highwater_exposure_*`: counts of the committed records that are exposed to loss in a
+ * power failure, because too few replicas have fsynced them.
  */
 function registerRecordsAtRisk(broker: Broker): void {
   const { metrics } = broker.io.telemetry

@@ -45,9 +45,10 @@ export function* committedPositions(
 }
 
 /**
- * Yields the share-partition states that this node stores as share coordinator, without the
- * partitions of `__share_group_state` ("shards") that another node may have taken over. The
- * coordinator has the states even while no member fetches, which is when the lag matters most.
+ * Yields the share-partition states that this node stores as share coordinator. Skips the
+ * coordinator shards (partitions of `__share_group_state`) whose leadership is unconfirmed, because
+ * another node may have taken them over. The coordinator has the states even while no member
+ * fetches, which is when the lag matters most.
  */
 export function* storedShareStates({ shareCoordinator }: Broker): Generator<StoredShareState> {
   for (const { stored } of shareCoordinator.confirmedShardStates())
