@@ -1,12 +1,12 @@
 import { groupOffsets } from '../../src/client/admin/index.ts'
 import { ClusterClient } from '../../src/client/index.ts'
-import { keepingAlive, nodeClientIo } from '../../src/io/index.ts'
+import { withProcessKeptAlive, nodeClientIo } from '../../src/io/index.ts'
 
 /** How many records a share group has not finished, by its stored state. NaN if that is unknown. */
 export async function shareLag(port: number, group: string): Promise<number> {
   const client = new ClusterClient(nodeClientIo(), [{ host: '127.0.0.1', port }], 30_000, 'bench')
   try {
-    const [only] = await keepingAlive(() => groupOffsets(client, { group, kind: 'share' }))
+    const [only] = await withProcessKeptAlive(() => groupOffsets(client, { group, kind: 'share' }))
     return only?.lag ?? NaN
   } finally {
     await client.end()

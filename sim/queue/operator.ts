@@ -85,7 +85,7 @@ export class Operator {
 
   async #repeat(pauseMsMax: number, step: () => Promise<void>): Promise<void> {
     for (;;) {
-      await this.#client.pause(this.#prng.int(1, pauseMsMax))
+      await this.#client.sleep(this.#prng.int(1, pauseMsMax))
       if (this.#scene.isCalm) return
       await step()
     }
@@ -106,7 +106,7 @@ export class Operator {
       this.#ledger.pausedMs = world.nowMs
       this.#scene.count('pauses')
     }
-    await this.#client.pause(this.#prng.int(1, 2_500))
+    await this.#client.sleep(this.#prng.int(1, 2_500))
     await this.resume()
   }
 

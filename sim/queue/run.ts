@@ -120,7 +120,7 @@ export class QueueScenario extends Scenario<Scene> {
         if (!isRetriable(error)) throw error
         producer = null
       }
-      await client.pause(this.#prng.int(1, 2_000))
+      await client.sleep(this.#prng.int(1, 2_000))
     }
   }
 

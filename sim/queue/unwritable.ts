@@ -42,7 +42,7 @@ export async function restartWhileUnwritable(
   const restart = async (worker: Program): Promise<void> => {
     for (let count = 0; count < RESTARTS; count++) {
       await whenReady(worker)
-      await client.pause(LIFE_MS)
+      await client.sleep(LIFE_MS)
       worker.process?.kill()
       scene.count('restarts with unwritable topics')
     }

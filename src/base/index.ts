@@ -15,7 +15,7 @@ export {
   setInt64,
   writeInt64,
 } from './int64.ts'
-export { DELAYED_SUFFIX, queueOfDeadLetters, topicsOfQueue } from './job-queues.ts'
+export { DELAYED_SUFFIX, queueOfDeadLetterTopic, topicsOfQueue } from './job-queues.ts'
 export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, shrinkToFit } from './lists.ts'
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'
@@ -42,7 +42,7 @@ export type { Re2Pattern } from './regex/re2.ts'
 export { withoutSecrets } from './secrets.ts'
 export { Semaphore } from './semaphore.ts'
 export { textOfFile } from './text/index.ts'
-export { untilTickMs } from './tick.ts'
+export { msUntilNextMultiple } from './tick.ts'
 export { TokenBucket } from './token-bucket.ts'
 export { parseDuration, parseSize, plainSetting } from './units/index.ts'
 export {

@@ -10,7 +10,7 @@ export function topicsOfQueue(queue: string): string[] {
 }
 
 /** The job queue whose dead letters the topic holds; null for any other topic. */
-export function queueOfDeadLetters(
+export function queueOfDeadLetterTopic(
   topic: string,
   exists: (topic: string) => boolean,
 ): string | null {

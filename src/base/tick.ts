@@ -4,6 +4,6 @@
  * An idle node spends its CPU time on waking up with cold caches, and little on the work itself.
  * Timers that wait for a multiple of their period fire together, and share one wake-up.
  */
-export function untilTickMs(nowMs: number, periodMs: number): number {
+export function msUntilNextMultiple(nowMs: number, periodMs: number): number {
   return periodMs > 0 ? periodMs - (nowMs % periodMs) : 0
 }

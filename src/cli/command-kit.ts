@@ -5,7 +5,7 @@ import { isoTime } from '../base/index.ts'
 import {
   ClusterClient,
   KafkaError,
-  orMissing,
+  nullOnError,
   parseBootstrap,
   UnreachableError,
 } from '../client/index.ts'
@@ -233,7 +233,7 @@ export async function askAboutEach<T>(
 ): Promise<T[]> {
   const errors: Error[] = []
   const answers = await Promise.all(
-    names.map((name) => orMissing(ask(name), (error) => errors.push(error))),
+    names.map((name) => nullOnError(ask(name), (error) => errors.push(error))),
   )
   const [first] = errors
   if (first !== undefined && errors.length === names.length) throw first

@@ -1,6 +1,6 @@
 /** Answers a misspelt topic or group with the nearest name. Loaded only after such a failure. */
 import { listGroups, nearestName, visibleTopics } from '../client/admin/index.ts'
-import { orMissing } from '../client/index.ts'
+import { nullOnError } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { oneLine } from './output.ts'
 
@@ -30,7 +30,7 @@ export async function suggestNames(
     if (kind === undefined) continue
     const subject = new RegExp(`\\b${kind} '([^']+)'`)
     const names = new Set(some.flatMap(({ action }) => subject.exec(action)?.[1] ?? []))
-    const known = names.size === 0 ? [] : await orMissing(visibleNames(client, kind), () => {})
+    const known = names.size === 0 ? [] : await nullOnError(visibleNames(client, kind), () => {})
     for (const name of names) {
       const near = nearestName(name, known ?? [])
       if (near !== null) questions.add(oneLine(`Did you mean ${kind} '${near}', not '${name}'?`))

@@ -10,7 +10,7 @@ const OUTAGE_SHARE = 1 / 4
 interface Waiter {
   readonly timeoutMs: number
   nowMs(): number
-  pause(delayMs: number): Promise<void>
+  sleep(delayMs: number): Promise<void>
 }
 
 /** Pauses between retries, for a limited total time. Call {@link reset} after progress. */
@@ -26,12 +26,12 @@ export class Backoff {
   }
 
   /** Waits, or returns false at once if the budget is used up. The first call starts the budget. */
-  async pause(): Promise<boolean> {
+  async wait(): Promise<boolean> {
     const nowMs = this.#client.nowMs()
     const outageMs = nowMs - (this.#startMs ??= nowMs)
     if (outageMs >= this.#budgetMs) return false
     const longestMs = Math.min(LONGEST_MS, Math.max(4 * FIRST_MS, outageMs * OUTAGE_SHARE))
-    await this.#client.pause(retryDelayMs(this.#retryCount, longestMs, FIRST_MS))
+    await this.#client.sleep(retryDelayMs(this.#retryCount, longestMs, FIRST_MS))
     this.#retryCount += 1
     return true
   }
@@ -53,7 +53,7 @@ export async function withRetries<T>(client: Waiter, ask: () => Promise<T>): Pro
       return await ask()
     } catch (error) {
       const isFinal = error instanceof UnreachableError || !isRetriable(error)
-      if (isFinal || !(await backoff.pause())) throw error
+      if (isFinal || !(await backoff.wait())) throw error
     }
   }
 }

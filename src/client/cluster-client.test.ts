@@ -18,7 +18,7 @@ it(
       () => {},
     )
     expect(second.isClosed).toBe(true)
-    const calls = [client.metadata([]), client.node(1), new Backoff(client, 60_000).pause()]
+    const calls = [client.metadata([]), client.node(1), new Backoff(client, 60_000).wait()]
     for (const failure of await Promise.all(calls.map(failureOf))) {
       expect(failure?.name).toBe('UnreachableError')
     }

@@ -171,7 +171,7 @@ export class ClusterClient {
       const isUnknown = errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
       const mayCome =
         errorCode === 0 || (isUnknown ? allowAutoTopicCreation : isRetriable(errorCode))
-      if (!mayCome || !(await backoff.pause()))
+      if (!mayCome || !(await backoff.wait()))
         checkError(errorCode || errorCodes.LEADER_NOT_AVAILABLE, `use topic '${name}'`)
     }
   }
@@ -200,7 +200,7 @@ export class ClusterClient {
    * True if the cluster has never had a group, or a transactional id. Asking for a coordinator would
    * then create the internal topic, and fix its partitions and replicas, which a mere look must not.
    */
-  async hasNeverHad(kind: keyof typeof COORDINATORS): Promise<boolean> {
+  async lacksCoordinatorTopicFor(kind: keyof typeof COORDINATORS): Promise<boolean> {
     const { topics } = await this.metadata([COORDINATORS[kind].name])
     return topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   }
@@ -224,7 +224,7 @@ export class ClusterClient {
         return this.#connect({ host: found.host, port: found.port }, purpose)
       }
       const errorCode = found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE
-      if (!isRetriable(errorCode) || !(await backoff.pause())) {
+      if (!isRetriable(errorCode) || !(await backoff.wait())) {
         checkError(errorCode, `find the coordinator of ${kind} '${key}'`, found?.errorMessage)
       }
     }
@@ -245,7 +245,7 @@ export class ClusterClient {
     return this.io.clock.monotonicMs()
   }
 
-  pause(durationMs: number): Promise<void> {
+  sleep(durationMs: number): Promise<void> {
     if (this.#ended !== null) return Promise.reject(this.#ended)
     return sleep(this.io.clock, durationMs)
   }

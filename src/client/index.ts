@@ -16,7 +16,7 @@ export {
   wasClosedByBroker,
 } from './errors.ts'
 export { DELAYED_SUFFIX, JOB_QUEUE_CLIENT_ID } from './job-queue-names.ts'
-export { orMissing } from './partial.ts'
+export { nullOnError } from './partial.ts'
 export { askLeaders, findLeaders } from './partitions.ts'
 export type { PartitionAnswer, TopicSelection } from './partitions.ts'
 export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'

@@ -11,7 +11,7 @@ export function reportMissing(error: Error, onMissing: OnMissing | undefined): v
 }
 
 /** Returns the answer, or null after it has told `onMissing` why there is none. Bugs are thrown. */
-export async function orMissing<T>(
+export async function nullOnError<T>(
   answer: Promise<T>,
   onMissing: OnMissing | undefined,
 ): Promise<T | null> {

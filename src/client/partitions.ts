@@ -70,7 +70,7 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
       const answer = answers.get(item)
       return answer === undefined || isRetriableCode(answer.errorCode)
     })
-    if (open.length === 0 || !(await backoff.pause())) {
+    if (open.length === 0 || !(await backoff.wait())) {
       return items.map((item) => answers.get(item) ?? instead(item, failure))
     }
   }

@@ -16,7 +16,7 @@ export async function waitForCluster(client: ClusterClient, timeoutMs: number): 
       return void (await client.metadata([]))
     } catch (error) {
       if (wasClosedByBroker(error)) cutOffCount += 1
-      if (!isRetriable(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.pause()))
+      if (!isRetriable(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.wait()))
         throw error
     }
   }

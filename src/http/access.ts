@@ -5,7 +5,7 @@ import { ANONYMOUS } from '../security/index.ts'
 import type { Session } from '../security/index.ts'
 
 /** The user behind an HTTP request. Routes get null instead where the port asks nobody who they are. */
-export interface Visitor {
+export interface HttpCaller {
   readonly session: Session
   /** Null on a node without an authorizer. */
   readonly access: Access | null
@@ -13,26 +13,26 @@ export interface Visitor {
   readonly isStillAdmitted?: () => Promise<boolean>
 }
 
-export type VisitorHandler = (
+export type AuthenticatedHttpHandler = (
   request: Request,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
 ) => Response | Promise<Response>
 
-export function visitorOf(session: Session, authorizer: Authorizer | null): Visitor {
+export function httpCallerOf(session: Session, authorizer: Authorizer | null): HttpCaller {
   return { session, access: authorizer?.accessOf(session, 'HTTP') ?? null }
 }
 
 /** Names the right that the visitor lacks; null if the visitor has it. Audited. */
-export function refusalOf(visitor: Visitor | null, ...right: Right): string | null {
-  if (visitor === null || visitor.access?.may(...right) !== false) return null
+export function refusalOf(visitor: HttpCaller | null, ...right: Right): string | null {
+  if (visitor === null || visitor.access?.isAuthorized(...right) !== false) return null
   const [operation, type, name] = right
   const resource = name === undefined ? 'the cluster' : `${type.toLowerCase()} '${name}'`
   return `${visitor.session.principal} has no right to ${operation} ${resource}`
 }
 
 /** For filtering lists. */
-export function seesTopic(visitor: Visitor | null, topic: string): boolean {
-  return visitor?.access?.has('DESCRIBE', 'TOPIC', topic) !== false
+export function seesTopic(visitor: HttpCaller | null, topic: string): boolean {
+  return visitor?.access?.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', topic) !== false
 }
 
 /** The topic whose ACLs count for a schema registry's subject: `orders` for `orders-value` and `orders-key`. */
@@ -41,7 +41,7 @@ export function topicOfSubject(subject: string): string {
 }
 
 /** For filtering lists. */
-export function seesSubject(visitor: Visitor | null, subject: string): boolean {
+export function seesSubject(visitor: HttpCaller | null, subject: string): boolean {
   return seesTopic(visitor, topicOfSubject(subject))
 }
 
@@ -60,14 +60,17 @@ export interface AccessRules extends HostRules {
 const BEYOND_LOOPBACK = 'http.listener is not on loopback, and nobody is logged in'
 
 /** Null if changes are allowed. */
-export function whyNoChanges(rules: AccessRules, visitor: Visitor | null): string | null {
+export function whyNoChanges(rules: AccessRules, visitor: HttpCaller | null): string | null {
   return rules.access === 'full'
     ? whyNoMessages(rules, visitor)
     : `console.access is ${rules.access}`
 }
 
 /** Null if messages may be shown. */
-export function whyNoMessages({ boundHost }: AccessRules, visitor: Visitor | null): string | null {
+export function whyNoMessages(
+  { boundHost }: AccessRules,
+  visitor: HttpCaller | null,
+): string | null {
   const isLoggedIn = visitor !== null && visitor.session.principal !== ANONYMOUS
   return isLoggedIn || isLoopback(boundHost) ? null : BEYOND_LOOPBACK
 }

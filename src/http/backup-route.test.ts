@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { emptyImage } from '../metadata/index.ts'
-import type { Visitor } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import type { ArchiverReport } from './backup-report.ts'
 import { backupReport } from './backup-route.ts'
 import { servedNode } from './served-node.fixture.ts'
@@ -17,9 +17,9 @@ test('the report names no topic that the visitor may not describe', async () => 
     gaps: topics.map((topic) => ({ topic, partition: 0 })),
     troubles: topics.flatMap((topic) => [`Lost ${topic}-0: why`, `Lost ${topic}/${topicId}/12.`]),
   } as unknown as ArchiverReport
-  const access = { has: (...right: string[]) => right[2] === 'mine' }
+  const access = { isAuthorizedUnaudited: (...right: string[]) => right[2] === 'mine' }
   const node = servedNode({ archiverReport: async () => report })
-  const text = JSON.stringify(await backupReport(node, { access } as unknown as Visitor, true))
+  const text = JSON.stringify(await backupReport(node, { access } as unknown as HttpCaller, true))
   expect(text).not.toContain('secret')
   expect(text.match(/mine/g)).toHaveLength(4)
 })

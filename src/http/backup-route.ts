@@ -1,7 +1,7 @@
 /** The answer of `GET /api/backup`. */
 import { archiverCandidates, electedArchiver } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
-import type { Visitor } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import type { BackupReport, ReportedPoint } from './backup-report.ts'
 import type { ServedNode } from './route.ts'
 
@@ -11,7 +11,7 @@ const PARTITION = /([\w.-]+)(?:\/[\w-]{22}\/|-)\d+(?![\w.-]*\w)/g
 /** It names only the topics that the visitor may describe. */
 export async function backupReport(
   node: ServedNode,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
   withEnds: boolean,
 ): Promise<BackupReport> {
   const report = await node.archiverReport(withEnds)

@@ -6,9 +6,9 @@ import { HttpGuard } from './guard.ts'
 import type { GuardOptions } from './guard.ts'
 
 const allowsAll = {
-  accessOf: () => ({ may: () => true, has: () => true }),
+  accessOf: () => ({ isAuthorized: () => true, isAuthorizedUnaudited: () => true }),
 } as unknown as Authorizer
-const ADA = { principal: 'User:ada', proof: 'OAUTHBEARER', expiresAtMs: Infinity } as const
+const ADA = { principal: 'User:ada', authMethod: 'OAUTHBEARER', expiresAtMs: Infinity } as const
 const REMOTE: HttpPeer = { host: '192.0.2.9', isTls: true, certificate: null }
 const LOOPBACK = { boundHost: '127.0.0.1' }
 const UNSECURED = { authorizer: null, checksHost: false, hasConsoleUsers: false }
@@ -101,7 +101,7 @@ test('a password that cannot be checked now gets 503 after the delay, and is no 
 })
 
 test('a browser that is refused gets a page in words, and a program gets JSON', async () => {
-  const authorizer = { accessOf: () => ({ may: () => false }) } as unknown as Authorizer
+  const authorizer = { accessOf: () => ({ isAuthorized: () => false }) } as unknown as Authorizer
   const checkToken = () => Promise.resolve({ ...ADA, principal: 'User:<b>\u202E' })
   const handle = guardWith({ authorizer, users: { ...USERS, checkToken } }).inFrontOf(
     () => new Response(),

@@ -5,8 +5,14 @@
 import { isLoopback, LogLimiter, sleep } from '../io/index.ts'
 import type { HttpHandler, HttpPeer, Io } from '../io/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
-import { isConsolePath, refusalOf, visitorOf, whyForeignHost, whyForeignOrigin } from './access.ts'
-import type { HostRules, Visitor, VisitorHandler } from './access.ts'
+import {
+  isConsolePath,
+  refusalOf,
+  httpCallerOf,
+  whyForeignHost,
+  whyForeignOrigin,
+} from './access.ts'
+import type { HostRules, HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 import { isPrivate, logIn } from './login.ts'
 import type { Users } from './login.ts'
 import { asPage, wantsPage } from './refusal-page.ts'
@@ -54,14 +60,18 @@ export class HttpGuard {
     })
   }
 
-  inFrontOf(routes: VisitorHandler): HttpHandler {
+  inFrontOf(routes: AuthenticatedHttpHandler): HttpHandler {
     return async (request, peer = UNKNOWN_PEER) => {
       const response = await this.#serve(routes, request, peer)
       return wantsPage(request) ? asPage(response) : response
     }
   }
 
-  async #serve(routes: VisitorHandler, request: Request, peer: HttpPeer): Promise<Response> {
+  async #serve(
+    routes: AuthenticatedHttpHandler,
+    request: Request,
+    peer: HttpPeer,
+  ): Promise<Response> {
     const options = this.#options
     const url = new URL(request.url)
     if (OPEN_PATHS.includes(url.pathname)) return routes(request, null)
@@ -78,19 +88,24 @@ export class HttpGuard {
     return routes(request, { ...visitor, isStillAdmitted })
   }
 
-  async #admit(header: string | null, peer: HttpPeer, path: string): Promise<Visitor | Response> {
+  async #admit(
+    header: string | null,
+    peer: HttpPeer,
+    path: string,
+  ): Promise<HttpCaller | Response> {
     const { users, authorizer, admitsAnonymous } = this.#options
     const session = await logIn(users, header, peer)
     if (session === null) return this.#fail(peer)
     if (session === 'busy') return this.#putOff(peer, header)
-    const visitor = visitorOf(session, authorizer)
-    if (session.proof !== 'none') {
+    const visitor = httpCallerOf(session, authorizer)
+    if (session.authMethod !== 'none') {
       const refusal = refusalOf(visitor, 'DESCRIBE', 'CLUSTER')
       return refusal === null ? visitor : refuseUser(refusal)
     }
     // ANONYMOUS is often a super user, for a plaintext listener that only nodes can reach.
     const mayEnter = admitsAnonymous && !this.#isLocked && !LOGIN_PATHS.includes(path)
-    if (mayEnter && visitor.access?.has('DESCRIBE', 'CLUSTER') !== false) return visitor
+    if (mayEnter && visitor.access?.isAuthorizedUnaudited('DESCRIBE', 'CLUSTER') !== false)
+      return visitor
     return challenge(peer, "log in with a user's password, token or client certificate")
   }
 

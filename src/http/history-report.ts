@@ -47,6 +47,6 @@ export type TopicFilter = (topic: string) => boolean
 export interface MetricsHistory {
   /** @param topic null for the sum of all topics */
   traffic(topic: string | null, sees: TopicFilter): Promise<TrafficReport>
-  commits(groupId: string, sees: TopicFilter): Promise<CommitsReport>
-  ends(topics: readonly string[]): Promise<EndsReport>
+  committedOffsetHistory(groupId: string, sees: TopicFilter): Promise<CommitsReport>
+  highWatermarkHistory(topics: readonly string[]): Promise<EndsReport>
 }

@@ -1,12 +1,12 @@
 /** A node's HTTP port. Importing this file loads neither the routes nor the web framework. */
 import type { HttpHandler } from '../io/index.ts'
-import type { VisitorHandler } from './access.ts'
+import type { AuthenticatedHttpHandler } from './access.ts'
 import type { GuardOptions } from './guard.ts'
 import type { ServedNode } from './route.ts'
 
 export { seesSubject, topicOfSubject } from './access.ts'
-export { visitorOf, whyForeignHost, whyNoChanges, whyNoMessages } from './access.ts'
-export type { HostRules, Visitor, VisitorHandler } from './access.ts'
+export { httpCallerOf, whyForeignHost, whyNoChanges, whyNoMessages } from './access.ts'
+export type { HostRules, HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 export { isPrivate, logIn } from './login.ts'
 export type { Users } from './login.ts'
 export { callNodeRoute } from './node-routes.ts'
@@ -28,7 +28,7 @@ export type { Sightings } from './stopwatch.ts'
 export type { TopicLayout } from './topic-layouts.ts'
 
 /** The routes of a node, for a visitor who has been let in. */
-export async function loadRoutes(node: ServedNode): Promise<VisitorHandler> {
+export async function loadRoutes(node: ServedNode): Promise<AuthenticatedHttpHandler> {
   const { routerOf } = await import('./router.ts')
   return routerOf(node)
 }
@@ -36,7 +36,7 @@ export async function loadRoutes(node: ServedNode): Promise<VisitorHandler> {
 /** Puts the login in front of the routes. */
 export async function loadGuard(
   options: GuardOptions,
-  routes: VisitorHandler,
+  routes: AuthenticatedHttpHandler,
 ): Promise<HttpHandler> {
   const { HttpGuard } = await import('./guard.ts')
   return new HttpGuard(options).inFrontOf(routes)

@@ -4,7 +4,7 @@ import type { HttpPeer } from '../io/index.ts'
 import { anonymousSession } from '../security/index.ts'
 import type { Session } from '../security/index.ts'
 
-type Login = Pick<Session, 'principal' | 'proof' | 'expiresAtMs'>
+type Login = Pick<Session, 'principal' | 'authMethod' | 'expiresAtMs'>
 
 /** The users of the Kafka listeners. Each function returns null for a credential that proves nobody. */
 export interface Users {
@@ -36,7 +36,7 @@ export async function logIn(
   }
   if (peer.certificate === null) return anonymous
   const principal = users.principalOf(peer.certificate)
-  return principal === null ? null : { ...anonymous, principal, proof: 'certificate' }
+  return principal === null ? null : { ...anonymous, principal, authMethod: 'certificate' }
 }
 
 async function checkHeader(

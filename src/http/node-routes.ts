@@ -1,6 +1,6 @@
 /** The routes that a web console may call through a broker's Kafka port, with HttpCall. */
 import { WireError } from '../wire/index.ts'
-import type { Visitor, VisitorHandler } from './access.ts'
+import type { HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 
 const ORIGIN = 'http://localhost'
 /** The routes that tell about one node. None of them streams without end. */
@@ -8,9 +8,9 @@ const NODE_ROUTES = /^\/(api|console\/node)\//
 
 /** Rejects with WireError for any other route. */
 export async function callNodeRoute(
-  routes: VisitorHandler,
+  routes: AuthenticatedHttpHandler,
   { method, path }: { readonly method: string; readonly path: string },
-  visitor: Visitor,
+  visitor: HttpCaller,
 ): Promise<Response> {
   const url = new URL(`${ORIGIN}/${path.slice(1)}`)
   if (!NODE_ROUTES.test(url.pathname) || (method !== 'GET' && method !== 'POST')) {

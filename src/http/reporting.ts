@@ -5,7 +5,7 @@ import type { Clock } from '../io/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
 import { seesTopic } from './access.ts'
-import type { Visitor } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import type {
   BriefReplica,
   LeaderKnowledge,
@@ -16,7 +16,7 @@ import type {
 } from './reports.ts'
 import type { ServedNode } from './route.ts'
 
-export function nodeReport(node: ServedNode, visitor: Visitor | null): NodeReport {
+export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeReport {
   const { clusterId, nodeId, logs } = node
   return {
     clusterId,
@@ -51,7 +51,7 @@ function logDirDurability(dir: LogDirStatus): LogDirDurability {
 export function durabilityJson(
   node: ServedNode,
   topics: readonly string[] | null,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
   isBrief: boolean,
 ): Iterable<string> {
   const { clusterId, nodeId } = node
@@ -112,7 +112,7 @@ function knowledgeOf({ leader, log }: Partition): LeaderKnowledge | null {
 export function* shareGroupJson(
   node: ServedNode,
   groupId: string,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
 ): Generator<string> {
   const { clusterId, nodeId } = node
   function* partitions(): Generator {
@@ -154,11 +154,11 @@ export function* listJson(items: Iterable<unknown>): Generator<string> {
 const ABOUT_NODES = /^(broker|controller|quorum)\./
 
 /** Other events may name anything in their text, so only those who administer the cluster see them. */
-export function seesEvent(visitor: Visitor | null, { event, fields }: NodeEvent): boolean {
+export function seesEvent(visitor: HttpCaller | null, { event, fields }: NodeEvent): boolean {
   if (ABOUT_NODES.test(event)) return true
   const { partition } = fields
   if (typeof partition === 'string') return seesTopic(visitor, partition.replace(/-\d+$/, ''))
-  return visitor?.access?.has('ALTER', 'CLUSTER') !== false
+  return visitor?.access?.isAuthorizedUnaudited('ALTER', 'CLUSTER') !== false
 }
 
 /** Encodes the items into chunks, one for each turn of the event loop. */

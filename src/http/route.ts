@@ -4,7 +4,7 @@ import type { LogManager } from '../log/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
-import type { AccessRules, Visitor } from './access.ts'
+import type { AccessRules, HttpCaller } from './access.ts'
 import type { ArchiverReport } from './backup-report.ts'
 import type { MetricsHistory } from './history-report.ts'
 import type { NodeEvent, RefusedWrite, SharePartitionReport } from './reports.ts'
@@ -60,7 +60,7 @@ export interface WebConsole {
   warmUp(): void
   pageFile(name: string, request: Request): Promise<Response>
   /** Lets the worker thread answer, with the visitor's rights. Logs what it has changed. */
-  ask(job: ConsoleJob, request: Request, visitor: Visitor | null): Promise<Response>
+  ask(job: ConsoleJob, request: Request, visitor: HttpCaller | null): Promise<Response>
   /** Ends the live streams and the worker thread. */
   close(): Promise<void>
 }
@@ -87,7 +87,7 @@ export type Who =
 export interface Call<Query extends string> {
   readonly node: ServedNode
   readonly request: Request
-  readonly visitor: Visitor | null
+  readonly visitor: HttpCaller | null
   /** The value of `:name` in the route's path. */
   readonly param: (name: string) => string
   /** All values of a query parameter; null if it has none. */

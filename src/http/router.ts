@@ -1,7 +1,7 @@
 /** Finds the route of a request that the guard has let in, checks its `who`, and calls it. */
 import { Hono } from 'hono'
 import { isConsolePath, refusalOf, whyForeign, whyNoChanges, whyNoMessages } from './access.ts'
-import type { Visitor, VisitorHandler } from './access.ts'
+import type { HttpCaller, AuthenticatedHttpHandler } from './access.ts'
 import { InSyncLatch } from './in-sync.ts'
 import { errorResponse } from './route.ts'
 import type { Call, ServedNode, Who } from './route.ts'
@@ -10,10 +10,10 @@ import { Stopwatch } from './stopwatch.ts'
 import { TopicsVersion } from './topics-version.ts'
 
 interface Visited {
-  Bindings: { readonly visitor: Visitor | null }
+  Bindings: { readonly visitor: HttpCaller | null }
 }
 
-export function routerOf(node: ServedNode): VisitorHandler {
+export function routerOf(node: ServedNode): AuthenticatedHttpHandler {
   const [plain, strict] = [plainApp(), strictApp(node)]
   const lasting = {
     node,

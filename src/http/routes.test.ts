@@ -3,7 +3,7 @@ import { MetricRegistry } from '../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../log/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import { registerLogDirMetrics } from '../server/metrics/log-dir-metrics.ts'
-import type { Visitor } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import type { DurabilityReport } from './reports.ts'
 import type { ServedNode } from './route.ts'
 import { routerOf } from './router.ts'
@@ -53,11 +53,14 @@ describe('the routes', () => {
     const sharePartitions = (group: string) =>
       ['open', 'hidden'].map((topic) => ({ topic, holders: [{ memberId: group }] }) as never)
     const allows = (_: string, __: string, name?: string): boolean => name !== 'hidden'
-    const visitor = { session: { principal: 'User:ann' }, access: { may: allows, has: allows } }
+    const visitor = {
+      session: { principal: 'User:ann' },
+      access: { isAuthorized: allows, isAuthorizedUnaudited: allows },
+    }
     const ask = async (query: string) =>
       routerOf(servedNode({ sharePartitions }))(
         new Request(`http://node/api/share-group${query}`),
-        visitor as unknown as Visitor,
+        visitor as unknown as HttpCaller,
       )
     expect(await (await ask('?group=a%26b')).json()).toEqual({
       clusterId: 'c',

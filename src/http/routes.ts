@@ -224,7 +224,9 @@ export const ROUTES: readonly Route[] = [
       const group = query('group')?.[0] ?? ''
       const refusal = refusalOf(visitor, 'DESCRIBE', 'GROUP', group)
       if (refusal !== null) return errorResponse(403, `Cannot serve the request: ${refusal}`)
-      return (await asBroker(node).history()).commits(group, (it) => seesTopic(visitor, it))
+      return (await asBroker(node).history()).committedOffsetHistory(group, (it) =>
+        seesTopic(visitor, it),
+      )
     },
   }),
   get('/console/node/history/ends', {
@@ -233,7 +235,9 @@ export const ROUTES: readonly Route[] = [
     doc: 'The high watermarks of the last hour, while this node was the leader, in those topics that the caller may describe.',
     async answer({ node, query, visitor }) {
       const topics = [...new Set(query('topic'))].filter((it) => seesTopic(visitor, it))
-      const { partitions, ...rest } = await (await asBroker(node).history()).ends(topics)
+      const { partitions, ...rest } = await (
+        await asBroker(node).history()
+      ).highWatermarkHistory(topics)
       return streamJson(node, objectJson(rest, 'partitions', partitions))
     },
   }),

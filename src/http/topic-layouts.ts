@@ -2,7 +2,7 @@
 import { COORDINATOR_TOPICS } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
-import type { Visitor } from './access.ts'
+import type { HttpCaller } from './access.ts'
 import { objectJson } from './reporting.ts'
 
 export interface TopicLayout {
@@ -21,7 +21,7 @@ export interface TopicLayout {
 /** The text of a {@link TopicLayout} for each topic that the visitor may describe, in no order, in pieces. */
 export function* topicLayoutsJson(
   image: MetadataImage,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
 ): Generator<string> {
   // In an image, topics with equal settings mostly share one object.
   const examples = new Map<object | 'hidden', string>()
@@ -29,7 +29,8 @@ export function* topicLayoutsJson(
   yield '['
   for (const { name: topic, partitions } of image.topics) {
     if (!seesTopic(visitor, topic)) continue
-    const isHidden = visitor?.access?.has('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
+    const isHidden =
+      visitor?.access?.isAuthorizedUnaudited('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
     const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
     const settingsOf = examples.get(settings) ?? topic
     examples.set(settings, settingsOf)

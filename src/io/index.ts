@@ -61,11 +61,11 @@ export type { LogFields, Metric, Metrics, Sample, Samples, Telemetry } from './t
 export { TimeSlice, Yielder, TimeSliceScheduler } from './time-slices.ts'
 export type { TimeSliceSource } from './time-slices.ts'
 export type { Usage } from './usage.ts'
-export { aborted, pause, repeat, unlessAborted, Wakeup } from './waiting.ts'
+export { aborted, sleepUnlessAborted, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {
   fileIdOf,
   isFileLocked,
-  keepingAlive,
+  withProcessKeptAlive,
   keepThreadsForOthers,
   machineMs,
   nodeClientIo,

@@ -45,7 +45,7 @@ export class LogLevels {
    *
    * @param event or only its logger
    */
-  writes(level: LogLevel, event: string): boolean {
+  isEnabled(level: LogLevel, event: string): boolean {
     const least = this.#ownRanks.size === 0 ? this.#rootRank : this.#rankOf(loggerOf(event))
     return RANKS[level] >= least
   }

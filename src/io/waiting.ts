@@ -10,7 +10,11 @@ export function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /** Resolves after `delayMs` or when the signal is aborted, and leaves no timer or listener behind. */
-export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+export function sleepUnlessAborted(
+  clock: Clock,
+  delayMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const end = (): void => {

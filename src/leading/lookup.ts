@@ -143,7 +143,8 @@ export function findLeaderAfterRecovery(
   gate: TopicAuthorizer | undefined,
 ): PartitionOrError | Promise<PartitionOrError> {
   return withPartition(node, topic, index, gate, (found) => {
-    const recovery = typeof found === 'number' ? null : found.awaitRecovery(node.io.clock)
+    const recovery =
+      typeof found === 'number' ? null : found.awaitHighWatermarkRecovery(node.io.clock)
     return recovery?.then(() => findLeaderAfterRecovery(node, topic, index, gate)) ?? found
   })
 }

@@ -48,14 +48,14 @@ test('slow turns make a node patient until they are over', async () => {
     await pause(300)
     await world.run({ forMs: 1 })
   }
-  expect(detector.slowdown).toBeGreaterThan(3)
+  expect(detector.timeoutMultiplier).toBeGreaterThan(3)
   await world.run({ forMs: 15_000 })
-  expect(detector.slowdown).toBe(1)
+  expect(detector.timeoutMultiplier).toBe(1)
 })
 
 test('a near miss of one peer buys time for all, for a few minutes', async () => {
   const { world, detector, after } = start()
-  detector.noteDelay(TWO, 1_500)
+  detector.recordPeerDelay(TWO, 1_500)
   expect([5_900, 6_100].map((ms) => after(ms, 3))).toEqual(['suspect', 'dead'])
   await world.run({ forMs: 120_000 })
   expect(after(2_200, 3)).toBe('dead')
@@ -63,9 +63,9 @@ test('a near miss of one peer buys time for all, for a few minutes', async () =>
 
 test('a peer that was wrongly found dead gets more time alone, until it restarts', () => {
   const { detector, after } = start()
-  detector.noteDelay(TWO, 4_000)
+  detector.recordPeerDelay(TWO, 4_000)
   expect([after(8_000), after(9_000), after(2_200, 3)]).toEqual(['suspect', 'dead', 'dead'])
-  detector.noteDelay({ ...TWO, epoch: 21 }, 0)
+  detector.recordPeerDelay({ ...TWO, epoch: 21 }, 0)
   expect(after(2_200)).toBe('dead')
 })
 
@@ -85,11 +85,11 @@ describe('settings', () => {
   })
 
   test.each([
-    ['broker.session.timeout.ms', 9000, { timeoutMs: 9000, watchesFollowers: true }],
-    ['broker.session.timeout.ms', 30_000, { timeoutMs: 30_000, watchesFollowers: false }],
+    ['broker.session.timeout.ms', 9000, { timeoutMs: 9000, detectsFollowerFailures: true }],
+    ['broker.session.timeout.ms', 30_000, { timeoutMs: 30_000, detectsFollowerFailures: false }],
     ['broker.heartbeat.interval.ms', 3000, { timeoutMs: 9000, heartbeatMs: 3000 }],
-    ['replica.lag.time.max.ms', 60_000, { fencesEarly: true, watchesFollowers: false }],
-    ['replica.fetch.wait.max.ms', 5000, { fencesEarly: true, watchesFollowers: false }],
+    ['replica.lag.time.max.ms', 60_000, { fencesEarly: true, detectsFollowerFailures: false }],
+    ['replica.fetch.wait.max.ms', 5000, { fencesEarly: true, detectsFollowerFailures: false }],
   ])('%s=%i keeps its meaning, and a note names it', (key, value, wanted) => {
     const timing = timingWith({ [key]: value })
     expect(timing).toMatchObject(wanted)

@@ -8,7 +8,7 @@
  * - *Refuted suspicion.* If a peer was late and then answered, it may be later still next time.
  * - *Confirmation.* A suspicion that only one node has must last longer.
  */
-import { untilTickMs } from '../base/index.ts'
+import { msUntilNextMultiple } from '../base/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
 import { HEARTBEAT_MS } from './timing.ts'
 import type { Timing } from './timing.ts'
@@ -46,7 +46,7 @@ export class FailureDetector {
   /** A longer delay stretches the timeout only for the process that had it. */
   readonly #peerDelays = new Map<number, { readonly epoch: number; readonly peak: FadingPeak }>()
   readonly #watchers = new Set<() => boolean>()
-  #slowdown = 1
+  #timeoutMultiplier = 1
   /** When the timer should fire. How much later it does is this node's lag. */
   #dueMs = Infinity
   #timer: Timer
@@ -58,8 +58,8 @@ export class FailureDetector {
   }
 
   /** The local health multiplier: from 1 on a healthy node to 8. Multiply timeouts by it. */
-  get slowdown(): number {
-    return this.#slowdown
+  get timeoutMultiplier(): number {
+    return this.#timeoutMultiplier
   }
 
   /** The time since `heardMs` (monotonic), without this node's own pauses. */
@@ -82,7 +82,7 @@ export class FailureDetector {
    */
   stateOf(peerId: number, heardMs: number, evidence: 'confirmed' | 'unconfirmed'): PeerState {
     const silenceMs = this.silenceMs(heardMs) / (evidence === 'confirmed' ? 1 : UNCONFIRMED_FACTOR)
-    if (silenceMs <= (this.timing.timeoutMs * this.#slowdown) / 2) return 'alive'
+    if (silenceMs <= (this.timing.timeoutMs * this.#timeoutMultiplier) / 2) return 'alive'
     return silenceMs > this.#timeoutMs(peerId) ? 'dead' : 'suspect'
   }
 
@@ -90,7 +90,7 @@ export class FailureDetector {
    * The peer has answered, so much later than it should have. A near miss warns of a slow cluster.
    * A delay beyond the timeout may have been that peer's own fault, so it counts only for it.
    */
-  noteDelay({ id, epoch }: BrokerProcess, delayMs: number): void {
+  recordPeerDelay({ id, epoch }: BrokerProcess, delayMs: number): void {
     if (epoch > (this.#peerDelays.get(id)?.epoch ?? Infinity)) this.#peerDelays.delete(id)
     const { timeoutMs } = this.timing
     if (DELAY_FACTOR * delayMs <= timeoutMs || delayMs > OUTAGE_MS) return
@@ -115,13 +115,13 @@ export class FailureDetector {
     const nowMs = this.#clock.monotonicMs()
     const own = peerId === null ? undefined : this.#peerDelays.get(peerId)
     const delayMs = Math.max(this.#clusterDelay.at(nowMs), own?.peak.at(nowMs) ?? 0)
-    return Math.max(this.timing.timeoutMs * this.#slowdown, DELAY_FACTOR * delayMs)
+    return Math.max(this.timing.timeoutMs * this.#timeoutMultiplier, DELAY_FACTOR * delayMs)
   }
 
   /** An idle node wakes up at these ticks anyway, for its heartbeats and fetches. */
   #tickLater(): Timer {
     const nowMs = this.#clock.monotonicMs()
-    this.#dueMs = nowMs + untilTickMs(nowMs, HEARTBEAT_MS)
+    this.#dueMs = nowMs + msUntilNextMultiple(nowMs, HEARTBEAT_MS)
     return this.#clock.after(this.#dueMs - nowMs, () => {
       this.#measureLag(this.#clock.monotonicMs())
       this.#timer = this.#tickLater()
@@ -134,7 +134,10 @@ export class FailureDetector {
     this.#dueMs = nowMs
     // It rises quickly and falls slowly, but one late timer does not take it far.
     const wanted = Math.min(SLOWDOWN_MAX, 1 + Math.max(0, lagMs - HEALTHY_LAG_MS) / LAG_STEP_MS)
-    this.#slowdown = Math.min(this.#slowdown + 1, Math.max(this.#slowdown - 0.25, wanted))
+    this.#timeoutMultiplier = Math.min(
+      this.#timeoutMultiplier + 1,
+      Math.max(this.#timeoutMultiplier - 0.25, wanted),
+    )
     if (lagMs <= PAUSE_MS) return
     if (this.#pauses.unshift({ endMs: nowMs, lengthMs: lagMs }) > PAUSES_MAX) this.#pauses.pop()
     // What has stopped this node may stop its peers too.

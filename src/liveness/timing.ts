@@ -28,7 +28,7 @@ export interface Timing {
   /** False: only the end of its session fences a silent broker. */
   readonly fencesEarly: boolean
   /** False: leaders follow only Kafka's rules for their in-sync sets. */
-  readonly watchesFollowers: boolean
+  readonly detectsFollowerFailures: boolean
   /** What the settings turn off, one sentence each. */
   readonly notes: readonly string[]
 }
@@ -50,13 +50,13 @@ export function timingOf(settings: BrokerSettings): Timing {
   if (isChanged(LAG)) ofFollowers.push(LAG)
   if (settings.get(FETCH_WAIT) > HEARTBEAT_MS) ofFollowers.push(FETCH_WAIT)
   const timeoutMs = fencesEarly ? Math.max(settings.get(TIMEOUT), 4 * heartbeatMs) : sessionMs
-  const watchesFollowers = ofFollowers.length === 0
+  const detectsFollowerFailures = ofFollowers.length === 0
   const notes = [
     !fencesEarly &&
       `With ${show(ofSession)}, a silent broker is fenced after ${sessionMs} ms, however slow or quick the cluster is`,
-    !watchesFollowers &&
+    !detectsFollowerFailures &&
       `With ${show(ofFollowers)}, a leader drops no follower early, and keeps its partitions when its disk is full or its followers cannot reach it`,
   ].filter((note) => note !== false)
   const leaseMs = fencesEarly ? timeoutMs - LEASE_MARGIN_MS : (sessionMs * 2) / 3
-  return { timeoutMs, sessionMs, heartbeatMs, leaseMs, fencesEarly, watchesFollowers, notes }
+  return { timeoutMs, sessionMs, heartbeatMs, leaseMs, fencesEarly, detectsFollowerFailures, notes }
 }

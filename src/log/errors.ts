@@ -128,7 +128,7 @@ export function isDiskFull({ code, cause }: LogError): boolean {
  * instead.
  */
 export class CorruptLogError extends Error {
-  override readonly name = 'DamagedLog'
+  override readonly name = 'CorruptLogError'
 
   constructor(offset: number, position: number, problem: string) {
     super(`Cannot read offset ${offset}: at byte ${position} of its segment ${problem}`)

@@ -9,7 +9,7 @@ import { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { Lives } from './flush/processes.fixture.ts'
 import { JournaledSegments } from './journal/journaled-segments.ts'
 import { JournalRing } from './journal/ring.ts'
-import { LogEnds } from './log-ends.ts'
+import { LogOffsets } from './log-ends.ts'
 import { batch, EPOCH, numbered } from './logs.fixture.ts'
 import { CLEAN_SHUTDOWN_FILE, RECOVERY_POINT_CHECKPOINT_FILE } from './names.ts'
 import { Producers } from './producers/producers.ts'
@@ -25,23 +25,23 @@ afterEach(() => void vi.restoreAllMocks())
 
 /** Every flush claims more than the log has. */
 function breakFlushes(): void {
-  vi.spyOn(LogEnds.prototype, 'flushTarget').mockReturnValue({ logEnd: 999, truncationCount: 0 })
+  vi.spyOn(LogOffsets.prototype, 'flushTarget').mockReturnValue({ logEnd: 999, truncationCount: 0 })
 }
 
 describe('the offsets of a log', () => {
-  function sound(): { ends: LogEnds; health: DirHealth } {
+  function sound(): { ends: LogOffsets; health: DirHealth } {
     const health = new DirHealth('/log', () => {})
-    const ends = new LogEnds('t-0', health, { logStart: 2, checkpointLogStart: 2 })
+    const ends = new LogOffsets('t-0', health, { logStart: 2, checkpointLogStart: 2 })
     ends.initFromRecovery({ logEnd: 6, recoveryPoint: 4, highWatermark: 5 })
     ends.advanceLogEnd(8)
     return { ends, health }
   }
 
-  function offsetsOf(ends: LogEnds): number[] {
+  function offsetsOf(ends: LogOffsets): number[] {
     return [ends.logStart, ends.highWatermark, ends.recoveryPoint, ends.durableEnd, ends.logEnd]
   }
 
-  test.each<[string, (ends: LogEnds) => void]>([
+  test.each<[string, (ends: LogOffsets) => void]>([
     ['an append that lowers the log end', (ends) => ends.advanceLogEnd(7)],
     [
       'a flush beyond the log end',

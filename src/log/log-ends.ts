@@ -24,7 +24,7 @@ export interface FlushTarget {
  * `checkpointLogStart`, `recoveryPoint` and `highWatermark`. So set those only to values that are
  * safe to persist immediately.
  */
-export class LogEnds {
+export class LogOffsets {
   readonly #name: string
   readonly #health: Pick<DirHealth, 'failAssertion'>
   #logStart: number
@@ -39,7 +39,7 @@ export class LogEnds {
   constructor(
     name: string,
     health: Pick<DirHealth, 'failAssertion'>,
-    { logStart, checkpointLogStart }: Pick<LogEnds, 'logStart' | 'checkpointLogStart'>,
+    { logStart, checkpointLogStart }: Pick<LogOffsets, 'logStart' | 'checkpointLogStart'>,
   ) {
     this.#name = name
     this.#health = health
@@ -83,7 +83,9 @@ export class LogEnds {
    * Sets the offsets after recovery: the log end that it found, and the recovery point and high
    * watermark from the checkpoints.
    */
-  initFromRecovery(recovered: Pick<LogEnds, 'logEnd' | 'recoveryPoint' | 'highWatermark'>): void {
+  initFromRecovery(
+    recovered: Pick<LogOffsets, 'logEnd' | 'recoveryPoint' | 'highWatermark'>,
+  ): void {
     const { logEnd, recoveryPoint, highWatermark } = recovered
     if (logEnd < this.#logStart) throw this.failAssertion(`recover the log end ${logEnd}`)
     this.#logEnd = logEnd

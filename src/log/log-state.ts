@@ -12,7 +12,7 @@ import type { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
 import type { FlushBacklog } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
-import type { LogEnds, PageCacheEnd } from './log-ends.ts'
+import type { LogOffsets, PageCacheEnd } from './log-ends.ts'
 import type { ProducerExpiryContext } from './producers/stale-producers.ts'
 import type { Producers } from './producers/producers.ts'
 import type { ProducerSnapshots } from './producers/snapshots.ts'
@@ -48,7 +48,7 @@ export interface LogState {
    */
   segments: readonly Segment[]
   /** The log start and end offsets, the high watermark and the recovery point. */
-  readonly ends: LogEnds
+  readonly ends: LogOffsets
   /**
    * Called when the log start offset changes. The change is still in progress, so the callback must
    * not use the log.
@@ -143,7 +143,7 @@ export interface LogEnv {
    * Fsyncs the log dir itself, so that created and renamed partition directories are durable.
    * Rejects with DiskError.
    */
-  syncLogDirectory(): Promise<void>
+  syncLogDirEntries(): Promise<void>
   /** Records a directory that is not a replica of this node, and logs `message` once. */
   addStray(name: string, message?: string): void
 }
@@ -181,7 +181,7 @@ export interface CommitJournal {
    * Detaches the log from its existing journal entries, so that replaying the journal after a crash
    * cannot undo a truncation.
    */
-  release(log: LogState): Promise<void>
+  detachLog(log: LogState): Promise<void>
   /**
    * Call it when the log is deleted or is no longer a replica. The journal may then overwrite the
    * log's entries.

@@ -33,7 +33,7 @@ export interface LogManagerOptions {
    * null. The log then continues from that offset, so that new records do not reuse offsets that
    * the snapshot covers.
    */
-  readonly snapshotWithin?: (offset: number, offsetEnd: number) => number | null
+  readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => number | null
   readonly clusterId: string
   readonly nodeId: number
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */

@@ -10,7 +10,7 @@ import {
 } from './write/append.ts'
 import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
-import { deleteBefore, retentionDeletedEndOf, deleteRecordsBefore } from './write/log-start.ts'
+import { deleteBefore, retentionDeletedEndOf, deleteRecordsForClient } from './write/log-start.ts'
 import { LogError } from './errors.ts'
 import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
@@ -395,12 +395,12 @@ export class PartitionLog {
   }
 
   /**
-   * Like {@link deleteRecordsBefore}, for a DeleteRecords request. It also records that retention
+   * Like {@link deleteRecordsForClient}, for a DeleteRecords request. It also records that retention
    * was not the cause: see {@link retentionDeletedEnd}.
    */
   deleteRecordsForClient(offset: number): Promise<number> {
     return this.whenUnpaused((log) =>
-      deleteRecordsBefore(log, Math.min(offset, this.highWatermark)),
+      deleteRecordsForClient(log, Math.min(offset, this.highWatermark)),
     )
   }
 

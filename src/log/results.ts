@@ -159,7 +159,7 @@ export interface RecoveryOutcome {
   /** The tail that recovery truncated ("cut") from the log; null if it truncated nothing. */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes, removed trailing bytes, and corrupt ranges. */
-  readonly rebuilt: readonly string[]
+  readonly warnings: readonly string[]
 }
 
 /** The invalid tail that recovery truncated: where it began, its size, and why it was invalid. */

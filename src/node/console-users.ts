@@ -2,7 +2,7 @@
 import { present } from '../base/index.ts'
 import type { BrokerLink } from '../console/index.ts'
 import { endpointOf } from '../metadata/index.ts'
-import type { VisitorHandler } from '../http/index.ts'
+import type { AuthenticatedHttpHandler } from '../http/index.ts'
 import { withImpersonation } from '../server/index.ts'
 import type { Broker, Endpoint } from '../server/index.ts'
 import { httpAddress } from './config/node-config.ts'
@@ -12,7 +12,8 @@ const SECRET_BYTES = 32
 
 export class ConsoleUsers {
   readonly #core: NodeCore
-  #routes: VisitorHandler = () => Response.json({ error: 'http.listener is off' }, { status: 404 })
+  #httpHandler: AuthenticatedHttpHandler = () =>
+    Response.json({ error: 'http.listener is off' }, { status: 404 })
   #clients: Endpoint<Broker> | null = null
   #privatePort: Promise<BrokerLink> | null = null
 
@@ -30,8 +31,8 @@ export class ConsoleUsers {
   }
 
   /** Sets the routes that consoles may call through the Kafka port. */
-  serve(routes: VisitorHandler): void {
-    this.#routes = routes
+  serve(httpHandler: AuthenticatedHttpHandler): void {
+    this.#httpHandler = httpHandler
   }
 
   /** Returns the broker's endpoint, extended to serve the consoles of the cluster. */
@@ -75,7 +76,7 @@ export class ConsoleUsers {
   #front(proof: { readonly secret?: string }): NonNullable<Endpoint['middleware']> {
     const { authorizer, config } = this.#core
     const { interBrokerName } = config.listeners
-    const routes: VisitorHandler = (...call) => this.#routes(...call)
-    return (next) => withImpersonation(next, { ...proof, authorizer, interBrokerName, routes })
+    const httpHandler: AuthenticatedHttpHandler = (...call) => this.#httpHandler(...call)
+    return (next) => withImpersonation(next, { ...proof, authorizer, interBrokerName, httpHandler })
   }
 }

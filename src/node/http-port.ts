@@ -7,7 +7,7 @@ import type {
   ServedNode,
   SharePartitionReport,
   Users,
-  VisitorHandler,
+  AuthenticatedHttpHandler,
   WebConsole,
 } from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'
@@ -65,8 +65,8 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
     }))
   const closeConsole = async (): Promise<void> => (await webConsole)?.close()
 
-  let router: Promise<VisitorHandler> | undefined
-  const routes: VisitorHandler = async (request, visitor) => {
+  let router: Promise<AuthenticatedHttpHandler> | undefined
+  const routes: AuthenticatedHttpHandler = async (request, visitor) => {
     router ??= opening.then((bound) => loadRoutes(servedNode(core, sources, bound, openConsole)))
     return (await router)(request, visitor)
   }

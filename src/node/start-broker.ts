@@ -307,7 +307,7 @@ export function connectTo(
     port: endpoint.port,
     clientId: `broker-${identity.nodeId}-${purpose}`,
     buffers,
-    timeoutMs: CONNECT_MS_MAX * detector.slowdown,
+    timeoutMs: CONNECT_MS_MAX * detector.timeoutMultiplier,
   })
 }
 

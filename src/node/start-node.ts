@@ -8,7 +8,7 @@
  * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a
  * cluster of one, on the code path of a larger one.
  */
-import { BufferPool, randomUuid, untilTickMs } from '../base/index.ts'
+import { BufferPool, randomUuid, msUntilNextMultiple } from '../base/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io, Timer } from '../io/index.ts'
 import { BrokerWatch, FailureDetector, timingOf } from '../liveness/index.ts'
@@ -401,7 +401,7 @@ function openBufferPool({ clock, memoryBytesMax = Infinity }: Io, teardown: Tear
   const buffers = new BufferPool(heldBytesMax)
   let timer: Timer
   const trimLater = (): void => {
-    timer = clock.after(untilTickMs(clock.monotonicMs(), TRIM_MS), () => {
+    timer = clock.after(msUntilNextMultiple(clock.monotonicMs(), TRIM_MS), () => {
       buffers.trim()
       trimLater()
     })

@@ -16,7 +16,7 @@ import {
   ResponseHeader,
   responseHeaderVersion,
 } from './headers.ts'
-import { ownApis } from './own/apis.ts'
+import { highwaterApis } from './own/apis.ts'
 
 const LENGTH_SIZE = 4
 /** Limit on all array elements of one request: several times the partitions that a node holds. */
@@ -63,7 +63,7 @@ export function decodeRequest(frame: Buffer): RequestFrame | UndecodableRequest 
   try {
     const header = readCommonHeader(body)
     const { apiKey, apiVersion } = header
-    const api = apis.get(apiKey) ?? ownApis.get(apiKey)
+    const api = apis.get(apiKey) ?? highwaterApis.get(apiKey)
     if (api === undefined) {
       const message = `Cannot read a request of API ${apiKey}: there is no such API`
       return { ok: false, reason: 'unknownApi', message, header }

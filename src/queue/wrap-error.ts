@@ -8,10 +8,10 @@ import {
 } from '../client/index.ts'
 import { QueueError } from './errors.ts'
 import type { QueueErrorCode } from './errors.ts'
-import type { Layout } from './storage/layout.ts'
+import type { QueueLayout } from './storage/layout.ts'
 
 /** @param action what failed; the message begins with "Cannot <action>" */
-export function asQueueError(cause: unknown, action: string, layout: Layout): QueueError {
+export function asQueueError(cause: unknown, action: string, layout: QueueLayout): QueueError {
   if (cause instanceof QueueError) return cause
   // Use the underlying errors: the client's own message has advice meant for the CLI.
   const reasons = errorsPerAddress(cause).map(({ message }) => message)
@@ -37,7 +37,7 @@ function isAuthorizationError(error: unknown): boolean {
 }
 
 /** The "option topic" is the existing topic that the queue's `topic` option names. */
-function describeRequiredAcls({ name, delayed, dead }: Layout): string {
+function describeRequiredAcls({ name, delayed, dead }: QueueLayout): string {
   return (
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +
     `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the option topic, if any. ` +

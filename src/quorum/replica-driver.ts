@@ -45,9 +45,9 @@ import type {
 import type { VoterSet } from './core/voters.ts'
 import type { ClientSecurity } from '../rpc/index.ts'
 
-/** How slow this node is: see `FailureDetector.slowdown`. */
+/** How slow this node is: see `FailureDetector.timeoutMultiplier`. */
 export interface LocalHealth {
-  readonly slowdown: number
+  readonly timeoutMultiplier: number
 }
 
 /** The I/O that a quorum uses. */
@@ -220,7 +220,11 @@ export class Replica {
 
   #moment(): Moment {
     const { clock, entropy, health } = this.#deps
-    return { nowMs: clock.monotonicMs(), random: entropy.random(), slowdown: health?.slowdown ?? 1 }
+    return {
+      nowMs: clock.monotonicMs(),
+      random: entropy.random(),
+      timeoutMultiplier: health?.timeoutMultiplier ?? 1,
+    }
   }
 
   async #work(): Promise<void> {

@@ -105,11 +105,12 @@ export class FullDiskHandler {
    */
   #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
-    // Without `watchesFollowers` (fast failure detection of followers), a leader lets a removed
+    // Without `detectsFollowerFailures` (fast failure detection of followers), a leader lets a removed
     // follower rejoin the ISR without any delay, so its high watermark would keep waiting for the
     // replica that has left. Without a reachable controller, the report would take effect later,
     // when the ISR may have changed.
-    if (!env.detector.timing.watchesFollowers || !this.#owner.hasControllerLease()) return null
+    if (!env.detector.timing.detectsFollowerFailures || !this.#owner.hasControllerLease())
+      return null
     const topic = env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined) return null

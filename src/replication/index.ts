@@ -7,7 +7,7 @@ export {
 } from './leader/unflushed-records.ts'
 export { FetchSessions } from './requests/fetch-session.ts'
 export type { FetchPlan } from './requests/fetch-session.ts'
-export type { FetchTarget } from './requests/session-partitions.ts'
+export type { PartitionFetchParams } from './requests/session-partitions.ts'
 export { AbandonedAppends, awaitBytes } from './requests/waiting.ts'
 export type { Acks, AppendOutcome } from './leader/append.ts'
 export { markFollowerIdle } from './leader/idle-follower.ts'

@@ -22,7 +22,7 @@ export function checkPartition(partition: Partition): void {
   }
   if (leader !== null) return checkLeader(partition, leader)
   // Produce requests that wait for replication (acks=all), or for the local write (acks=1).
-  const waitingCount = replica.commitWaiters.count + replica.ackableOffsetWaiters.count
+  const waitingCount = replica.commitWaiters.count + replica.localWriteWaiters.count
   check(partition, waitingCount === 0, 'an append waits on a node that does not lead')
 }
 

@@ -48,7 +48,7 @@ export class LocalReplica {
    * configuration requires one, and otherwise for the page cache. The log's ackable offset is the
    * end of the completed writes.
    */
-  readonly ackableOffsetWaiters = new CommitWaiters()
+  readonly localWriteWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
   readonly consumerFetchWaiters = new DataWaiters()
   /** Fetches of followers, which wait for bytes below the log end. */
@@ -69,7 +69,7 @@ export class LocalReplica {
    * newer records that superseded the removed ones are all below this offset. 0 if the replica has
    * fetched no such batches since startup.
    */
-  highWatermarkAtCompactedCopy = 0
+  highWatermarkAtLastCompactedFetch = 0
   /**
    * Uncommitted acks=all appends whose Produce requests have stopped waiting for the commit.
    * Allocated on first use.
@@ -159,7 +159,7 @@ export class LocalReplica {
   failWaiters(outcome: 'leadershipLost' | 'storageFailed'): void {
     this.abandonedAppends = null
     this.commitWaiters.fail(outcome)
-    this.ackableOffsetWaiters.fail(outcome)
+    this.localWriteWaiters.fail(outcome)
     this.consumerFetchWaiters.notify(Infinity)
     this.followerFetchWaiters.notify(Infinity)
     this.logStartWaiters.notify(0)

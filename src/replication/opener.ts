@@ -12,7 +12,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/inde
 import { OpenQueue } from './open-queue.ts'
 import type { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
-import type { RefusedTopics } from './refused-topics.ts'
+import type { UnsupportedTopics } from './unsupported-topics.ts'
 
 interface OpenerEnv {
   readonly nodeId: number
@@ -25,7 +25,7 @@ interface OpenerEnv {
 /** What the opener needs from `Partitions`, which holds the partitions once they are open. */
 interface PartitionOwner {
   /** The topics whose configuration this broker does not support, such as tiered storage. */
-  readonly refusedTopics: RefusedTopics
+  readonly unsupportedTopics: UnsupportedTopics
   /**
    * A FIFO task queue that is shared with log deletions, so that opens and deletions stay ordered.
    */
@@ -80,10 +80,10 @@ export class ReplicaOpener {
     const inFlight = this.#opening.get(key)
     if (inFlight !== undefined) return inFlight
     const { logs, nodeId } = this.#env
-    const { refusedTopics, logTaskQueue } = this.#owner
+    const { unsupportedTopics, logTaskQueue } = this.#owner
     if (this.#isClosed || !image.replicas.includes(nodeId))
       return Promise.reject(replicaRemovedError(topic, image))
-    const refusalReason = refusedTopics.refusalReason(topic.name)
+    const refusalReason = unsupportedTopics.refusalReason(topic.name)
     if (refusalReason !== null) return Promise.reject(new LogError('UNREADABLE', refusalReason))
     const config = this.#env.policyOf(topic.name, image).log
     const removeIfCurrent = (): boolean =>
@@ -138,7 +138,7 @@ export class ReplicaOpener {
   #needsOpening(topic: TopicImage, { index, leader, replicas }: PartitionImage): boolean {
     if (this.#isClosed || leader < 0 || !replicas.includes(this.#env.nodeId)) return false
     if (this.#owner.isOpen(topic.id, index) || this.isOpening(topic, index)) return false
-    if (this.#owner.refusedTopics.has(topic.name)) return false
+    if (this.#owner.unsupportedTopics.has(topic.name)) return false
     return replicas.length > 1 || this.#hasRecordsAboveHighWatermark(topic.name, index)
   }
 

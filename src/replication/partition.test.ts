@@ -296,7 +296,7 @@ describe('a partition', () => {
     await settled
     expect(codes).toEqual([0])
     waitFor(2).cancel()
-    expect(partition.replica.ackableOffsetWaiters.count).toBe(0)
+    expect(partition.replica.localWriteWaiters.count).toBe(0)
   })
 
   test('acknowledges a record that was flushed before its request began to wait', async () => {

@@ -62,7 +62,7 @@ export class Partition {
   #leader: Leader | null = null
   #follower: Follower | null = null
   #leaderEpoch = -1
-  /** When requests stop waiting in {@link awaitRecovery}, on the monotonic clock. */
+  /** When requests stop waiting in {@link awaitHighWatermarkRecovery}, on the monotonic clock. */
   #highWatermarkDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
@@ -165,7 +165,7 @@ export class Partition {
    * (KIP-207). This is not the metadata's `leaderRecovering`, which follows an unclean election
    * (KIP-704).
    */
-  get isRecovering(): boolean {
+  get isHighWatermarkRecovering(): boolean {
     return this.#leader !== null && this.highWatermark < this.#leader.state.epochStartOffset
   }
 
@@ -174,7 +174,7 @@ export class Partition {
    * a promise that resolves then or at a timeout, or null if the request should not wait. The
    * leader of a single-replica partition only waits for its own flush, so that wait has no timeout.
    */
-  awaitRecovery(clock: Clock): Promise<void> | null {
+  awaitHighWatermarkRecovery(clock: Clock): Promise<void> | null {
     const caughtUp = this.#leader?.highWatermarkRecovery ?? null
     if (caughtUp === null || this.#leader?.state.followers.length === 0) return caughtUp
     const waitMs = this.#highWatermarkDeadlineMs - clock.monotonicMs()
@@ -190,7 +190,7 @@ export class Partition {
    * a later leader may have committed more, or a restore from a backup is still appending.
    */
   get isHighWatermarkUnconfirmed(): boolean {
-    return this.isRecovering || this.isLeaseExpired || this.isRestoring
+    return this.isHighWatermarkRecovering || this.isLeaseExpired || this.isRestoring
   }
 
   /**
@@ -401,7 +401,7 @@ export class Partition {
       if (spec.offset < logStart || spec.offset > logEnd) {
         return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
       }
-      if (isReread) leader.recordReread(follower)
+      if (isReread) leader.recordDelayedFetchRead(follower)
       const errorCode = isReread ? 0 : leader.onFollowerFetch(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)

@@ -45,13 +45,13 @@ import { ignoreLogError, ReplicaOpener } from './opener.ts'
 import type { OpenFailure } from './opener.ts'
 import { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
-import { RefusedTopics } from './refused-topics.ts'
+import { UnsupportedTopics } from './unsupported-topics.ts'
 import { RepairScheduler } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
 import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
-import type { FetchTarget } from './requests/session-partitions.ts'
+import type { PartitionFetchParams } from './requests/session-partitions.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 import { respondToProbe } from './vetting/probes.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
@@ -104,7 +104,7 @@ export class Partitions {
   readonly #opener: ReplicaOpener
   readonly #repairScheduler: RepairScheduler
   /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
-  readonly #unsupportedTopics: RefusedTopics
+  readonly #unsupportedTopics: UnsupportedTopics
   /**
    * Prevents an elected replica that may have lost records (a suspect) from leading until it has
    * compared its log with those of the other replicas. That comparison is called vetting. If a peer
@@ -148,7 +148,7 @@ export class Partitions {
     })
     this.#alterPartitionManager = new AlterPartitionManager(options)
     this.#repairScheduler = new RepairScheduler(options)
-    this.#unsupportedTopics = new RefusedTopics(options)
+    this.#unsupportedTopics = new UnsupportedTopics(options)
     this.#directories = new ReplicaDirectories(options, this.#unsupportedTopics, () =>
       this.onDirFailure(),
     )
@@ -158,7 +158,7 @@ export class Partitions {
       reportDiskFull: (topicId, index) => this.#directories.reportDiskFull(topicId, index),
     })
     this.#opener = new ReplicaOpener(options, {
-      refusedTopics: this.#unsupportedTopics,
+      unsupportedTopics: this.#unsupportedTopics,
       logTaskQueue: this.#logTaskQueue,
       isOpen: (topicId, index) => this.getIfOpen(topicId, index) !== undefined,
       addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
@@ -231,7 +231,8 @@ export class Partitions {
     this.#lastFetchMsByBroker.set(brokerId, nowMs)
     // The broker fetches steadily if the time since its previous fetch, without this node's own
     // pauses, is within the failure detector's timeout. The timeout grows while this node is slow.
-    const isSteady = detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.slowdown
+    const isSteady =
+      detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.timeoutMultiplier
     this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
   }
 
@@ -288,7 +289,7 @@ export class Partitions {
    * Responds to a log end probe: a Fetch by which an elected replica learns this replica's last
    * epoch and log end. See `vetting/probes.ts`.
    */
-  answerLogEndProbe(probe: FetchTarget): FetchOutcome {
+  answerLogEndProbe(probe: PartitionFetchParams): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
     const partition = this.getIfFollower(topicId, name, index)
     if (partition?.isUsable === true) return respondToProbe(partition, probe)
@@ -372,7 +373,7 @@ export class Partitions {
    */
   applyDelta(delta: MetadataDelta): void {
     const { nodeId, clock, detector } = this.#options
-    if (detector.timing.watchesFollowers) this.#probation.apply(delta, clock.monotonicMs())
+    if (detector.timing.detectsFollowerFailures) this.#probation.apply(delta, clock.monotonicMs())
     this.#refreshCount = 0
     for (const topic of delta.topics.removed) this.#removeTopic(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
@@ -597,11 +598,11 @@ export class Partitions {
 
   /**
    * Removes the marker file which records that the replica's log has lost records from its end.
-   * `endBeforeLoss` is the log end offset before that loss, and is 0 without a marker.
+   * `logEndBeforeLoss` is the log end offset before that loss, and is 0 without a marker.
    */
   #clearLossMarker({ topic, index }: LocalReplica): void {
     const storedLog = this.#options.logs.get(topic, index)
-    if (storedLog !== null && storedLog.endBeforeLoss > 0) storedLog.clearLoss()
+    if (storedLog !== null && storedLog.logEndBeforeLoss > 0) storedLog.clearLoss()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

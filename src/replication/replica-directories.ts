@@ -7,7 +7,7 @@ import { DirectoryAssignments } from './directories-driver.ts'
 import type { DirectoriesEnv } from './directories-driver.ts'
 import { ignoreLogError } from './opener.ts'
 import type { Partition } from './partition.ts'
-import type { RefusedTopics } from './refused-topics.ts'
+import type { UnsupportedTopics } from './unsupported-topics.ts'
 
 interface ReplicaDirectoriesEnv extends DirectoriesEnv {
   readonly logs: LogManager
@@ -16,14 +16,18 @@ interface ReplicaDirectoriesEnv extends DirectoriesEnv {
 
 export class ReplicaDirectories {
   readonly #env: ReplicaDirectoriesEnv
-  readonly #refusedTopics: RefusedTopics
+  readonly #unsupportedTopics: UnsupportedTopics
   readonly #onDirFailure: () => void
   readonly #assignments: DirectoryAssignments
 
   /** @param onDirFailure called when a log was moved into a log dir that has since failed */
-  constructor(env: ReplicaDirectoriesEnv, refusedTopics: RefusedTopics, onDirFailure: () => void) {
+  constructor(
+    env: ReplicaDirectoriesEnv,
+    unsupportedTopics: UnsupportedTopics,
+    onDirFailure: () => void,
+  ) {
     this.#env = env
-    this.#refusedTopics = refusedTopics
+    this.#unsupportedTopics = unsupportedTopics
     this.#onDirFailure = onDirFailure
     this.#assignments = new DirectoryAssignments(env, ({ topicId, index, directoryId }) => {
       const topic = env.image().topics.byId(topicId)?.name
@@ -53,13 +57,13 @@ export class ReplicaDirectories {
   }
 
   /**
-   * Reports that the replica's log has lost records, by assigning it to `SHORT`, the reserved
+   * Reports that the replica's log has lost records, by assigning it to `MISSING_RECORDS`, the reserved
    * directory id for a log with missing records. No broker has that id, so the controller does not
    * elect the replica until its real log dir is reported again.
    */
   reportMissingRecords(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    this.#assignments.enqueue(topicId, index, directoryIds.SHORT)
+    this.#assignments.enqueue(topicId, index, directoryIds.MISSING_RECORDS)
   }
 
   /**
@@ -128,7 +132,7 @@ export class ReplicaDirectories {
       return void logs.moves.confirm(log, null)
     }
     try {
-      if (this.#refusedTopics.has(topic.name) || !log.belongsTo(topic.id)) return
+      if (this.#unsupportedTopics.has(topic.name) || !log.belongsTo(topic.id)) return
       this.#assignments.enqueue(topic.id, log.partition, directoryId)
     } catch (error) {
       ignoreLogError(error)

@@ -78,7 +78,7 @@ describe('FrameReader', () => {
 
 test("holds little more than a stranger's bytes, whatever length it declares", () => {
   const reader = new FrameReader(512 * 1024)
-  reader.spareBytesMax = 32 * 1024
+  reader.preallocatedBytesMax = 32 * 1024
   const sent = Buffer.alloc(500_004, 'abcdefg')
   sent.writeInt32BE(500_000)
   const frames: Buffer[] = []

@@ -29,7 +29,7 @@ export class FrameReader {
   /** Longer frames are refused. The limit may be raised after the client has authenticated. */
   sizeBytesMax: number
   /** The most that a frame's buffer may exceed the bytes received. If finite, no pool is used. */
-  spareBytesMax = Infinity
+  preallocatedBytesMax = Infinity
   #header = Buffer.allocUnsafe(4)
   #headerBytes = 0
   #frame: Buffer | null = null
@@ -127,7 +127,7 @@ export class FrameReader {
     this.#frameBytes = 0
     const trusted = Math.max(FIRST_ALLOCATION_BYTES, this.#receivedBytes)
     const granted = Math.max(this.#firstBytesMax, arrivedBytes)
-    this.#frame = this.#allocate(Math.min(length, trusted, granted, this.spareBytesMax))
+    this.#frame = this.#allocate(Math.min(length, trusted, granted, this.preallocatedBytesMax))
     this.#isExpected = false
     return null
   }
@@ -139,7 +139,9 @@ export class FrameReader {
       const growth = frame.length < LARGE_FRAME_BYTES ? 2 : LARGE_GROWTH
       const needed = this.#frameBytes + take
       const wanted = this.#isExpected ? this.#frameLength : Math.max(frame.length * growth, needed)
-      const grown = this.#allocate(Math.min(this.#frameLength, wanted, needed + this.spareBytesMax))
+      const grown = this.#allocate(
+        Math.min(this.#frameLength, wanted, needed + this.preallocatedBytesMax),
+      )
       frame.copy(grown, 0, 0, this.#frameBytes)
       this.#buffers?.release(frame)
       frame = this.#frame = grown
@@ -150,7 +152,7 @@ export class FrameReader {
   }
 
   #allocate(sizeBytes: number): Buffer {
-    if (this.spareBytesMax !== Infinity) return Buffer.allocUnsafeSlow(sizeBytes)
+    if (this.preallocatedBytesMax !== Infinity) return Buffer.allocUnsafeSlow(sizeBytes)
     return this.#buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
   }
 

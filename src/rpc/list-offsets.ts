@@ -17,7 +17,7 @@ export const offsetTimestamps = {
    * Highwater's own: where the records end that retention may have deleted. From there to the log
    * start, clients have deleted them. Other brokers answer UNSUPPORTED_VERSION.
    */
-  EXPIRED_END: -32_000,
+  RETENTION_DELETED_END: -32_000,
 } as const
 
 const CONSUMER_REPLICA_ID = -1

@@ -21,7 +21,7 @@ import {
   ActAsUserRequest,
   ActAsUserResponse,
   legacyEncodings,
-  ownApis,
+  highwaterApis,
 } from '../protocol/own/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
@@ -63,7 +63,7 @@ export interface NodeConnectionOptions {
   readonly timeoutMs: number
   /** Largest response that is read. Default 256 MiB. */
   readonly responseBytesMax?: number
-  /** The pool for large responses. {@link NodeConnection.sendTaking} returns buffers to it. */
+  /** The pool for large responses. {@link NodeConnection.sendWithCallback} returns buffers to it. */
   readonly buffers?: BufferPool
   /** The connection adds to these totals, which several may share. */
   readonly traffic?: ConnectionTraffic
@@ -186,7 +186,7 @@ export class NodeConnection {
 
   /** True if the node lists an API that only Highwater has. */
   get isHighwater(): boolean {
-    return [...ownApis.keys()].some((key) => this.#versions.has(key))
+    return [...highwaterApis.keys()].some((key) => this.#versions.has(key))
   }
 
   /** Returns a function that removes the handler. */
@@ -221,7 +221,7 @@ export class NodeConnection {
    * and rejects if `take` throws. The buffer is reused afterwards, so `take` must copy any bytes it
    * keeps.
    */
-  async sendTaking<T, D>(
+  async sendWithCallback<T, D>(
     request: Message<unknown, D>,
     response: Message<T, unknown>,
     draft: D,
@@ -278,14 +278,15 @@ export class NodeConnection {
     options: SendOptions,
   ): Promise<unknown> {
     const form = legacyEncodings.find(({ api }) => api.key === request.key)
-    const version = form && (form.carrier === form.api ? 0 : this.versionOf(form.carrier.request))
+    const version =
+      form && (form.carrierApi === form.api ? 0 : this.versionOf(form.carrierApi.request))
     if (form === undefined || typeof version !== 'number' || version < form.carrierSince) {
       const message = `Cannot send ${request.name} to ${this.host}:${this.port}: no version in common`
       throw new RpcError('UNSUPPORTED_VERSION', message)
     }
-    const { carrier } = form
+    const { carrierApi } = form
     const carried = form.packRequest(draft)
-    const answer = await this.send(carrier.request, carrier.response, carried, {
+    const answer = await this.send(carrierApi.request, carrierApi.response, carried, {
       ...options,
       version,
     })

@@ -1,5 +1,5 @@
 import { vi } from 'vitest'
-import { ownApis } from '../protocol/own/index.ts'
+import { highwaterApis } from '../protocol/own/index.ts'
 import { NodeConnection } from './node-connection.ts'
 
 /** Runs `work` as if no node listed Highwater's own APIs, so that they travel as in version 0.1. */
@@ -8,7 +8,7 @@ export async function inOlderForms<T>(work: () => Promise<T>): Promise<T> {
   const listed = Reflect.get(prototype, 'versionOf')
   const spy = vi.spyOn(prototype, 'versionOf')
   spy.mockImplementation(function (this: NodeConnection, request, max) {
-    return ownApis.has(request.key ?? -1) ? null : listed.call(this, request, max)
+    return highwaterApis.has(request.key ?? -1) ? null : listed.call(this, request, max)
   })
   try {
     return await work()

@@ -1,8 +1,8 @@
 import manifest from '../../package.json' with { type: 'json' }
-import { OWN_SOFTWARE_NAME } from '../protocol/own/index.ts'
+import { HIGHWATER_SOFTWARE_NAME } from '../protocol/own/index.ts'
 
 /** How our connections introduce themselves in an ApiVersions request (KIP-511). */
 export const CLIENT_SOFTWARE = {
-  clientSoftwareName: OWN_SOFTWARE_NAME,
+  clientSoftwareName: HIGHWATER_SOFTWARE_NAME,
   clientSoftwareVersion: manifest.version,
 }

@@ -1,5 +1,5 @@
 export { ANONYMOUS, anonymousSession } from './session.ts'
-export type { Proof, Session } from './session.ts'
+export type { AuthMethod, Session } from './session.ts'
 export { addressBytes, addressText, canonicalAddress } from './ip-address.ts'
 export { readClientSecurity } from './client-security.ts'
 export { SecurityConfigError } from './config-error.ts'

@@ -22,5 +22,5 @@ export interface ListenerSasl {
   readonly report: LoginReport
   settings(): SaslSettings
   /** False while a starting node would judge by outdated credentials. */
-  knowsUsers(mechanism: Mechanism): boolean
+  hasLoadedCredentials(mechanism: Mechanism): boolean
 }

@@ -1,5 +1,5 @@
 /** How a principal was proven. `envelope`: a broker vouches for the client whose request it forwards, or for the user of its console. */
-export type Proof =
+export type AuthMethod =
   | 'none'
   | 'certificate'
   | 'PLAIN'
@@ -19,7 +19,7 @@ export interface Session {
   readonly clientHost: string
   /** Type and name, such as `User:alice`. */
   readonly principal: string
-  readonly proof: Proof
+  readonly authMethod: AuthMethod
   /** Wall-clock time from which the client must authenticate again; Infinity for never. */
   readonly expiresAtMs: number
 }
@@ -28,5 +28,11 @@ export interface Session {
 export const ANONYMOUS = 'User:ANONYMOUS'
 
 export function anonymousSession(listenerName: string, clientHost: string): Session {
-  return { listenerName, clientHost, principal: ANONYMOUS, proof: 'none', expiresAtMs: Infinity }
+  return {
+    listenerName,
+    clientHost,
+    principal: ANONYMOUS,
+    authMethod: 'none',
+    expiresAtMs: Infinity,
+  }
 }

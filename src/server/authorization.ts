@@ -47,7 +47,7 @@ export interface AuthorizationRuleContext<Request, Response> extends Authorizati
    * Runs the handler. If the handler can return null (acks=0) or is pipelined, the rule must return
    * the result as it is, without inspecting it.
    */
-  readonly serve: (
+  readonly runHandler: (
     request: Request,
     topicAuthorizers?: TopicAuthorizers,
   ) => Response | Promise<Response>
@@ -62,18 +62,18 @@ export type AuthorizationRule<Request, Response> = (
 
 export function allowEveryone<Request, Response>(
   request: Request,
-  { serve }: AuthorizationRuleContext<Request, Response>,
+  { runHandler }: AuthorizationRuleContext<Request, Response>,
 ): Response | Promise<Response> {
-  return serve(request)
+  return runHandler(request)
 }
 
 /** @param check returns 0, or the error code with which to refuse the whole request */
 export function requireAcl<Request, Response>(
   check: (access: Access, request: NoInfer<Request>) => number,
 ): AuthorizationRule<Request, Response> {
-  return (request, { access, serve, refuse }) => {
+  return (request, { access, runHandler, refuse }) => {
     const errorCode = check(access, request)
-    return errorCode === 0 ? serve(request) : refuse(request, errorCode)
+    return errorCode === 0 ? runHandler(request) : refuse(request, errorCode)
   }
 }
 
@@ -94,7 +94,7 @@ export function authorizeEachTopic<Request, Response>(
   ) => TopicAuthorizer,
 ): AuthorizationRule<Request, Response> {
   return (request, authContext) =>
-    authContext.serve(request, { authorizeTopic: createAuthorizer(authContext, request) })
+    authContext.runHandler(request, { authorizeTopic: createAuthorizer(authContext, request) })
 }
 
 /**
@@ -135,7 +135,7 @@ type ArrayFieldName<Message> = {
  */
 export async function serveAuthorizedItems<Request, Response, Items extends keyof Request>(
   request: Request,
-  { serve, refuse }: AuthorizationRuleContext<Request, Response>,
+  { runHandler, refuse }: AuthorizationRuleContext<Request, Response>,
   [items, results]: readonly [items: Items, results: NoInfer<ArrayFieldName<Response>>],
   check: (item: ItemOf<Request[Items]>) => number,
 ): Promise<Response> {
@@ -149,7 +149,7 @@ export async function serveAuthorizedItems<Request, Response, Items extends keyo
   const response =
     allowed.length === 0
       ? refuse(requestWith([]), errorCodes.NONE)
-      : await serve(requestWith(allowed))
+      : await runHandler(requestWith(allowed))
   return { ...response, [results]: [...resultsOf(response), ...refused.flat()] }
 }
 
@@ -175,7 +175,9 @@ export function splitByAuthorization<Item, Refused>(
  * anyway. With any other client id the topic ACLs apply, as in Kafka.
  */
 export function isBackupArchiver({ clientId, access }: AuthorizationContext): boolean {
-  return ARCHIVER_CLIENT_ID.test(clientId) && access.has('CLUSTER_ACTION', 'CLUSTER')
+  return (
+    ARCHIVER_CLIENT_ID.test(clientId) && access.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER')
+  )
 }
 
 export function authorizeGroupRead(
@@ -194,7 +196,9 @@ export function authorizeTransactionWrite(
 
 /** CREATE on the cluster allows the creation of any topic. */
 export function authorizeTopicCreation(access: Access, name: string): number {
-  return access.has('CREATE', 'CLUSTER') ? 0 : access.check('CREATE', 'TOPIC', name)
+  return access.isAuthorizedUnaudited('CREATE', 'CLUSTER')
+    ? 0
+    : access.check('CREATE', 'TOPIC', name)
 }
 
 /** A topic by name or, in newer versions of an API, by id. */

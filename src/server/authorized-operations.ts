@@ -18,7 +18,9 @@ export function authorizedOperationsOn(
   type: 'TOPIC' | 'GROUP',
   name: string,
 ): number {
-  return toBitField(operationsOf[type].filter((operation) => access.has(operation, type, name)))
+  return toBitField(
+    operationsOf[type].filter((operation) => access.isAuthorizedUnaudited(operation, type, name)),
+  )
 }
 
 /**
@@ -29,7 +31,9 @@ export function withClusterOperations<
   R extends { readonly clusterAuthorizedOperations?: number | undefined },
 >(access: Access, response: R): R {
   if (response.clusterAuthorizedOperations === undefined) return response
-  const candidates = access.has('DESCRIBE', 'CLUSTER') ? operationsOf.CLUSTER : []
-  const allowed = candidates.filter((operation) => access.has(operation, 'CLUSTER'))
+  const candidates = access.isAuthorizedUnaudited('DESCRIBE', 'CLUSTER') ? operationsOf.CLUSTER : []
+  const allowed = candidates.filter((operation) =>
+    access.isAuthorizedUnaudited(operation, 'CLUSTER'),
+  )
   return { ...response, clusterAuthorizedOperations: toBitField(allowed) }
 }

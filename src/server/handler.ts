@@ -2,7 +2,7 @@
  * The contract between the dispatcher and the API handlers, and `defineHandler`, which puts
  * authorization in front of a handler.
  */
-import type { VisitorHandler } from '../http/index.ts'
+import type { AuthenticatedHttpHandler } from '../http/index.ts'
 import type { TimeSliceSource } from '../io/index.ts'
 import { errorMessage } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
@@ -49,7 +49,7 @@ export interface RequestOrigin {
    * The node's HTTP request handler. Set only on a connection over which the web console sends
    * requests on behalf of a logged-in user.
    */
-  readonly routes?: VisitorHandler | undefined
+  readonly httpHandler?: AuthenticatedHttpHandler | undefined
 }
 
 /** The request's header fields, connection, quota limits and topic authorizers. */
@@ -92,7 +92,7 @@ export interface HandlerOptions<Services, Request> {
    * True if identical concurrent requests may share one large response. The request must be
    * idempotent, and the response must not depend on the client id or the connection.
    */
-  readonly sharesResponses?: boolean
+  readonly coalescesIdenticalRequests?: boolean
 }
 
 /**
@@ -140,7 +140,7 @@ export function defineHandler<Request, Response, Services extends NodeServices =
     const { authorizer } = services
     if (!authorizer) return handle(services, request, context)
     const { session, apiVersion, clientId } = context
-    const aclsLoaded = authorizer.pendingFor(session.listenerName)
+    const aclsLoaded = authorizer.pendingAclLoadFor(session.listenerName)
     if (aclsLoaded !== null) {
       return aclsLoaded.then(
         () => authorizeAndHandle(services, request, context) as Response | Promise<Response>,
@@ -151,7 +151,7 @@ export function defineHandler<Request, Response, Services extends NodeServices =
       apiVersion,
       clientId,
       image: () => services.image(),
-      serve: (allowed, topicAuthorizers) =>
+      runHandler: (allowed, topicAuthorizers) =>
         handle(
           services,
           allowed,

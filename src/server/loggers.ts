@@ -129,7 +129,7 @@ function applyLevelChanges(
     io.telemetry.log('warn', 'config.log_levels', message, { principal })
   // Log the change if either the old or the new level allows it, so that the log explains why later
   // messages are missing.
-  const isEnabledAtOldLevel = logLevels.writes('warn', 'config')
+  const isEnabledAtOldLevel = logLevels.isEnabled('warn', 'config')
   if (isEnabledAtOldLevel) logChange()
   for (const { name, configOperation, value } of changes) {
     if (configOperation === SET) logLevels.set(name, value as Threshold)

@@ -51,7 +51,7 @@ export function estimateAllGroups({ groups }: Broker): number {
 
 export function estimateAllTransactions({ transactions }: Broker): number {
   if (transactions.isLoading()) return LOADING_ELEMENTS
-  return sumOf(transactions.states(), ({ stored }) => stored.size)
+  return sumOf(transactions.states(), ({ metadataById }) => metadataById.size)
 }
 
 /** Estimates the elements for describing the given groups and their members. */

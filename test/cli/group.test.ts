@@ -208,7 +208,7 @@ describe.concurrent('group', () => {
         await writer.end('commit')
         const place = { topic: 'slow', partition: 0, offset }
         await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
-        await client.pause(20)
+        await client.sleep(20)
       }
     }
     const watch = eventually('the verdict', async () => {

@@ -66,7 +66,7 @@ test(
         .launch(sourceOf({ ...crowdSettings, ...limits, listeners: 'PLAINTEXT://m1:9092' }))
       const target = { io: world.io, host: 'm1', port: 9092, logDir: '/data' }
       const crowd = await Crowd.populate(target, SIZES)
-      const reserveList = vi.spyOn(ResponseMemory.prototype, 'reserveForListResponse')
+      const reserveList = vi.spyOn(ResponseMemory.prototype, 'reserveForLargeResponse')
       const long: string[] = []
       for (const api of crowdApis) {
         reserveList.mockClear()

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ZERO_UUID } from '../../src/base/index.ts'
 import { errorName } from '../../src/protocol/index.ts'
 import {
-  ownApis,
+  highwaterApis,
   RestoreAppendRequest,
   RestoreAppendResponse,
 } from '../../src/protocol/own/index.ts'
@@ -51,7 +51,7 @@ const CASES = {
 } as const
 
 async function answerTo(node: NodeConnection, key: number, request: unknown): Promise<string> {
-  const api = ownApis.get(key)
+  const api = highwaterApis.get(key)
   const answer = api && (await node.send(api.request, api.response, request))
   return [...valuesIn(answer, /^body$/), ...errorsIn(answer).map(errorName)].join()
 }
@@ -65,12 +65,12 @@ test('ApiVersions lists them to our own software, and to no other', () => {
       valuesIn(await ask(node, 'ApiVersions', { clientSoftwareName }, 4), /^apiKey$/).filter(
         (key) => Number(key) > 1_000,
       )
-    expect(await listedTo('highwater')).toEqual([...ownApis.keys()])
+    expect(await listedTo('highwater')).toEqual([...highwaterApis.keys()])
     expect(await listedTo('librdkafka')).toEqual([])
   })
 })
 
-test.each([...ownApis.values()])('$name needs its right, in either form', ({ name, key }) => {
+test.each([...highwaterApis.values()])('$name needs its right, in either form', ({ name, key }) => {
   const { request, needs, answers } = CASES[name as keyof typeof CASES]
   const world = new SecuredWorld()
   return world.run(async () => {

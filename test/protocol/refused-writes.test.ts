@@ -157,7 +157,7 @@ test('a refusal is reported only to those who may describe its topic', () => {
     saturation: () => [],
     refusedWrites: () => [{ topic: 'open' }, { topic: 'secret' }],
   }
-  const visitor = { access: { has: (...right: string[]) => right[2] === 'open' } }
+  const visitor = { access: { isAuthorizedUnaudited: (...right: string[]) => right[2] === 'open' } }
   expect(nodeReport(node as never, visitor as never).refusedWrites).toEqual([{ topic: 'open' }])
 })
 

@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../src/base/index.ts'
 import { encodePrincipal, encodeRequest } from '../../src/protocol/index.ts'
-import { ownApis } from '../../src/protocol/own/index.ts'
+import { highwaterApis } from '../../src/protocol/own/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { defineHandler } from '../../src/server/handler.ts'
@@ -33,7 +33,7 @@ describe('the table of rights', () => {
   test('a handler without rights neither compiles nor serves', () => {
     // @ts-expect-error: `authorize` is required.
     const handler = defineHandler(apiNamed('ShareFetch'), { handle: () => null })
-    const broker = { authorizer: { pendingFor: () => null, accessOf: () => ({}) } }
+    const broker = { authorizer: { pendingAclLoadFor: () => null, accessOf: () => ({}) } }
     const context = { session: {} } as RequestContext
     expect(() => handler.handle(broker as unknown as Broker, {}, context)).toThrow('authorize')
   })
@@ -41,7 +41,7 @@ describe('the table of rights', () => {
   test('has a case for every API that is served', () => {
     // Apache Kafka is held to the same table, so our own APIs have theirs in own-apis.test.ts.
     const served = [...handlers, ...controllerHandlers]
-      .filter(({ api }) => !ownApis.has(api.key))
+      .filter(({ api }) => !highwaterApis.has(api.key))
       .map(({ api }) => api.name)
     expect(served.filter((name) => !cases.some(({ api }) => api === name))).toEqual([])
   })

@@ -20,7 +20,7 @@ export function isEveryCopyIntact({ nodes }: Cluster): boolean {
             ?.parts.membership.partitions?.getIfOpen(id, index)
         const led = replicaOn(leader)
         if (isr.length < replicas.length || led?.isUsable !== true) return false
-        if (led.leader?.state.isFullyInSync !== true || led.isRecovering) return false
+        if (led.leader?.state.isFullyInSync !== true || led.isHighWatermarkRecovering) return false
         return replicas
           .map(replicaOn)
           .every((replica) => replica?.isUsable === true && replica.log.logEnd >= led.highWatermark)

@@ -11,7 +11,7 @@ export const electionTimeoutNeverGrows: Exhibit = {
   patches: [
     {
       file: 'src/quorum/core/timeouts.ts',
-      find: 'return Math.max(slowdown, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))',
+      find: 'return Math.max(timeoutMultiplier, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))',
       replace: 'return 1',
     },
   ],

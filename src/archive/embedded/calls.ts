@@ -1,5 +1,5 @@
 /** What all calls of a program share. */
-import { keepingAlive, nodeOpenStore } from '../../io/index.ts'
+import { withProcessKeptAlive, nodeOpenStore } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import type { LogEvent } from '../../log/embedded/index.ts'
 import { EMBEDDED_TOPIC } from '../../log/index.ts'
@@ -14,7 +14,7 @@ export const LOG_NAME = `${EMBEDDED_TOPIC}-0`
 /** The process lives as long as `work`, whose operating errors become BackupErrors. */
 export async function call<T>(work: () => Promise<T>): Promise<T> {
   try {
-    return await keepingAlive(work)
+    return await withProcessKeptAlive(work)
   } catch (error) {
     throw asBackupError(error)
   }

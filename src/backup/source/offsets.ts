@@ -11,7 +11,7 @@ import type { ClusterView, LedPartition } from './view.ts'
 const TIMESTAMPS = {
   start: offsetTimestamps.EARLIEST,
   end: offsetTimestamps.LATEST,
-  expiredEnd: offsetTimestamps.EXPIRED_END,
+  expiredEnd: offsetTimestamps.RETENTION_DELETED_END,
 } as const
 
 export type Offsets = Map<LedPartition, number | Reason>

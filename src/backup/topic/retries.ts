@@ -21,7 +21,7 @@ export async function withRestoreRetries<T>(
       // An earlier step was lost, and the next try asks where the log ends.
       const isGap =
         error instanceof KafkaError && error.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
-      if (!(isGap || isRetriable(error)) || !(await backoff.pause())) throw error
+      if (!(isGap || isRetriable(error)) || !(await backoff.wait())) throw error
     }
   }
 }

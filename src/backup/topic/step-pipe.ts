@@ -78,7 +78,7 @@ export class StepPipe {
   async #take(steps: readonly Queued[], answer: AppendResponse): Promise<void> {
     const { errorCode, partitions, throttleTimeMs } = answer
     this.#inFlightMax = throttleTimeMs > 0 ? 1 : IN_FLIGHT_MAX
-    if (throttleTimeMs > 0) await this.#client.pause(throttleTimeMs)
+    if (throttleTimeMs > 0) await this.#client.sleep(throttleTimeMs)
     checkError(errorCode, `write to topic '${this.#topic.name}'`)
     for (const [at, { partitionIndex: index, onCommitted }] of steps.entries()) {
       const result = partitions[at]

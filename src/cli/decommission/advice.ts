@@ -1,6 +1,6 @@
 /** What an operator must know about a broker that leaves, beyond its replicas. */
 import { describeConfigs, tryQuorum } from '../../client/admin/index.ts'
-import { orMissing } from '../../client/index.ts'
+import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { LeavingBroker } from './leaving-broker.ts'
 
@@ -30,7 +30,7 @@ export async function adviceOn(client: ClusterClient, found: LeavingBroker): Pro
 }
 
 async function votingWarning(client: ClusterClient, id: number): Promise<string | null> {
-  const quorum = await orMissing(tryQuorum(client), () => {})
+  const quorum = await nullOnError(tryQuorum(client), () => {})
   const voter = quorum?.voters.find((it) => it.id === id)
   if (voter === undefined) return null
   const removal =
@@ -44,7 +44,7 @@ async function factorWarnings(client: ClusterClient, found: LeavingBroker): Prom
   const other = found.others.find(({ isFenced }) => !isFenced)
   if (other === undefined) return []
   const target = { kind: 'broker', name: String(other.id) } as const
-  const values = (await orMissing(describeConfigs(client, target), () => {})) ?? []
+  const values = (await nullOnError(describeConfigs(client, target), () => {})) ?? []
   const remaining = found.others.length
   return values.flatMap(({ name, value }) => {
     const topic = FACTOR_KEYS[name]

@@ -24,7 +24,7 @@ import {
   checkError,
   KafkaError,
   isRetriable,
-  orMissing,
+  nullOnError,
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -98,7 +98,7 @@ export class Decommission {
         }
         backoff.reset()
         isWaiting = false
-        await this.#client.pause(PROPAGATION_MS)
+        await this.#client.sleep(PROPAGATION_MS)
       } catch (error) {
         // An obstacle that was not there at the start is most likely a broker that restarts.
         const hasBegun = this.#closedMs !== null || this.#hasUnregistered
@@ -106,8 +106,8 @@ export class Decommission {
         if (isObstacle && !isWaiting)
           this.#options.say(`waiting for this to pass: ${error.message}`)
         isWaiting ||= isObstacle
-        if ((isObstacle || isRetriable(error)) && (await backoff.pause())) continue
-        await orMissing(this.#endIdleThrottle(), () => {})
+        if ((isObstacle || isRetriable(error)) && (await backoff.wait())) continue
+        await nullOnError(this.#endIdleThrottle(), () => {})
         throw error
       }
     }
@@ -209,7 +209,7 @@ export class Decommission {
     while (client.nowMs() < this.#stopEndMs && !signal.aborted) {
       const brokers = await listBrokers(client)
       if (!brokers.some(({ id, isFenced }) => id === this.#id && !isFenced)) return null
-      await client.pause(PROPAGATION_MS)
+      await client.sleep(PROPAGATION_MS)
     }
     return signal.aborted ? 'interrupted' : 'empty'
   }

@@ -298,7 +298,7 @@ it('does not give up at once when a broker goes down after the run has begun', a
     if (isDown || lines.length === 0) return
     isDown = true
     nodes[1].kill()
-    await client.pause(5_000)
+    await client.sleep(5_000)
     first.io.clock.after(3_000, () => stop.abort())
   }
   expect(await decommission({ signal: stop.signal }, watched)).toBe('interrupted')

@@ -68,13 +68,13 @@ export class Growth {
         const found = await fetchClusterState(client)
         if (!(await this.#step(found, planGrowth(found)))) return found
         backoff.reset()
-        await client.pause(PROPAGATION_MS)
+        await client.sleep(PROPAGATION_MS)
       } catch (error) {
         // The command has checked for obstacles at its start, so this is most likely a restart.
         const isObstacle = error instanceof UsageError
         if (isObstacle) this.#say(`waiting for this to pass: ${error.message}`)
         const isOvertaken = error instanceof KafkaError && OVERTAKEN.includes(error.errorCode)
-        if (!(isObstacle || isOvertaken || isRetriable(error)) || !(await backoff.pause()))
+        if (!(isObstacle || isOvertaken || isRetriable(error)) || !(await backoff.wait()))
           throw error
       }
     }
@@ -99,7 +99,7 @@ export class Growth {
       await this.#move(found, plan)
     } else if (catchingUp.length > 0) {
       this.#say(`waiting for ${catchingUp.length} partitions to catch up: ${someOf(catchingUp)}`)
-      await this.#client.pause(CATCH_UP_POLL_MS)
+      await this.#client.sleep(CATCH_UP_POLL_MS)
     } else if (minimums.length > 0) {
       await this.#configure(minimums)
       this.#say('writes with acks=all need two replicas in sync')

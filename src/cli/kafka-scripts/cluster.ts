@@ -10,7 +10,7 @@ import {
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { apis, DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/index.ts'
-import { ownApis } from '../../protocol/own/index.ts'
+import { highwaterApis } from '../../protocol/own/index.ts'
 import { UsageError } from '../failure.ts'
 import { oneLine } from '../output.ts'
 import { missing } from './arguments.ts'
@@ -34,7 +34,7 @@ export async function waitForBrokers(
       if (found >= count) return
       throw new UnreachableError(`Cannot use the cluster: found ${found} brokers, wanted ${count}`)
     } catch (error) {
-      if (!isRetriable(error) || !(await backoff.pause())) throw error
+      if (!isRetriable(error) || !(await backoff.wait())) throw error
     }
   }
 }
@@ -71,7 +71,7 @@ export function apiVersions(): Task {
 async function versionsOf(client: ClusterClient, nodeId: number): Promise<string> {
   const { apiVersions: answer } = await client.node(nodeId)
   // Apache Kafka's script is not told of our own APIs.
-  const listed = (answer?.apiKeys ?? []).filter(({ apiKey }) => !ownApis.has(apiKey))
+  const listed = (answer?.apiKeys ?? []).filter(({ apiKey }) => !highwaterApis.has(apiKey))
   const lines = listed.map(({ apiKey, minVersion, maxVersion }) => {
     const api = apis.get(apiKey)
     const range = minVersion === maxVersion ? minVersion : `${minVersion} to ${maxVersion}`

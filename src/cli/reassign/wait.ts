@@ -48,7 +48,7 @@ export async function untilMoved(client: ClusterClient, watch: Watch): Promise<U
         return { reassignments, logDirMoves: await stillMoving(client, logDirMoves) }
       } catch (error) {
         if (!isRetriable(error) || isOver()) throw error
-        await client.pause(POLL_MS)
+        await client.sleep(POLL_MS)
       }
     }
   }
@@ -65,7 +65,7 @@ export async function untilMoved(client: ClusterClient, watch: Watch): Promise<U
         else watch.say(`still moving: ${countOf(left)}; ${text}`)
         reportMs = client.nowMs() + REPORT_MS
       }
-      await client.pause(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
+      await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
       const before = countOf(left)
       left = await look(left.logDirMoves)
       progress.add(before - countOf(left))

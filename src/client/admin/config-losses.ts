@@ -5,7 +5,7 @@ import { synonymsOfTopicKey } from '../../metadata/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { listOffsets } from '../offsets/list-offsets.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { logEndsInBulk } from './bulk-offsets.ts'
 import type { LedPartition } from './bulk-offsets.ts'
 import { outlookOf } from './config-outlook.ts'
@@ -41,8 +41,8 @@ export async function configLosses(
   const doubts: string[] = []
   const doubt = ({ message }: Error): void =>
     void doubts.push(`What is lost is not known: ${message}`)
-  const values = await orMissing(removedValues(client, target, changes), doubt)
-  const records = await orMissing(recordLosses(client, target, changes), doubt)
+  const values = await nullOnError(removedValues(client, target, changes), doubt)
+  const records = await nullOnError(recordLosses(client, target, changes), doubt)
   return [...(values ?? []), ...(records ?? []), ...new Set(doubts)]
 }
 

@@ -106,7 +106,7 @@ async function setCordon(
   for (;;) {
     const setting = await describeSetting(client, id)
     if ((setting?.source === 'broker' ? setting.value : null) === value) break
-    if (!(await backoff.pause())) {
+    if (!(await backoff.wait())) {
       const why = 'the setting is stored, but the broker has not applied it yet'
       throw new KafkaError(errorCodes.REQUEST_TIMED_OUT, action, why)
     }

@@ -1,5 +1,5 @@
 /** Counts the dead letters of job queues, for tools that know a queue only by its topics. */
-import { queueOfDeadLetters } from '../../base/index.ts'
+import { queueOfDeadLetterTopic } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { logEndsInBulk, partitionsInBulk } from './bulk-offsets.ts'
 
@@ -14,7 +14,7 @@ export async function deadLetterCounts(
   const all = await partitionsInBulk(client, topics)
   const names = new Set(all.map(({ topic }) => topic))
   const places = all.flatMap((place) => {
-    const queue = queueOfDeadLetters(place.topic, (name) => names.has(name))
+    const queue = queueOfDeadLetterTopic(place.topic, (name) => names.has(name))
     return queue === null ? [] : { ...place, queue }
   })
   const ends = await logEndsInBulk(client, places)

@@ -75,7 +75,7 @@ export async function findGroup(
   client: ClusterClient,
   group: string,
 ): Promise<GroupDescription | null> {
-  if (await client.hasNeverHad('group')) return null
+  if (await client.lacksCoordinatorTopicFor('group')) return null
   return askCoordinator(client, group, async (node) => {
     // A running group can change between classic and consumer, and so slip between two requests.
     for (const ask of [asClassic, asConsumer, asClassic, asShare, asStreams, asListed]) {

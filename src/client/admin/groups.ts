@@ -12,7 +12,7 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 
 /** The last OffsetFetch version that uses topic names instead of ids. */
@@ -53,7 +53,7 @@ export async function listGroups(
   const { brokers } = await client.metadata([])
   const lists = await Promise.all(
     brokers.map(async ({ nodeId }) => {
-      const groups = (await orMissing(groupsOf(client, nodeId), onMissing)) ?? []
+      const groups = (await nullOnError(groupsOf(client, nodeId), onMissing)) ?? []
       return groups.map(({ groupId, groupState, groupType, protocolType }) => ({
         group: groupId,
         state: groupState,
@@ -76,7 +76,7 @@ async function groupsOf(
     const node = await client.node(nodeId)
     const { errorCode, groups } = await node.send(ListGroupsRequest, ListGroupsResponse, {})
     if (errorCode === 0) return groups
-    if (!isRetriable(errorCode) || !(await backoff.pause())) {
+    if (!isRetriable(errorCode) || !(await backoff.wait())) {
       checkError(errorCode, `list the groups of node ${nodeId}`)
     }
   }

@@ -7,7 +7,7 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { listReassignments } from './reassignments.ts'
 import {
@@ -75,7 +75,7 @@ export async function throttleReassignments(
   const busy = brokersOf(copies)
   for (const id of await running(client, null)) {
     if (!busy.includes(id))
-      await orMissing(changeOverriddenRates(client, id, bytesPerSecond), onMissing)
+      await nullOnError(changeOverriddenRates(client, id, bytesPerSecond), onMissing)
   }
   return copies.length
 }

@@ -6,7 +6,7 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEnds } from '../offsets/resolve.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import {
   committedInBulk,
@@ -206,7 +206,8 @@ export async function lagOfGroups(
   const committed = await Promise.all(
     groups.map(async (group) => {
       const fail: OnMissing = ({ message }) => failures.set(group, { failure: message })
-      const all = found.get(group.group) ?? (await orMissing(offsetsOf(client, group), fail)) ?? []
+      const all =
+        found.get(group.group) ?? (await nullOnError(offsetsOf(client, group), fail)) ?? []
       return topics === undefined ? all : all.filter(({ topic }) => topics.includes(topic))
     }),
   )
@@ -264,7 +265,7 @@ async function logsOf(
   const wanted = PartitionMap.of(used)
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const asked = byTopic(missing.filter((it) => wanted.get(it))).map(async ({ items }) => {
-    const answers = await orMissing(logEnds(client, items), () => {})
+    const answers = await nullOnError(logEnds(client, items), () => {})
     for (const it of items) {
       const found = answers?.get(partitionName(it))
       if (found !== undefined) ends.set(it, found)

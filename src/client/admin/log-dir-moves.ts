@@ -9,7 +9,7 @@ import {
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { isRetriable } from '../errors.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { describeLogDirs } from './log-dirs.ts'
 import type { LogDir } from './log-dirs.ts'
@@ -49,7 +49,7 @@ export async function logDirsOf(
   const asked = partitions && [...new Map(partitions.map((it) => [partitionName(it), it])).values()]
   const described = await Promise.all(
     [...new Set(brokerIds)].map(async (id) => {
-      const dirs = await orMissing(describeLogDirs(client, id, asked), onMissing)
+      const dirs = await nullOnError(describeLogDirs(client, id, asked), onMissing)
       return dirs === null ? [] : [[id, dirs] as const]
     }),
   )
@@ -154,7 +154,7 @@ export async function moveToLogDirs<T extends ReplicaDir>(
     const { brokers } = await client.metadata([])
     const isEarly = ({ broker, errorCode }: Answered<T>): boolean =>
       NOT_YET.includes(errorCode) && brokers.some(({ nodeId }) => nodeId === broker)
-    if (!answers.some(isEarly) || !(await backoff.pause())) break
+    if (!answers.some(isEarly) || !(await backoff.wait())) break
     const again = await proposeLogDirs(client, answers.filter(isEarly))
     answers = [...answers.filter((it) => !isEarly(it)), ...again]
   }

@@ -132,7 +132,7 @@ export async function askQuorum<T>(
       return await ask(await leaderOrBroker(client))
     } catch (error) {
       const isNotLeader = error instanceof KafkaError && NOT_THE_LEADER.includes(error.errorCode)
-      if (!isNotLeader || !(await backoff.pause())) throw error
+      if (!isNotLeader || !(await backoff.wait())) throw error
     }
   }
 }

@@ -89,7 +89,7 @@ async function change(
   const backoff = new Backoff(client, client.timeoutMs)
   const isShown = (shown: OwnSettings): boolean =>
     changes.every(({ name, value }) => shown.has(name) === (value !== null))
-  while (!isShown(await ownSettings(client, id)) && (await backoff.pause()));
+  while (!isShown(await ownSettings(client, id)) && (await backoff.wait()));
 }
 
 /**

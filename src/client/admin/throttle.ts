@@ -9,7 +9,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { alterConfigs, alterTopicConfigs, describeTopicConfigs } from './configs.ts'
 import type { ConfigChange, TargetChanges } from './configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { listReassignments } from './reassignments.ts'
 import type { Reassignment } from './reassignments.ts'
@@ -230,7 +230,7 @@ export async function findThrottles(
   )
   const limited = await Promise.all(
     brokers.map(async ({ nodeId }) => {
-      const keys = await orMissing(throttleKeysOf(client, nodeId), onMissing)
+      const keys = await nullOnError(throttleKeysOf(client, nodeId), onMissing)
       return keys !== null && keys.length > 0 ? [nodeId] : []
     }),
   )

@@ -108,7 +108,7 @@ export class FetchLoop {
   async #waitForChange(loops: ReadonlyMap<number, Promise<void>>): Promise<void> {
     const waits = [...loops.values()]
     const isMissing = this.#unfinished().some(({ leaderId }) => leaderId === null)
-    if (isMissing) waits.push(this.#client.pause(LEADER_RETRY_MS))
+    if (isMissing) waits.push(this.#client.sleep(LEADER_RETRY_MS))
     await Promise.race(waits)
   }
 
@@ -135,7 +135,7 @@ export class FetchLoop {
         continue
       }
       if (lost.some(({ leaderId }) => leaderId !== null)) return
-      if (!(await this.#backoff.pause())) checkError(errorCodes.LEADER_NOT_AVAILABLE, 'fetch')
+      if (!(await this.#backoff.wait())) checkError(errorCodes.LEADER_NOT_AVAILABLE, 'fetch')
     }
   }
 
@@ -167,7 +167,7 @@ export class FetchLoop {
   }
 
   async #retry(error: unknown): Promise<void> {
-    if (!isRetriable(error) || !(await this.#backoff.pause())) throw error
+    if (!isRetriable(error) || !(await this.#backoff.wait())) throw error
   }
 
   /** Returns false if a partition's leader must be looked up again. */
@@ -187,7 +187,7 @@ export class FetchLoop {
       } else if (isRetriableCode(errorCode)) {
         state.leaderId = null
         leadsAll = false
-        if (!(await this.#backoff.pause())) checkError(errorCode, `fetch ${partitionName(state)}`)
+        if (!(await this.#backoff.wait())) checkError(errorCode, `fetch ${partitionName(state)}`)
       } else {
         checkError(errorCode, `fetch ${partitionName(state)}`)
         await this.#takePartition(fetched, state, nodeId)

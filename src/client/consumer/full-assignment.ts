@@ -3,7 +3,7 @@
  * heartbeat does not say so: an empty assignment may mean "none for you" or "not yet".
  */
 import { partitionName } from '../../base/index.ts'
-import { pause } from '../../io/index.ts'
+import { sleepUnlessAborted } from '../../io/index.ts'
 import { findGroup } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -32,7 +32,7 @@ export async function untilFullyAssigned(
       if (!isRetriable(error)) throw error
     }
     member.heartbeatNow()
-    await pause(client.io.clock, LOOK_EVERY_MS, signal)
+    await sleepUnlessAborted(client.io.clock, LOOK_EVERY_MS, signal)
   }
   return false
 }

@@ -84,7 +84,7 @@ export class GroupMember {
         return assigned
       } catch (error) {
         if (this.#mustRejoin(error)) continue
-        if (!isRetriable(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
     }
   }
@@ -108,7 +108,7 @@ export class GroupMember {
       } catch (error) {
         // The coordinator accepts commits of the old generation only until the next one begins.
         if (this.#mustRejoin(error)) return false
-        if (!isRetriable(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
     }
   }

@@ -133,7 +133,7 @@ async function patiently<T>(
     } catch (error) {
       const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
       if (isBehind) member.heartbeatNow()
-      if (!(isBehind || isRetriable(error)) || !(await backoff.pause())) throw error
+      if (!(isBehind || isRetriable(error)) || !(await backoff.wait())) throw error
     }
   }
   return null

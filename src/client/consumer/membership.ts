@@ -5,7 +5,7 @@
  */
 import { comparePartitions, partitionName, randomUuid, retryDelayMs } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
-import { pause } from '../../io/index.ts'
+import { sleepUnlessAborted } from '../../io/index.ts'
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -167,11 +167,11 @@ export class Membership {
           this.#options.intervalMsMin?.(this.#assigned.length) ?? 0,
         )
         const delayMs = idleCount === 0 ? fullMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
-        await pause(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)
+        await sleepUnlessAborted(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)
       } catch (error) {
         if (this.#wasDropped(error)) continue
         this.#useCoordinator(null)
-        if (!isRetriable(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
     }
   }

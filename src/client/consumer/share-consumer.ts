@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { aborted, pause } from '../../io/index.ts'
+import { aborted, sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -131,7 +131,7 @@ class QueueConsumer {
           throw error
         }
         // The other leaders are read meanwhile.
-        if (!until.aborted) await backoff.pause()
+        if (!until.aborted) await backoff.wait()
         again.abort()
       })
       for (const result of await Promise.allSettled(loops)) {
@@ -162,7 +162,7 @@ class QueueConsumer {
   ): Promise<boolean> {
     if (nodeId < 0) {
       this.#noteFailure(partitions, new KafkaError(errorCodes.LEADER_NOT_AVAILABLE, 'fetch'))
-      await pause(this.#client.io.clock, LEADER_RETRY_MS, signal)
+      await sleepUnlessAborted(this.#client.io.clock, LEADER_RETRY_MS, signal)
       return false
     }
     for (let emptyCount = 0; !signal.aborted;) {

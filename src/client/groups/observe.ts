@@ -15,7 +15,7 @@ import type { PartitionLag } from '../admin/lag.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { batchesOf, fetchOnce, isUnreadable } from '../consumer/fetch.ts'
 import type { FetchedPartition } from '../consumer/fetch.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { findHolders } from '../transactions/holders.ts'
 import type { Holder } from '../transactions/holders.ts'
 import type { Place } from './commands.ts'
@@ -159,7 +159,7 @@ async function backlogsOf(
   if (behind.length === 0) return []
   const [all, pending] = await Promise.all([
     partitionsInBulk(client, [...new Set(behind.map(({ topic }) => topic))]),
-    group.kind === 'share' ? null : orMissing(pendingIn(client, group.group, behind), ignore),
+    group.kind === 'share' ? null : nullOnError(pendingIn(client, group.group, behind), ignore),
   ])
   const leaders = new Map(all.map((it) => [partitionName(it), it.leader]))
   const led = behind.map((it) => ({ ...it, leader: leaders.get(partitionName(it)) ?? -1 }))
@@ -180,7 +180,7 @@ async function backlogsOf(
 async function mayReadCommitted(client: ClusterClient, group: GroupDescription): Promise<boolean> {
   if (group.kind !== 'share') return true
   const target = { kind: 'group', name: group.group } as const
-  const settings = await orMissing(describeConfigs(client, target), ignore)
+  const settings = await nullOnError(describeConfigs(client, target), ignore)
   const level = settings?.find(({ name }) => name === 'share.isolation.level')
   return level?.value !== 'read_uncommitted'
 }

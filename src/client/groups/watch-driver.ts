@@ -27,7 +27,7 @@ export async function watchGroup(
   const usualMs = patienceMs(commitIntervalMs)
   const wantedMs = (): number => usualMs * (mayBeCrashing(watch, usualMs) ? LONGER_FACTOR : 1)
   while (watch.last.atMs - startMs < wantedMs() && !isEnough(watch)) {
-    await client.pause(Math.ceil(commitIntervalMs / LOOKS_PER_INTERVAL))
+    await client.sleep(Math.ceil(commitIntervalMs / LOOKS_PER_INTERVAL))
     watch = see(watch, await observeGroup(client, group, watch.last))
   }
   return watch

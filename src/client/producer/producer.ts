@@ -43,7 +43,7 @@ export interface ProducerOptions {
    * Fails with UNKNOWN_PRODUCER_ID when the topic is a new one of the same name. A cluster that was
    * wiped gives this producer's id to another, whose batches would pass for repetitions of its own.
    */
-  readonly endsWithTopic?: boolean
+  readonly failsIfTopicRecreated?: boolean
   /** Called when a batch is acknowledged. `baseOffset` is -1 if the leader did not report it. */
   readonly onAcked?: (partition: number, baseOffset: number, recordCount: number) => void
 }
@@ -132,7 +132,7 @@ export class Producer {
   async refresh(): Promise<void> {
     try {
       const topic = await this.#client.topic(this.#topic.name ?? '')
-      if (this.#options.endsWithTopic && topic.topicId !== this.#topic.topicId) {
+      if (this.#options.failsIfTopicRecreated && topic.topicId !== this.#topic.topicId) {
         const action = `produce to '${topic.name}'`
         throw new KafkaError(errorCodes.UNKNOWN_PRODUCER_ID, action, 'The topic was created anew.')
       }
@@ -191,7 +191,7 @@ export class Producer {
         backoff.reset()
         continue
       }
-      if (!isRetriable(failure) || !(await backoff.pause())) throw failure
+      if (!isRetriable(failure) || !(await backoff.wait())) throw failure
       await this.refresh()
     }
   }
@@ -279,7 +279,7 @@ async function initProducerId(
     if (errorCode === 0) return { producerId, producerEpoch }
     const isDenied = errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
     if (isDenied && idempotence === 'auto') return null
-    if (!isRetriableCode(errorCode) || !(await backoff.pause())) {
+    if (!isRetriableCode(errorCode) || !(await backoff.wait())) {
       checkError(errorCode, 'get a producer id')
     }
   }

@@ -2,7 +2,7 @@
 import { formatAcl } from '../../security/acls/index.ts'
 import type { Acl, Caller } from '../../security/acls/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { listQuotas, quotaText } from '../quotas/index.ts'
 import { listAcls } from './acls.ts'
 import { aclTexts } from './rules.ts'
@@ -111,9 +111,9 @@ export async function planUserDeletion(
 export async function leftBehind(client: ClusterClient, name: string): Promise<string[]> {
   const unknown: string[] = []
   const note = ({ message }: Error): void => void unknown.push(`Not known what remains. ${message}`)
-  const acls = await orMissing(aclsIfAny(client), note)
+  const acls = await nullOnError(aclsIfAny(client), note)
   const entity = [{ entityType: 'user', entityName: name }]
-  const quotas = await orMissing(listQuotas(client, entity, false), note)
+  const quotas = await nullOnError(listQuotas(client, entity, false), note)
   return [
     ...aclTexts(acls?.filter(({ principal }) => principal === `User:${name}`) ?? []).map(
       (it) => `This ACL remains: ${it}`,

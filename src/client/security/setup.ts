@@ -7,7 +7,7 @@ import { ANONYMOUS } from '../../security/index.ts'
 import { brokerSettings } from '../admin/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { listAcls } from './acls.ts'
 import type { KnownPolicy } from './warnings.ts'
 
@@ -30,7 +30,7 @@ export async function settingsOfBroker(
     const settings = await brokerSettings(await client.node(id), id, null)
     return new Map(Array.from(settings, ([key, { value }]) => [key, value]))
   }
-  return orMissing(read(), () => {})
+  return nullOnError(read(), () => {})
 }
 
 /** Adds the settings of the first broker that tells them. All brokers must have the same. */

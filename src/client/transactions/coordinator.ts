@@ -14,7 +14,7 @@ import type { Decoded } from '../../wire/index.ts'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 
 export interface TransactionSummary {
@@ -47,7 +47,7 @@ export async function listTransactions(
   const lists = await Promise.all(
     brokers.map(async ({ nodeId }) => {
       const listed = withRetries(client, () => listOnBroker(client, nodeId, filter))
-      return (await orMissing(listed, onMissing)) ?? []
+      return (await nullOnError(listed, onMissing)) ?? []
     }),
   )
   return lists.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
@@ -93,7 +93,7 @@ export async function describeTransaction(
   transactionalId: string,
 ): Promise<TransactionDescription> {
   const action = `describe transactional id '${transactionalId}'`
-  if (await client.hasNeverHad('transactional id'))
+  if (await client.lacksCoordinatorTopicFor('transactional id'))
     throw new KafkaError(errorCodes.TRANSACTIONAL_ID_NOT_FOUND, action)
   return withRetries(client, async () => {
     const node = await client.transactionCoordinator(transactionalId)
@@ -127,7 +127,7 @@ export async function describeListed(
   }
   const byCoordinator = Map.groupBy(listed, ({ coordinator }) => coordinator)
   const answers = await Promise.all(
-    Array.from(byCoordinator, ([nodeId, own]) => orMissing(ask(nodeId, own), onMissing)),
+    Array.from(byCoordinator, ([nodeId, own]) => nullOnError(ask(nodeId, own), onMissing)),
   )
   return answers.flatMap((answer) => answer ?? [])
 }

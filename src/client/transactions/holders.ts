@@ -4,7 +4,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { DescribeAclsRequest, DescribeAclsResponse, errorCodes } from '../../protocol/index.ts'
 import { ANY } from '../../security/acls/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { findHanging, openTransactions, ownersOf } from './hanging.ts'
 
 /** A transaction that is open in one partition. */
@@ -28,10 +28,10 @@ export async function findHolders(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
 ): Promise<Holder[]> {
-  const open = (await orMissing(openTransactions(client, partitions, ignore), ignore)) ?? []
+  const open = (await nullOnError(openTransactions(client, partitions, ignore), ignore)) ?? []
   if (open.length === 0) return []
   const producerIds = [...new Set(open.map(({ producerId }) => producerId))]
-  const owners = await orMissing(ownersOf(client, producerIds), ignore)
+  const owners = await nullOnError(ownersOf(client, producerIds), ignore)
   const holders = open.map(({ topic, partition, startOffset, producerId }): Holder => {
     const owner = owners?.get(producerId)
     const name = partitionName(topic, partition)
@@ -48,7 +48,7 @@ export async function findHolders(
     }
   })
   if (owners === null) return holders
-  return (await orMissing(withHanging(client, holders), ignore)) ?? holders
+  return (await nullOnError(withHanging(client, holders), ignore)) ?? holders
 }
 
 /**

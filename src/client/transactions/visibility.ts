@@ -7,7 +7,7 @@ import {
 } from '../../protocol/index.ts'
 import { patternTypes, resourceTypes } from '../../security/acls/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { orMissing } from '../partial.ts'
+import { nullOnError } from '../partial.ts'
 import { aclsIfAny } from '../security/index.ts'
 
 /**
@@ -17,7 +17,7 @@ import { aclsIfAny } from '../security/index.ts'
  */
 export async function seesAllTransactionalIds(client: ClusterClient): Promise<boolean> {
   const unused = randomUuid((count) => client.io.entropy.randomBytes(count))
-  const named = ((await orMissing(aclsIfAny(client), () => {})) ?? [])
+  const named = ((await nullOnError(aclsIfAny(client), () => {})) ?? [])
     .filter(({ resourceType }) => resourceType === resourceTypes.TRANSACTIONAL_ID)
     .map((it) => it.resourceName + (it.patternType === patternTypes.PREFIXED ? unused : ''))
   const { transactionStates } = await client.send(

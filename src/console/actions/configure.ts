@@ -1,6 +1,6 @@
 /** Changes one setting, of some topics or of all brokers, and says where the change does not apply. */
 import * as v from 'valibot'
-import { KafkaError, orMissing } from '../../client/index.ts'
+import { KafkaError, nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { alterConfigs, alterTopicConfigs, plainSetting } from '../../client/admin/index.ts'
 import type { ConfigChange } from '../../client/admin/index.ts'
@@ -63,7 +63,7 @@ async function configureTopics(
     if (!(error instanceof KafkaError) || topics.length === 1) throw error
     // The error names only the first refusal. Making the same change again does no harm.
     for (const topic of topics)
-      await orMissing(alter([topic]), ({ message }) => refused.set(topic, message))
+      await nullOnError(alter([topic]), ({ message }) => refused.set(topic, message))
     return { refused, warning: null }
   }
 }

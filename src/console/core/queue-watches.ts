@@ -5,7 +5,7 @@
 import type { ClusterClient } from '../../client/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { QueueAdmin } from '../../queue/index.ts'
-import type { Layout } from '../../queue/index.ts'
+import type { QueueLayout } from '../../queue/index.ts'
 import { RateMeter } from './rate-meter.ts'
 
 /** Longer than it takes to count a long list of queues, and to rest after that. */
@@ -30,7 +30,7 @@ export class QueueWatches {
     this.#client = client
   }
 
-  async use<T>(layout: Layout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
+  async use<T>(layout: QueueLayout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
     const entry = this.#entries.get(layout.name) ?? {
       admin: new QueueAdmin(this.#client, layout),
       meter: new RateMeter(),

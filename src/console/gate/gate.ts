@@ -1,7 +1,7 @@
 /** The console on the broker's thread. It serves the page's files, and hands all other work to the worker thread. */
 import type { Address } from '../../client/index.ts'
 import { asBroker, seesSubject, whyNoChanges, whyNoMessages } from '../../http/index.ts'
-import type { ServedNode, Visitor, WebConsole } from '../../http/index.ts'
+import type { ServedNode, HttpCaller, WebConsole } from '../../http/index.ts'
 import type { PlainResponse, Telemetry } from '../../io/index.ts'
 import { HandlerThread } from '../../io/node/host/index.ts'
 import type { Done } from '../contract/index.ts'
@@ -21,7 +21,7 @@ export interface ConsoleHost {
   readonly registryLogin?: WorkerSetup['registryLogin']
   readonly startAgain: string | null
   /** Only on a node with a schema registry: sends it a GET, with the visitor's rights. */
-  readRegistry?(visitor: Visitor | null, target: string): Promise<PlainResponse>
+  readRegistry?(visitor: HttpCaller | null, target: string): Promise<PlainResponse>
   /** The node's plaintext listeners. */
   kafka(): readonly Address[]
   /** Only on a secured node, where the console acts for its user. */
@@ -56,14 +56,14 @@ export function openGate(host: ConsoleHost): WebConsole {
 
 async function answer(
   host: ConsoleHost,
-  visitor: Visitor | null,
+  visitor: HttpCaller | null,
   question: GateQuestion,
 ): Promise<unknown> {
   if (question.kind === 'visible') return question.subjects.filter((it) => seesSubject(visitor, it))
   return host.readRegistry?.(visitor, question.target)
 }
 
-async function setupOf(host: ConsoleHost, visitor: Visitor | null): Promise<WorkerSetup> {
+async function setupOf(host: ConsoleHost, visitor: HttpCaller | null): Promise<WorkerSetup> {
   const { registryUrl, registryLogin } = host
   const { nodeId, rules } = asBroker(host.node)
   const kafka = host.kafka()

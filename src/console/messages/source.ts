@@ -33,7 +33,7 @@ export async function openSource(
   const endMs = client.nowMs() + CALL_MS
   let nextFetchMs = 0
   const read = async ({ partition, from, to }: Range): Promise<Chunk> => {
-    if (nextFetchMs > client.nowMs()) await client.pause(nextFetchMs - client.nowMs())
+    if (nextFetchMs > client.nowMs()) await client.sleep(nextFetchMs - client.nowMs())
     signal.throwIfAborted()
     const place = { topic, partition, position: from }
     const name = partitionName(place)

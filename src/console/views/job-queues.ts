@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { slices } from '../../base/index.ts'
 import { findGroup, listGroups, unreadRecords } from '../../client/admin/index.ts'
 import type { GroupRef, PartitionLag } from '../../client/admin/index.ts'
-import { DELAYED_SUFFIX, orMissing } from '../../client/index.ts'
+import { DELAYED_SUFFIX, nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
   backlogLag,
@@ -13,7 +13,7 @@ import {
   findQueueNames,
   topicsOf,
 } from '../../queue/index.ts'
-import type { Layout, QueueAdmin } from '../../queue/index.ts'
+import type { QueueLayout, QueueAdmin } from '../../queue/index.ts'
 import type { JobQueueRow, QueueWorker, StalledGroups, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { BadRequest, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
@@ -79,8 +79,8 @@ export const jobQueue: Endpoint<Views['jobQueue']> = {
     const unknown = new Set(row.unknown)
     const onMissing: OnMissing = ({ message }) => void unknown.add(message)
     const [workers, letters, topics] = await Promise.all([
-      orMissing(workersOf(context, queue, partitions), onMissing),
-      orMissing(countDeadLetters(client, layout), onMissing),
+      nullOnError(workersOf(context, queue, partitions), onMissing),
+      nullOnError(countDeadLetters(client, layout), onMissing),
       cluster.topics.get(),
     ])
     return {
@@ -102,14 +102,14 @@ export const jobQueue: Endpoint<Views['jobQueue']> = {
 /** `partitions` are those that the workers read; null if they are unknown. */
 function countQueue(
   { cluster, client }: Context,
-  layout: Layout,
+  layout: QueueLayout,
 ): Promise<{ row: Omit<JobQueueRow, 'hasWorkers'>; partitions: PartitionLag[] | null }> {
   return cluster.queues.use(layout, async ({ admin, meter }) => {
     const unknown = new Set<string>()
     const onMissing: OnMissing = ({ message }) => void unknown.add(message)
     const [status, partitions] = await Promise.all([
       admin.status(onMissing),
-      orMissing(backlogLag(client, layout, 'waiting'), onMissing),
+      nullOnError(backlogLag(client, layout, 'waiting'), onMissing),
     ])
     const rates = partitions && meter.add({ atMs: client.nowMs(), ...totalsOf(partitions) })
     return { row: { queue: layout.name, ...status, rates, unknown: [...unknown] }, partitions }
@@ -156,7 +156,7 @@ export async function queuesWithLetters(
   if (names.length > COUNTED_MAX)
     onMissing(new Error(`The dead letters of only ${COUNTED_MAX} job queues are counted here`))
   const counts = names.slice(0, COUNTED_MAX).map(async (queue) => {
-    const letters = await orMissing(countDeadLetters(client, layoutOf(queue)), onMissing)
+    const letters = await nullOnError(countDeadLetters(client, layoutOf(queue)), onMissing)
     return { queue, count: letters?.count ?? 0 }
   })
   const all = await Promise.all(counts)

@@ -1,6 +1,6 @@
 /** The settings of one topic, or of all brokers side by side. */
 import * as v from 'valibot'
-import { orMissing } from '../../client/index.ts'
+import { nullOnError } from '../../client/index.ts'
 import { describeConfigs } from '../../client/admin/index.ts'
 import type { ConfigValue } from '../../client/admin/index.ts'
 import {
@@ -43,7 +43,7 @@ export async function describeBrokers({
     .filter(({ id }) => !down.has(id))
     .map(async ({ id }) => {
       const described = describeConfigs(client, { kind: 'broker', name: String(id) }, true)
-      const values = await orMissing(described, ({ message }) => missing.set(id, message))
+      const values = await nullOnError(described, ({ message }) => missing.set(id, message))
       return values === null ? [] : [[id, values] as const]
     })
   return { answers: new Map((await Promise.all(asked)).flat()), missing }

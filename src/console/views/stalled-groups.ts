@@ -4,7 +4,7 @@ import { lagOfGroups, listGroups, totalLag } from '../../client/admin/index.ts'
 import type { GroupSummary } from '../../client/admin/index.ts'
 import { COMMIT_INTERVAL_MS, diagnose, queueDelayedBy } from '../../client/groups/index.ts'
 import type { Diagnosis } from '../../client/groups/index.ts'
-import { orMissing } from '../../client/index.ts'
+import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Listed, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
@@ -48,7 +48,7 @@ async function findStalled(client: ClusterClient, cluster: Cluster): Promise<Sta
   watchedIn.set(cluster, new Set(watched))
   const diagnosed = await Promise.all(
     watched.map(async (group) => {
-      const watch = await orMissing(lookAtGroup(cluster, client, group), onMissing)
+      const watch = await nullOnError(lookAtGroup(cluster, client, group), onMissing)
       return watch ? [{ group, ...diagnose(watch, COMMIT_INTERVAL_MS) }] : []
     }),
   )
@@ -62,7 +62,8 @@ async function findStalled(client: ClusterClient, cluster: Cluster): Promise<Sta
     quiet: sentencesOf(
       ({ isProblem, findings }) => !isProblem && findings[0]?.cause === 'rare-commits',
     ),
-    deadLetters: (await orMissing(queuesWithLetters(cluster, client, onMissing), onMissing)) ?? [],
+    deadLetters:
+      (await nullOnError(queuesWithLetters(cluster, client, onMissing), onMissing)) ?? [],
     withoutMembers: await namesOf(client, all.filter(isIdle)),
     unwatched: running.length - compared.length + (behind.length - watched.length),
     unknown,

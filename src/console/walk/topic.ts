@@ -69,7 +69,7 @@ export async function prepareTopic(context: Context, settings: WalkSettings): Pr
     await alterConfigs(client, { kind: 'topic', name: WALK_TOPIC }, changes, false)
   const backoff = new Backoff(client, RETRY_TIMEOUT_MS)
   while (!(await isInForce(context, settings))) {
-    if (await backoff.pause()) continue
+    if (await backoff.wait()) continue
     throw new Error(
       `Cannot send a record: ${WALK_TOPIC} has no leader whose HTTP port answers this node`,
     )

@@ -78,7 +78,7 @@ async function send(context: Context, settings: WalkSettings): Promise<Trace> {
   if (offset === null) throw new Error(`Cannot send a record: ${WALK_TOPIC} has no leader`)
   const inSync = before.replicas.filter(({ state }) => state === 'leader' || state === 'in sync')
   const read = whenRead(cluster, offset)
-  await Promise.all([client.node(leader), client.pause(CONSUMER_HEAD_START_MS)])
+  await Promise.all([client.node(leader), client.sleep(CONSUMER_HEAD_START_MS)])
   await startStopwatches(context, offset)
   const sentAtMs = client.io.clock.wallMs()
   const record: Trace['record'] = { sentAtMs, offset, settings, before, error: null }

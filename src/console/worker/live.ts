@@ -37,7 +37,7 @@ export async function streamViews(
         const data = JSON.stringify({ index, ...result })
         if (data !== sent) await write(`data: ${data}\n\n`)
         sent = data
-        await client.pause(Math.max(everyMs, restMs))
+        await client.sleep(Math.max(everyMs, restMs))
       }
     })
   await Promise.all(subscriptions.map(follow))

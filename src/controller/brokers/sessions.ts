@@ -13,7 +13,7 @@
  * passes the brokers that the methods return to `PeriodicTasks.fence`. From there `fenceTogether`
  * and `changePartition` write the new leaders, and each broker follows in `Partitions.applyDelta`.
  */
-import { INT64_MAX, untilTickMs } from '../../base/index.ts'
+import { INT64_MAX, msUntilNextMultiple } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
@@ -124,7 +124,7 @@ export class BrokerSessions {
     const last = this.#heartbeats.get(id)
     const aliveMs = (last?.epoch === epoch ? last.answeredMs : null) ?? -Infinity
     this.#heartbeats.set(id, { epoch, answeredMs: null, aliveMs })
-    detector.noteDelay(process, detector.silenceMs(aliveMs) - detector.timing.heartbeatMs)
+    detector.recordPeerDelay(process, detector.silenceMs(aliveMs) - detector.timing.heartbeatMs)
     this.#touch(process, metadataOffset, this.#nowMs)
     if (this.#rollCall === null || !this.isInRollCall(process)) return null
     const { silent, dead, returned } = this.#rollCall
@@ -168,7 +168,7 @@ export class BrokerSessions {
     const { timing } = this.#env.detector
     const all = [...this.#sessions].map(([id, { epoch }]) => ({ id, epoch }))
     const expired = all.filter(({ id }) => this.#isExpired(id))
-    const tickMs = timing.fencesEarly ? untilTickMs(this.#nowMs, HEARTBEAT_MS) : Infinity
+    const tickMs = timing.fencesEarly ? msUntilNextMultiple(this.#nowMs, HEARTBEAT_MS) : Infinity
     const againInMs = Math.min(tickMs, timing.sessionMs / 8)
     // All sessions in a roll call began together, so they expire together.
     if (expired.some((process) => this.isInRollCall(process))) {
@@ -238,7 +238,7 @@ export class BrokerSessions {
     const { detector } = this.#env
     const { sessionMs, timeoutMs, fencesEarly } = detector.timing
     const silenceMs = detector.silenceMs(this.#sessions.get(brokerId)?.lastContactMs ?? -Infinity)
-    return silenceMs > Math.max(sessionMs, fencesEarly ? timeoutMs * detector.slowdown : 0)
+    return silenceMs > Math.max(sessionMs, fencesEarly ? timeoutMs * detector.timeoutMultiplier : 0)
   }
 
   #stateOf(brokerId: number): PeerState {

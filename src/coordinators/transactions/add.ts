@@ -22,7 +22,7 @@ export interface AddCall extends TransactionalProducer {
 
 export function onAdd(step: TransactionStep, call: AddCall, attempt: Attempt): void {
   const id = call.transactionalId
-  const txn = step.state.stored.get(id)
+  const txn = step.state.metadataById.get(id)
   if (txn === undefined) return step.refuse(attempt, errorCodes.INVALID_PRODUCER_ID_MAPPING)
   // Check this first: the caller may already use its next producer id (KAFKA-18660).
   if (isPrepared(txn)) return park(step, id, attempt)

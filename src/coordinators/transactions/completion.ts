@@ -22,7 +22,7 @@ export function awaitDecisions(step: TransactionStep, ids: readonly string[]): v
 }
 
 function onPrepared(step: TransactionStep, id: string, errorCode: number): void {
-  const txn = step.state.stored.get(id)
+  const txn = step.state.metadataById.get(id)
   // The log has refused the record, so nothing is decided.
   if (txn === undefined || !isPrepared(txn)) return
   // The record is in the log and may still be committed.
@@ -39,8 +39,8 @@ export function onMarked(
   id: string,
   partitions: readonly TopicPartition[],
 ): void {
-  const { stored, partitionsAwaitingMarker, parked } = step.state
-  const txn = stored.get(id)
+  const { metadataById, partitionsAwaitingMarker, parked } = step.state
+  const txn = metadataById.get(id)
   const before = partitionsAwaitingMarker.get(id)
   if (txn === undefined || before === undefined) return
   const missing = without(before, partitions)

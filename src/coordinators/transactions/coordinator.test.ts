@@ -117,7 +117,7 @@ class Bench {
 
   get state(): string | undefined {
     this.coordinator.checkInvariants()
-    return this.coordinator.states()[0]?.stored.get('a')?.state
+    return this.coordinator.states()[0]?.metadataById.get('a')?.state
   }
 
   get lastJob(): MarkerJob {
@@ -396,7 +396,7 @@ describe('time', () => {
 describe('the checks', () => {
   async function stateOfOngoing() {
     const state = present((await ongoing(2)).coordinator.states()[0], 'the shard is active')
-    return { state, txn: present(state.stored.get('a'), 'it is stored') }
+    return { state, txn: present(state.metadataById.get('a'), 'it is stored') }
   }
 
   it.each<[string, Partial<Transaction>, Partial<Transaction>]>([

@@ -24,7 +24,7 @@ export interface EndCall extends TransactionalProducer {
 }
 
 export function onEnd(step: TransactionStep, call: EndCall, attempt: Attempt): void {
-  const txn = step.state.stored.get(call.transactionalId)
+  const txn = step.state.metadataById.get(call.transactionalId)
   if (txn === undefined) return step.refuse(attempt, errorCodes.INVALID_PRODUCER_ID_MAPPING)
   if (isAlreadyDecided(txn, call)) return repeatOutcome(step, txn, call, attempt)
   if (isPrepared(txn)) return park(step, call.transactionalId, attempt)

@@ -17,7 +17,7 @@ function onCheckTimeouts(step: TransactionStep): void {
   const { state, config, nowMs } = step
   const aborted: string[] = []
   for (const [id, checks] of state.ongoing) {
-    const txn = present(state.stored.get(id), 'an ongoing transaction is stored')
+    const txn = present(state.metadataById.get(id), 'an ongoing transaction is stored')
     state.ongoing.set(id, checks + 1)
     // The number of checks gives a minimum age even if the wall clock has stepped back.
     const ageMs = Math.max(nowMs - txn.startMs, checks * config.timeoutCheckIntervalMs)
@@ -38,7 +38,7 @@ export function scheduleExpiry(step: TransactionStep): void {
 }
 
 function onExpireIds(step: TransactionStep): void {
-  for (const [id, txn] of step.state.stored) {
+  for (const [id, txn] of step.state.metadataById) {
     if (txn.state === 'Ongoing' || isPrepared(txn)) continue
     if (step.nowMs - txn.updateMs >= step.config.idExpirationMs)
       step.append(transactionTombstone(id))

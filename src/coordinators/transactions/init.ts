@@ -24,11 +24,11 @@ export interface InitCall extends TransactionalProducer {
 
 export function onInit(step: TransactionStep, call: InitCall, attempt: Attempt): void {
   const { transactionalId: id, timeoutMs } = call
-  const { stored, bumpedBy } = step.state
+  const { metadataById, bumpedBy } = step.state
   if (timeoutMs <= 0 || timeoutMs > step.config.timeoutMsMax) {
     return step.refuse(attempt, errorCodes.INVALID_TRANSACTION_TIMEOUT)
   }
-  const txn = stored.get(id)
+  const txn = metadataById.get(id)
   if (txn !== undefined && isPrepared(txn)) return park(step, id, attempt)
   const isRunning = call.producerId !== -1
   if (txn !== undefined && isRunning && !isSameProducer(txn, call)) {

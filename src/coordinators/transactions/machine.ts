@@ -16,11 +16,11 @@ import type {
 import { isPrepared } from './transaction.ts'
 
 export function transactionCoordinator(
-  given: Omit<TransactionOptions, 'ended' | 'hold'>,
+  given: Omit<TransactionOptions, 'completedCounts' | 'hold'>,
 ): TransactionCoordinator {
   const options = {
     ...given,
-    ended: { commit: 0, abort: 0 },
+    completedCounts: { commit: 0, abort: 0 },
     hold: new TransactionHold(given.clock),
   }
   return new Coordinator<TransactionStep, TransactionOptions>(
@@ -46,7 +46,7 @@ function transactionMachine(config: TransactionConfig): Machine<TransactionStep>
 /** Continues what the previous coordinator left unfinished. */
 function onLoaded(step: TransactionStep): void {
   const prepared: string[] = []
-  for (const [id, txn] of step.state.stored) if (isPrepared(txn)) prepared.push(id)
+  for (const [id, txn] of step.state.metadataById) if (isPrepared(txn)) prepared.push(id)
   awaitDecisions(step, prepared)
   if (step.state.ongoing.size > 0) scheduleTimeoutCheck(step)
   scheduleExpiry(step)
@@ -59,9 +59,9 @@ function sendMarkers(
 ): void {
   const { producerId, producerEpoch, version: transactionVersion } = txn
   const commit = txn.state === 'PrepareCommit'
-  options.ended[commit ? 'commit' : 'abort'] += 1
+  options.completedCounts[commit ? 'commit' : 'abort'] += 1
   // A shard that reloads its log has new objects, and starts new jobs for them.
-  const isWanted = (): boolean => shard.state?.stored.get(id) === txn
+  const isWanted = (): boolean => shard.state?.metadataById.get(id) === txn
   options.sendMarkers({
     marker: {
       producerId,

@@ -95,7 +95,7 @@ async function describeTransaction(
 ): Promise<Transaction | number> {
   if (id === '') return errorCodes.INVALID_REQUEST
   const outcome = await transactions.handle<Transaction | number>(id, (step, request) => {
-    const txn = step.state.stored.get(id)
+    const txn = step.state.metadataById.get(id)
     const found = txn === undefined ? errorCodes.TRANSACTIONAL_ID_NOT_FOUND : shown(step, id, txn)
     step.answerWhenCommitted(request, found)
   })
@@ -107,7 +107,7 @@ async function listTransactions(
   transactions: TransactionCoordinator,
 ): Promise<Array<[id: string, txn: Transaction]> | number> {
   const outcome = await transactions.list<[string, Transaction]>((step) =>
-    Array.from(step.state.stored, ([id, txn]) => [id, shown(step, id, txn)]),
+    Array.from(step.state.metadataById, ([id, txn]) => [id, shown(step, id, txn)]),
   )
   return outcome.ok ? outcome.response : outcome.errorCode
 }

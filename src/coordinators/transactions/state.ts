@@ -68,7 +68,7 @@ export interface TransactionOptions extends CoordinatorOptions {
   /** Must keep trying for as long as the job is wanted. */
   sendMarkers(job: MarkerJob): void
   /** How many transactions this node has sent markers for, for metrics. */
-  readonly ended: { commit: number; abort: number }
+  readonly completedCounts: { commit: number; abort: number }
   readonly hold: TransactionHold
 }
 
@@ -100,7 +100,7 @@ export interface SendMarkers {
 /** All maps are by transactional id. */
 export class TransactionsState {
   /** Changed only by {@link apply}. */
-  readonly stored = new Map<string, Transaction>()
+  readonly metadataById = new Map<string, Transaction>()
   /** For each Ongoing transaction: how many time-out checks it has passed. */
   readonly ongoing = new Map<string, number>()
   /** For each committed Prepare record: the partitions whose marker is missing. */
@@ -116,8 +116,8 @@ export class TransactionsState {
     const id = readTransactionalId(key)
     const txn = id === null || value === null ? undefined : readTransaction(value)
     if (id === null || txn === null) return
-    if (txn === undefined) this.stored.delete(id)
-    else this.stored.set(id, txn)
+    if (txn === undefined) this.metadataById.delete(id)
+    else this.metadataById.set(id, txn)
     const isOngoing = txn?.state === 'Ongoing'
     if (isOngoing) this.ongoing.set(id, this.ongoing.get(id) ?? 0)
     else this.ongoing.delete(id)
@@ -136,8 +136,8 @@ export class TransactionStep extends Step<TransactionsState, SendMarkers> {
 
   /** Appends the new state of a transactional id. */
   store(id: string, txn: Omit<Transaction, 'updateMs'>): void {
-    const { stored, partitionsAwaitingMarker } = this.state
-    assertSuccessor(id, stored.get(id), txn, partitionsAwaitingMarker.get(id))
+    const { metadataById, partitionsAwaitingMarker } = this.state
+    assertSuccessor(id, metadataById.get(id), txn, partitionsAwaitingMarker.get(id))
     this.append(transactionRecord(id, { ...txn, updateMs: this.nowMs }, this.config.level()))
   }
 

@@ -1,5 +1,5 @@
 /** Collects the doctor's input from any Kafka cluster. A request that fails is listed in `unknown`, and the others go on. */
-import { queueOfDeadLetters, topicsOfQueue } from '../../base/index.ts'
+import { queueOfDeadLetterTopic, topicsOfQueue } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {
   brokerSettings,
@@ -124,7 +124,9 @@ async function gatherDeadLetters(
   unknown: string[],
 ): Promise<Map<string, number>> {
   const names = new Set(topics.map(({ topic }) => topic))
-  const queues = [...names].flatMap((it) => queueOfDeadLetters(it, (name) => names.has(name)) ?? [])
+  const queues = [...names].flatMap(
+    (it) => queueOfDeadLetterTopic(it, (name) => names.has(name)) ?? [],
+  )
   const counts = await attempt('Dead letters', unknown, () =>
     deadLetterCounts(client, queues.flatMap(topicsOfQueue)),
   )

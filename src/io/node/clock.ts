@@ -62,7 +62,7 @@ export function machineMs(): number {
 }
 
 /** Keeps the process alive while `work` runs, which a timer of the clock does not. */
-export async function keepingAlive<T>(work: () => Promise<T>): Promise<T> {
+export async function withProcessKeptAlive<T>(work: () => Promise<T>): Promise<T> {
   const handle = setInterval(() => {}, DELAY_MS_MAX)
   try {
     return await work()

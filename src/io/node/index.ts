@@ -16,7 +16,7 @@ import { nodeTelemetry } from './telemetry.ts'
 import type { NodeTelemetryOptions } from './telemetry.ts'
 
 export { isPrivateUrl, nodeFetchJson, nodeFetchJsonAs } from './fetch.ts'
-export { keepingAlive, machineMs, nodeClock } from './clock.ts'
+export { withProcessKeptAlive, machineMs, nodeClock } from './clock.ts'
 export { nodeDisk } from './disk/disk.ts'
 export { isFileLocked } from './disk/lock.ts'
 export { nodeEntropy } from './entropy.ts'

@@ -29,7 +29,7 @@ export function nodeTelemetry(options: NodeTelemetryOptions = {}): Telemetry {
   return {
     levels,
     log: (level, event, message, fields = {}) => {
-      if (levels.writes(level, event)) log(level, event, message, fields)
+      if (levels.isEnabled(level, event)) log(level, event, message, fields)
     },
     metrics: new MetricRegistry(),
   }

@@ -50,7 +50,7 @@ export interface Caller {
 }
 
 export interface Fetched extends PartitionRef {
-  readonly refused?: Refusal
+  readonly fetchError?: Refusal
   readonly records?: Buffer
   readonly ranges?: readonly AcquiredRange[]
 }
@@ -269,9 +269,9 @@ export class Fetching {
     return { memberId, recordsMax, isExact, rangeRecords, bytesMax, isFirst }
   }
 
-  #refuse(place: SessionPartition, refused: Refusal, isUrgent: boolean): null {
+  #refuse(place: SessionPartition, fetchError: Refusal, isUrgent: boolean): null {
     if (this.#results.get(place.key)?.records !== undefined) return null
-    this.#results.set(place.key, { ...place, refused })
+    this.#results.set(place.key, { ...place, fetchError })
     this.#isUrgent ||= isUrgent
     return null
   }

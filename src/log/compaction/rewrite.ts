@@ -143,7 +143,7 @@ export class SegmentRewrite {
     await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
     // Detach the log from the commit journal (the log dir's write-ahead file): replaying it would
     // write old batches into the new files.
-    if (journal !== null) await this.#withLock('exclusive', () => journal.release(log))
+    if (journal !== null) await this.#withLock('exclusive', () => journal.detachLog(log))
   }
 
   async #swap(

@@ -100,5 +100,5 @@ function* skipBadBatch(
   // be a batch that a user stored as the value of a record, so tell the scan to accept the match
   // only if the following batch continues its offsets.
   const nextBatchPosition = yield* findNextBatch({ ...range, from: from + 1 })
-  return { ...range, from: nextBatchPosition ?? end, isStartUnproven: true }
+  return { ...range, from: nextBatchPosition ?? end, isPreviousBatchUnknown: true }
 }

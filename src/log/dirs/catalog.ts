@@ -21,7 +21,7 @@ import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
 import { MoveDirRegistry } from '../moves/move-dir-registry.ts'
-import { finishDeletion, renamePartitionDir } from './move-dir.ts'
+import { finishDeletion, renamePartitionDir } from './rename-dir.ts'
 import { originalNameMatcher, parseSuffixedDirName, parseReplicaDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { writePartitionMetadata } from './partition-metadata.ts'
@@ -122,7 +122,7 @@ export class Catalog {
     // partitions that are not registered yet.
     for (const [dir, deleted] of this.#dirsToDelete) {
       if (dir.failure !== null) continue
-      await dir.syncLogDirectory().then(
+      await dir.syncLogDirEntries().then(
         () => this.#finishDeletions(dir, deleted),
         (error: unknown) => dir.health.handleSyncError(error),
       )
@@ -212,7 +212,7 @@ export class Catalog {
       await this.#releaseName(parentDir, name)
       await finishDeletion(parentDir, [name], [newName], config.fileDeleteDelayMs)
       // Rename the directories left by moves, so that none of them can bring the deleted log back.
-      if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'deleted')
+      if (this.moveLeftovers.has(name)) await this.moveLeftovers.invalidateMoveDirs(name, 'deleted')
     })
   }
 
@@ -293,7 +293,7 @@ export class Catalog {
       await this.#runSerialized(topicPartition, async (name) => {
         const parentDir = this.#logDirOf(name)
         if (directoryId !== null && parentDir?.directoryId !== directoryId) return
-        await this.moveLeftovers.retireMoveDirs(name, parentDir ?? 'unknown')
+        await this.moveLeftovers.invalidateMoveDirs(name, parentDir ?? 'unknown')
       })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -379,19 +379,19 @@ export class Catalog {
     }
     const lostLogDir = this.#missingLogs.get(name)
     // If this partition's directory has disappeared: its last checkpointed end offset, otherwise 0.
-    const endBeforeLoss = lostLogDir?.checkpoints.highestOffsetOf(name) ?? 0
+    const logEndBeforeLoss = lostLogDir?.checkpoints.highestOffsetOf(name) ?? 0
     if (lostLogDir !== undefined) {
-      const message = `${lostLogDir.path}/${name} is gone, although it had records up to offset ${endBeforeLoss}. A new log starts at 0`
+      const message = `${lostLogDir.path}/${name} is gone, although it had records up to offset ${logEndBeforeLoss}. A new log starts at 0`
       lostLogDir.telemetry.log('error', 'log.lost', message, { partition: name })
       await this.#forgetMissing(name)
     }
     await this.#renameConflictingDirs(name)
     // The old log's location is `unknown`, so a directory left by a move may be its last copy, and
     // is kept as a stray.
-    if (this.moveLeftovers.has(name)) await this.moveLeftovers.retireMoveDirs(name, 'unknown')
+    if (this.moveLeftovers.has(name)) await this.moveLeftovers.invalidateMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
-    stored.endBeforeLoss = endBeforeLoss
+    stored.logEndBeforeLoss = logEndBeforeLoss
     this.#namesByDir.get(dir)?.add(stored.name)
     // The new log must not inherit the checkpoint entries of an older log with this name, nor its
     // entries in the journal (the log dir's write-ahead file).
@@ -512,7 +512,7 @@ export class Catalog {
    * another log dir use the name.
    */
   async #releaseName(dir: LogDir, name: string): Promise<void> {
-    await dir.health.awaitOrFailDir(dir.syncLogDirectory())
+    await dir.health.awaitOrFailDir(dir.syncLogDirEntries())
     this.#namesByDir.get(dir)?.delete(name)
   }
 

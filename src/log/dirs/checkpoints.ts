@@ -13,7 +13,7 @@ import { TimeSlice, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 import { decodeOffsets, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
-import type { LogEnds } from '../log-ends.ts'
+import type { LogOffsets } from '../log-ends.ts'
 import {
   CLEANER_CHECKPOINT_FILE,
   HIGH_WATERMARK_CHECKPOINT_FILE,
@@ -44,7 +44,7 @@ const REMOVAL_RETRY_MS = 5000
 /** The offsets of an open log that the checkpoints record. */
 export interface CheckpointedLog {
   readonly name: string
-  readonly ends: Pick<LogEnds, 'recoveryPoint' | 'checkpointLogStart' | 'highWatermark'>
+  readonly ends: Pick<LogOffsets, 'recoveryPoint' | 'checkpointLogStart' | 'highWatermark'>
   readonly compaction: { readonly firstDirtyOffset: number | null }
 }
 

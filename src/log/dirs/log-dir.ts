@@ -197,7 +197,7 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /** True on Windows, where a rename has to wait while any process holds the file open. */
   get openFilesBlockRenames(): boolean {
-    return this.#rawDisk.holdsFiles === true
+    return this.#rawDisk.blocksOnOpenFiles === true
   }
 
   get journalStats(): JournalStats | null {
@@ -259,7 +259,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     this.#options.onDamage(name)
   }
 
-  syncLogDirectory(): Promise<void> {
+  syncLogDirEntries(): Promise<void> {
     return this.#directorySync.request()
   }
 

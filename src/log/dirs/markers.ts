@@ -83,13 +83,14 @@ export function readLostMarker(disk: AsyncDisk, dir: string): number {
   return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
 }
 
-/** @param endBeforeLoss 0 removes the marker */
+/** @param logEndBeforeLoss 0 removes the marker */
 export async function writeLostMarker(
   disk: AsyncDisk,
   dir: string,
-  endBeforeLoss: number,
+  logEndBeforeLoss: number,
 ): Promise<void> {
-  if (endBeforeLoss > 0) return writeDurably(disk, dir, LOST_MARKER_FILE, `${endBeforeLoss}\n`)
+  if (logEndBeforeLoss > 0)
+    return writeDurably(disk, dir, LOST_MARKER_FILE, `${logEndBeforeLoss}\n`)
   if (!disk.exists(`${dir}/${LOST_MARKER_FILE}`)) return
   await disk.removeAsync(`${dir}/${LOST_MARKER_FILE}`)
   await disk.syncDirectory(dir)

@@ -48,7 +48,7 @@ export class StoredLog {
    * If the log has lost records: the end offset that the checkpoints had recorded for it. 0
    * otherwise, and after {@link clearLoss}.
    */
-  endBeforeLoss = 0
+  logEndBeforeLoss = 0
   readonly #options: LogManagerOptions
   readonly #origin: LogOrigin
   #topicId: Uuid | null = null
@@ -87,10 +87,10 @@ export class StoredLog {
   }
 
   /**
-   * The {@link endBeforeLoss} in the `highwater.lost` file, available without opening the log. 0 if
+   * The {@link logEndBeforeLoss} in the `highwater.lost` file, available without opening the log. 0 if
    * it cannot be read.
    */
-  get persistedEndBeforeLoss(): number {
+  get persistedLogEndBeforeLoss(): number {
     try {
       return readLostMarker(this.parentDir.disk, this.dir)
     } catch (error) {
@@ -289,7 +289,7 @@ export class StoredLog {
       isNewDirectory: !this.#hasRecoveryPoint,
       // If flushed records were lost, finds an application snapshot from whose offset the log can
       // continue.
-      snapshotWithin: this.#options.snapshotWithin,
+      findSnapshotOffsetInRange: this.#options.findSnapshotOffsetInRange,
       mustNotTruncate: () =>
         this.#origin === 'metadataLog' &&
         this.#needsNoRecovery &&
@@ -299,7 +299,7 @@ export class StoredLog {
     this.#offsetsAndSizeWhileClosed = null
     if (this.openedLog.logEnd < previousEnd)
       this.#reportLostRecords(this.openedLog.logEnd, previousEnd)
-    if (this.endBeforeLoss !== lostMarkerEnd) await this.#persistLostMarker()
+    if (this.logEndBeforeLoss !== lostMarkerEnd) await this.#persistLostMarker()
     this.#checkUsable()
     // `damage` lists the ranges of flushed records that were found corrupt.
     if (this.openedLog.damage.length > 0) parentDir.notifyDamage(name)
@@ -307,11 +307,11 @@ export class StoredLog {
   }
 
   /**
-   * Clears {@link endBeforeLoss}, because the lost records were replicated again or their loss was
+   * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss was
    * accepted.
    */
   clearLoss(): void {
-    this.endBeforeLoss = 0
+    this.logEndBeforeLoss = 0
     if (!this.#isClosed) void this.#persistLostMarker()
   }
 
@@ -334,7 +334,7 @@ export class StoredLog {
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
       return this.#lostMarkerWrites
     return (this.#lostMarkerWrites = this.#lostMarkerWrites
-      .then(() => writeLostMarker(this.parentDir.disk, this.dir, this.endBeforeLoss))
+      .then(() => writeLostMarker(this.parentDir.disk, this.dir, this.logEndBeforeLoss))
       .catch((error: unknown) => void this.parentDir.health.handleError(error)))
   }
 
@@ -349,7 +349,7 @@ export class StoredLog {
   }
 
   #reportLostRecords(logEnd: number, previousEnd: number): void {
-    this.endBeforeLoss = previousEnd
+    this.logEndBeforeLoss = previousEnd
     const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records get the offsets from ${logEnd} on again`
     this.parentDir.telemetry.log('warn', 'log.lost', message, {
       partition: this.name,

@@ -258,7 +258,8 @@ export class DirWriter {
    * queued for the thread pool, unless `synchronousWrites` is set.
    */
   #renameOrRemove(change: FileChange): void {
-    if (this.#disk.holdsFiles === true && !this.#synchronousWrites) this.queue.add(change.runAsync)
+    if (this.#disk.blocksOnOpenFiles === true && !this.#synchronousWrites)
+      this.queue.add(change.runAsync)
     else this.#apply(change)
   }
 }

@@ -30,7 +30,11 @@ import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
 import { corruptError, outOfRangeError, readChunk, baseOffsetOfValidBatch } from './reading.ts'
 import type { LogRecord } from './reading.ts'
-import { encodeSnapshot, finishRestart, RESTART_OFFSET_MAX } from './snapshot-store.ts'
+import {
+  encodeSnapshot,
+  finishSnapshotInstall,
+  SNAPSHOT_INSTALL_OFFSET_MAX,
+} from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import type { ChangeWaiters } from './reader.ts'
 
@@ -361,7 +365,7 @@ export class OpenedLog implements Log {
   }
 
   #isBeyondEnd(offset: number): boolean {
-    return Number.isInteger(offset) && offset > this.end && offset <= RESTART_OFFSET_MAX
+    return Number.isInteger(offset) && offset > this.end && offset <= SNAPSHOT_INSTALL_OFFSET_MAX
   }
 
   /**
@@ -488,7 +492,7 @@ export class OpenedLog implements Log {
     try {
       await this.#snapshots.write(offset, bytes, { isPending: true })
       isStored = true
-      await finishRestart(this.#partition, this.#snapshots)
+      await finishSnapshotInstall(this.#partition, this.#snapshots)
     } catch (error) {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error

@@ -13,12 +13,12 @@ import type { Log } from './contracts.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './internals.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
-import { throwIfMoved } from './move-mark.ts'
+import { throwIfMoveMarkerExists } from './move-marker.ts'
 import { configOf, DEFAULTS, journalOptionsOf, unknownOptionsIn } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
-import { finishRestart, SnapshotStore } from './snapshot-store.ts'
+import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
 
 const PARTITION = 0
@@ -93,7 +93,7 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
   try {
     // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
     // directory. It writes that file under the directory's lock, so check only now that we hold it.
-    throwIfMoved((options.io ?? machineIo).disk, path)
+    throwIfMoveMarkerExists((options.io ?? machineIo).disk, path)
     return log
   } catch (error) {
     await log.close()
@@ -127,7 +127,8 @@ export async function openIgnoringMoveMarker(path: string, options: OpenLogOptio
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
       onDirFailure: () => changeWaiters.wake(),
-      snapshotWithin: (offset, offsetEnd) => snapshots.read(offset, offsetEnd)?.offset ?? null,
+      findSnapshotOffsetInRange: (offset, offsetEnd) =>
+        snapshots.read(offset, offsetEnd)?.offset ?? null,
     },
   )
   try {
@@ -148,9 +149,9 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   const clean = storedLog?.isRecovered ?? true
   const partition = await (storedLog?.open() ??
     manager.openOrCreate(TOPIC, PARTITION, newId(), config))
-  // `cut` is the tail that recovery has truncated, if any. `rebuilt` has messages about its other
+  // `cut` is the tail that recovery has truncated, if any. `warnings` has messages about its other
   // repairs, such as rebuilt indexes.
-  const { verifiedBytes, cut, rebuilt } = partition.recovery
+  const { verifiedBytes, cut, warnings } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
   // segment on disk before a roll, because with `synchronousWrites` a roll cannot wait for the
@@ -160,9 +161,9 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // A crash may have interrupted the installation of a snapshot beyond the log end, which empties
   // the log and starts it at the snapshot's offset. Complete that installation.
   const { pending } = snapshots
-  const notes = [...rebuilt]
+  const notes = [...warnings]
   if (pending !== null) notes.push(`finished beginning anew at ${pending}`)
-  await finishRestart(partition, snapshots)
+  await finishSnapshotInstall(partition, snapshots)
   // Remove the snapshots beyond the log end. They may reflect records that this log does not have,
   // and would look valid once the log has grown past their offsets.
   const dropped = await snapshots.dropAbove(partition.logEnd)

@@ -5,7 +5,7 @@
  * for that case.
  *
  * A snapshot beyond the log's end is installed as in Raft: the log is emptied, and starts at the
- * snapshot's offset. Until then it is named `snapshot-<offset>.pending` ({@link finishRestart}).
+ * snapshot's offset. Until then it is named `snapshot-<offset>.pending` ({@link finishSnapshotInstall}).
  *
  * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
  * the data.
@@ -272,10 +272,10 @@ function asLogError(error: unknown): unknown {
  * The highest offset at which a snapshot may be installed. It is half of the largest safe integer,
  * so that the offsets of later records stay exact.
  */
-export const RESTART_OFFSET_MAX = 2 ** 52
+export const SNAPSHOT_INSTALL_OFFSET_MAX = 2 ** 52
 
 /** Performs steps 2 and 3 if a snapshot is pending. Rejects with LogError. */
-export async function finishRestart(
+export async function finishSnapshotInstall(
   partition: PartitionLog,
   snapshots: SnapshotStore,
 ): Promise<void> {

@@ -7,7 +7,7 @@ export const BYTES_SINCE_FULL_FLUSH_MAX = 64 * 1024 * 1024
  * A value for {@link FlushBacklog.dirtySinceMs} that lies so far in the past that the Flusher
  * schedules a full flush of the log at its next tick.
  */
-export const OVERDUE_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
+export const FLUSH_REQUESTED_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
 
 /**
  * Tracks the flush work that is outstanding for one log. A "full flush" fsyncs the records,
@@ -33,7 +33,7 @@ export class FlushBacklog {
    * The monotonic time since which the log has needed a full flush; null while it needs none. The
    * first append sets the time, and a full flush clears or restarts it. The Flusher starts a full
    * flush when this time is old enough. `scheduleFullFlush` sets it to
-   * {@link OVERDUE_DIRTY_SINCE_MS}.
+   * {@link FLUSH_REQUESTED_DIRTY_SINCE_MS}.
    */
   dirtySinceMs: number | null = null
   /**

@@ -4,7 +4,7 @@ import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
 interface ParentLogDir {
   readonly writer: DirWriter
-  syncLogDirectory(): Promise<void>
+  syncLogDirEntries(): Promise<void>
 }
 
 /**
@@ -54,7 +54,7 @@ export class DirectorySync {
     const changes = this.#unsyncedChanges
     if (this.#isNew) await syncPartitionMetadata(parent.writer, this.#path)
     await parent.writer.syncDirectory(this.#path)
-    if (this.#isNew) await parent.syncLogDirectory()
+    if (this.#isNew) await parent.syncLogDirEntries()
     this.#isNew = false
     this.#unsyncedChanges -= changes
   }

@@ -16,7 +16,7 @@ import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { OVERDUE_DIRTY_SINCE_MS, BYTES_SINCE_FULL_FLUSH_MAX } from './backlog.ts'
+import { FLUSH_REQUESTED_DIRTY_SINCE_MS, BYTES_SINCE_FULL_FLUSH_MAX } from './backlog.ts'
 
 /**
  * When all logs together have this many bytes above their recovery points, the log with the most
@@ -103,7 +103,8 @@ export class Flusher {
       if (log.flushState.bytesSinceFullFlush > (largest?.flushState.bytesSinceFullFlush ?? 0))
         largest = log
       const { flushMs } = log.config
-      const isRequested = log.flushState.dirtySinceMs === OVERDUE_DIRTY_SINCE_MS || hasNewEpoch(log)
+      const isRequested =
+        log.flushState.dirtySinceMs === FLUSH_REQUESTED_DIRTY_SINCE_MS || hasNewEpoch(log)
       const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (!isRequested && !isAged) continue
       const queuePosition = isRequested ? queueLengths.requested++ : queueLengths.aged++

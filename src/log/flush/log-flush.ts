@@ -13,7 +13,7 @@
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf, segmentsToSync } from '../sealed-segments.ts'
-import { OVERDUE_DIRTY_SINCE_MS } from './backlog.ts'
+import { FLUSH_REQUESTED_DIRTY_SINCE_MS } from './backlog.ts'
 
 /**
  * A full flush writes a producer snapshot if this many bytes were appended since the last snapshot.
@@ -56,7 +56,7 @@ export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
   return log.lock.run('exclusive', async () => {
     await health.withErrorHandling(() => runFullFlush(log))
-    await journal?.release(log)
+    await journal?.detachLog(log)
   })
 }
 
@@ -129,7 +129,7 @@ export async function lowerCleanerCheckpoint(log: LogState, offset: number): Pro
  * time its timer fires, and a shutdown flushes the remaining logs.
  */
 export function scheduleFullFlush(log: LogState): void {
-  log.flushState.dirtySinceMs = OVERDUE_DIRTY_SINCE_MS
+  log.flushState.dirtySinceMs = FLUSH_REQUESTED_DIRTY_SINCE_MS
   log.flushState.needsFlushOnClose = true
   log.env.enqueueFullFlush(log)
 }

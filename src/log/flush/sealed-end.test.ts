@@ -81,7 +81,7 @@ describe.each(Object.entries(causes))(
         await lives.commit(first, 1)
 
         const { recovery } = await lives.reopenAfter('powerCut')
-        const excess = recovery.rebuilt.filter((note) => note.includes('after the last batch'))
+        const excess = recovery.warnings.filter((note) => note.includes('after the last batch'))
         expect(excess, `seed ${seed}`).toEqual([])
       }
     })
@@ -97,7 +97,7 @@ test('recovery truncates excess bytes in a sealed segment, and keeps the later s
   await lives.overwrite(`${FIRST_SEGMENT}.log`, batch().buffer.subarray(0, 70), sizeBytes)
 
   const log = await lives.reopenAfter('kill')
-  expect(log.recovery).toMatchObject({ cut: null, rebuilt: [expect.stringContaining('70 bytes')] })
+  expect(log.recovery).toMatchObject({ cut: null, warnings: [expect.stringContaining('70 bytes')] })
   await lives.rest()
   expect(await lives.survivors()).toEqual(ALL_BATCHES)
 })

@@ -167,7 +167,7 @@ export class Journal implements CommitJournal {
    * Detaches a log from the journal: fsyncs its segments, and invalidates its entries. The caller
    * holds the log's exclusive lock, so that no commit adds new entries meanwhile.
    */
-  async release(log: LogState): Promise<void> {
+  async detachLog(log: LogState): Promise<void> {
     assert(!log.lock.isAvailable('flush'), 'no commit journals a log again while it is released')
     if (!this.#mayHaveEntriesOf(log.name)) return
     await syncSegments(log)

@@ -105,7 +105,7 @@ export class FutureCopy {
     await health.withErrorHandling(() => disk.makeDirectoryAsync(this.path))
     await this.#writeSmallFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
     await health.awaitOrFailDir(disk.syncDirectory(this.path))
-    await health.awaitOrFailDir(this.#target.syncLogDirectory())
+    await health.awaitOrFailDir(this.#target.syncLogDirEntries())
   }
 
   /**
@@ -293,7 +293,7 @@ export class FutureCopy {
  * stays, with only its `partition.metadata`, so that the next startup of Highwater or Apache Kafka
  * restarts the move.
  */
-export function removeFuture(
+export function removeFutureDir(
   catalog: Catalog,
   { dir, name, path }: FutureDir,
   { keepsDirectory = false } = {},
@@ -308,20 +308,20 @@ export function removeFuture(
     await catalog.removeFutureLogCheckpoints(name, dir)
     if (keepsDirectory) return health.awaitOrFailDir(disk.syncDirectory(path))
     await disk.removeAsync(path)
-    await health.awaitOrFailDir(dir.syncLogDirectory())
+    await health.awaitOrFailDir(dir.syncLogDirEntries())
   })
 }
 
 /**
- * Like {@link removeFuture}, but only warns if that fails. The next startup finds whatever is left.
+ * Like {@link removeFutureDir}, but only warns if that fails. The next startup finds whatever is left.
  */
-export async function tryToRemoveFuture(
+export async function tryToRemoveFutureDir(
   catalog: Catalog,
   future: FutureDir,
   { keepsDirectory = false } = {},
 ): Promise<void> {
   try {
-    await removeFuture(catalog, future, { keepsDirectory })
+    await removeFutureDir(catalog, future, { keepsDirectory })
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     if (error.code === 'FAILED') return

@@ -24,7 +24,7 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
-import { renameInLogDir } from '../dirs/move-dir.ts'
+import { renameInLogDir } from '../dirs/rename-dir.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { LogError } from '../errors.ts'
 import type { MissingLog } from '../manager-options.ts'
@@ -32,7 +32,7 @@ import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX 
 import type { DirSuffix } from '../names.ts'
 
 /** A directory that a move between log dirs has left behind: a future or a renamed source. */
-export interface MoveDir extends TopicPartition {
+export interface MoveArtifact extends TopicPartition {
   /** `topic-partition` */
   readonly name: string
   readonly dir: LogDir
@@ -54,14 +54,14 @@ export class MoveDirRegistry {
    * The renamed sources by partition name. A log that moves again before the controller has
    * responded has several.
    */
-  readonly #renamedSources = new Map<string, MoveDir[]>()
+  readonly #renamedSources = new Map<string, MoveArtifact[]>()
   /**
    * The future directories that startup has found. After {@link classifyFutures}, only those
    * without a log.
    */
-  #futures: MoveDir[] = []
-  #interruptedFutures: MoveDir[] = []
-  #leftoverFutures: MoveDir[] = []
+  #futures: MoveArtifact[] = []
+  #interruptedFutures: MoveArtifact[] = []
+  #leftoverFutures: MoveArtifact[] = []
 
   /**
    * Registers a directory of a log dir if it is a future or a renamed source. Returns false for any
@@ -95,18 +95,18 @@ export class MoveDirRegistry {
    *
    * @param isTaken returns true if any log dir has a directory with this name
    */
-  async finishCommittedMoves(isTaken: (name: string) => boolean): Promise<MoveDir[]> {
-    const finished: MoveDir[] = []
+  async finishCommittedMoves(isTaken: (name: string) => boolean): Promise<MoveArtifact[]> {
+    const finished: MoveArtifact[] = []
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
       const marker = this.#renamedSourceOf(future)
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
         // A killed process may not have fsynced the rename that committed the move.
-        await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirectory())
+        await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirEntries())
         await renameInLogDir(dir, dirName, name)
         finished.push(future)
-        await dir.syncLogDirectory().catch((error: unknown) => {
+        await dir.syncLogDirEntries().catch((error: unknown) => {
           throw dir.health.takeOffline(dir.health.handleError(error))
         })
         const message = `${name} has moved from ${marker.dir.path} to ${dir.path}: the start has finished the switch`
@@ -139,13 +139,13 @@ export class MoveDirRegistry {
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
 
-  takeInterruptedFutures(): MoveDir[] {
+  takeInterruptedFutureDirs(): MoveArtifact[] {
     const interrupted = this.#interruptedFutures
     this.#interruptedFutures = []
     return interrupted
   }
 
-  takeLeftoverFutures(): MoveDir[] {
+  takeLeftoverFutureDirs(): MoveArtifact[] {
     return this.#leftoverFutures.splice(0)
   }
 
@@ -173,11 +173,14 @@ export class MoveDirRegistry {
    * @param logLocation the log dir that has the log. If it is `unknown`, a renamed source may be
    *   the last copy of the records, and is kept as a stray directory.
    */
-  async retireMoveDirs(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
+  async invalidateMoveDirs(
+    name: string,
+    logLocation: LogDir | 'deleted' | 'unknown',
+  ): Promise<void> {
     const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may not have fsynced the rename of the future to the log's name.
     if (currentLogDir !== undefined)
-      await currentLogDir.health.awaitOrFailDir(currentLogDir.syncLogDirectory())
+      await currentLogDir.health.awaitOrFailDir(currentLogDir.syncLogDirEntries())
     const newSuffix = logLocation === 'unknown' ? 'stray' : 'delete'
     for (const source of this.#renamedSources.get(name) ?? [])
       await renameMoveDir(source, newSuffix, currentLogDir)
@@ -187,7 +190,7 @@ export class MoveDirRegistry {
     this.#futures = this.#futures.filter((other) => other.name !== name)
   }
 
-  #renamedSourceOf({ name, moveId }: MoveDir): MoveDir | undefined {
+  #renamedSourceOf({ name, moveId }: MoveArtifact): MoveArtifact | undefined {
     return this.#renamedSources.get(name)?.find((other) => other.moveId === moveId)
   }
 }
@@ -203,7 +206,10 @@ export class MoveDirRegistry {
  *   make a new topic of that name look lost. But if the checkpoints show records for it, it may be
  *   a committed copy with a corrupt `partition.metadata`, and is no leftover.
  */
-function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: StoredLogView | null): boolean {
+function isLeftOver(
+  { name, dir, topicId, moveId }: MoveArtifact,
+  log: StoredLogView | null,
+): boolean {
   if (moveId === null || dir.failure !== null) return false
   if (log !== null) return log.parentDir === dir
   return topicId === null && dir.checkpoints.highestOffsetOf(name) === 0
@@ -214,7 +220,7 @@ function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: StoredLogView 
  * id) matches even without a topic id, because an interrupted creation or removal leaves it without
  * `partition.metadata`.
  */
-function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveDir): boolean {
+function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveArtifact): boolean {
   if (log.parentDir === dir || dir.failure !== null) return false
   try {
     return moveId !== null || (topicId !== null && log.belongsTo(topicId))
@@ -229,7 +235,7 @@ function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveDir): boolea
  * id.
  */
 async function renameMoveDir(
-  moveDir: MoveDir,
+  moveDir: MoveArtifact,
   newSuffix: DirSuffix,
   currentLogDir: LogDir | undefined,
 ): Promise<void> {
@@ -244,7 +250,7 @@ async function renameMoveDir(
     ? suffixedDirName(moveDir, id, newSuffix, SHORT_NAME_LENGTH_MAX)
     : null
   if (newDirName !== null) await renameInLogDir(dir, moveDir.dirName, newDirName)
-  await health.awaitOrFailDir(dir.syncLogDirectory())
+  await health.awaitOrFailDir(dir.syncLogDirEntries())
   if (newDirName === null) return
   if (newSuffix === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${newDirName}`], 0)
   else dir.addStray(newDirName)

@@ -12,7 +12,7 @@ import { checkUsable } from '../log-state.ts'
 import type { FutureLog } from '../manager-options.ts'
 import { suffixedDirName, newMoveId } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { CHUNK_BYTES_MAX, FutureCopy, tryToRemoveFuture } from './future-copy.ts'
+import { CHUNK_BYTES_MAX, FutureCopy, tryToRemoveFutureDir } from './future-copy.ts'
 import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
 
 /** The log is paused for the switch once a pass of the copy has taken less than this. */
@@ -219,7 +219,7 @@ export class Move {
   #cleanUp(): Promise<void> {
     const keepsDirectory = this.#abortReason === 'stop'
     const future = { dir: this.target, name: this.stored.name, path: this.#copy.path }
-    return tryToRemoveFuture(this.#context.catalog, future, { keepsDirectory })
+    return tryToRemoveFutureDir(this.#context.catalog, future, { keepsDirectory })
   }
 
   #logAbort({ code, message }: LogError): void {

@@ -11,10 +11,10 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
 import type { FutureLog, MoveSettings } from '../manager-options.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
-import { removeFuture, tryToRemoveFuture } from './future-copy.ts'
+import { removeFutureDir, tryToRemoveFutureDir } from './future-copy.ts'
 import { Move } from './move.ts'
 import type { MoveContext } from './move.ts'
-import type { MoveDir } from './move-dir-registry.ts'
+import type { MoveArtifact } from './move-dir-registry.ts'
 
 interface ScheduledMove {
   readonly move: Move
@@ -98,12 +98,12 @@ export class Moves {
    * restarts the moves that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
-    for (const futureDir of this.#catalog.moveLeftovers.takeLeftoverFutures()) {
+    for (const futureDir of this.#catalog.moveLeftovers.takeLeftoverFutureDirs()) {
       void this.#requestQueue.run(futureDir.name, async () => {
-        if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, futureDir)
+        if (!this.#isStopped) await tryToRemoveFutureDir(this.#catalog, futureDir)
       })
     }
-    for (const futureDir of this.#catalog.moveLeftovers.takeInterruptedFutures()) {
+    for (const futureDir of this.#catalog.moveLeftovers.takeInterruptedFutureDirs()) {
       const resumed = this.#requestQueue.run(futureDir.name, () => this.#resume(futureDir))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
@@ -135,10 +135,10 @@ export class Moves {
     return this.#movesByPartition.size - this.#queuedMoves.size
   }
 
-  async #resume(futureDir: MoveDir): Promise<void> {
+  async #resume(futureDir: MoveArtifact): Promise<void> {
     const { name, dir, topicId } = futureDir
     if (this.#isStopped) return
-    await removeFuture(this.#catalog, futureDir)
+    await removeFutureDir(this.#catalog, futureDir)
     if (topicId !== null && this.#catalog.get(name)?.belongsTo(topicId))
       await this.#startMove(name, dir)
   }

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../../io/index.ts'
 import { FlushBacklog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
-import { LogEnds, PageCacheEnd } from '../log-ends.ts'
+import { LogOffsets, PageCacheEnd } from '../log-ends.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
@@ -72,7 +72,7 @@ export function relocate(oldState: LogState, env: LogEnv): LogState {
   if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('exclusive'))
     throw oldState.ends.failAssertion('move a log in use')
   const path = `${env.path}/${name}`
-  const ends = new LogEnds(name, env.health, { logStart, checkpointLogStart: logStart || null })
+  const ends = new LogOffsets(name, env.health, { logStart, checkpointLogStart: logStart || null })
   ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   const log: LogState = {
     ...oldState,

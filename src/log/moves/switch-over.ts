@@ -18,7 +18,7 @@ import { sleep } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import { writeLostMarker } from '../dirs/markers.ts'
-import { renamePartitionDir } from '../dirs/move-dir.ts'
+import { renamePartitionDir } from '../dirs/rename-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
 import { flushFullyExclusive, whenDurable } from '../flush/log-flush.ts'
@@ -119,7 +119,7 @@ export class SwitchOver {
     // If the log has lost records, carry over the `highwater.lost` file, which holds the log end
     // offset from before the loss.
     await target.health.withErrorHandling(() =>
-      writeLostMarker(target.disk, copy.path, stored.endBeforeLoss),
+      writeLostMarker(target.disk, copy.path, stored.logEndBeforeLoss),
     )
     await copy.finish()
     if (pause.requestGate === null) return false
@@ -151,7 +151,7 @@ export class SwitchOver {
         throw error
       },
     )
-    await retryOrFailDir(source, () => source.health.awaitOrFailDir(source.syncLogDirectory()))
+    await retryOrFailDir(source, () => source.health.awaitOrFailDir(source.syncLogDirEntries()))
     log.switchToLogDir(target)
     catalog.changeLogDir(stored, target, renamedSourceDir)
   }
@@ -163,7 +163,7 @@ export class SwitchOver {
     await retryOrFailDir(target, () =>
       health.withErrorHandling(() => disk.renameAsync(copy.path, stored.dir)),
     )
-    await retryOrFailDir(target, () => health.awaitOrFailDir(target.syncLogDirectory()))
+    await retryOrFailDir(target, () => health.awaitOrFailDir(target.syncLogDirEntries()))
   }
 }
 

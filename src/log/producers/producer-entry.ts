@@ -103,7 +103,7 @@ export interface SequenceRules {
    * True if the producer's latest batches may lie in an offset range that could not be replayed
    * (corrupt or deleted). Any later sequence number is then accepted.
    */
-  readonly mayHaveUnknownBatches: boolean
+  readonly mayHaveBatchesInMissingRange: boolean
 }
 
 /**
@@ -157,19 +157,19 @@ export function checkMarker(
 function findSequenceError(
   entry: ProducerEntry | null,
   header: BatchHeader,
-  { mayHaveUnknownBatches }: SequenceRules,
+  { mayHaveBatchesInMissingRange }: SequenceRules,
 ): string | null {
   const { baseSequence, producerEpoch } = header
   // As in Kafka, an unknown producer may start at any number: its state may have expired, or the
   // topic may have been created again.
   if (entry === null) return null
   if (producerEpoch !== entry.epoch) {
-    if (baseSequence === 0 || mayHaveUnknownBatches) return null
+    if (baseSequence === 0 || mayHaveBatchesInMissingRange) return null
     return `found sequence ${baseSequence} at the beginning of epoch ${producerEpoch}, need 0`
   }
   const last = lastSequence(entry)
   const expected = last === INT32_MAX ? 0 : last + 1
-  if (mayHaveUnknownBatches && isSequenceBehind(last, baseSequence)) return null
+  if (mayHaveBatchesInMissingRange && isSequenceBehind(last, baseSequence)) return null
   return baseSequence === expected ? null : `found sequence ${baseSequence}, need ${expected}`
 }
 

@@ -153,7 +153,7 @@ export class Producers {
     const entry = this.#entries.get(header.producerId) ?? null
     const rules = {
       checkSequence: origin === 'client',
-      mayHaveUnknownBatches: entry !== null && this.#mayHaveBatchesInMissingRange(entry),
+      mayHaveBatchesInMissingRange: entry !== null && this.#mayHaveBatchesInMissingRange(entry),
     }
     const rejection = checkBatch(entry, header, rules)
     if (rejection !== null || !isControl(header)) return rejection

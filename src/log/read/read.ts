@@ -346,7 +346,7 @@ function verifyBatches(
     nextOffset,
     mayHaveGaps,
     // Without the previous batch's end offset, check the first batch's offsets against the second.
-    isStartUnproven: offsetMin === -1 && !wasScannedForDamage && !mayHaveGaps,
+    isPreviousBatchUnknown: offsetMin === -1 && !wasScannedForDamage && !mayHaveGaps,
     epochs: log.epochs,
   })
   return walker.verifyAll(batches)?.message ?? null

@@ -20,7 +20,7 @@ import {
   removeOldSnapshots,
   scheduleFullFlush,
 } from '../flush/log-flush.ts'
-import { LogEnds, PageCacheEnd } from '../log-ends.ts'
+import { LogOffsets, PageCacheEnd } from '../log-ends.ts'
 import {
   activeSegment,
   CompactionState,
@@ -54,7 +54,7 @@ import type { RecoveryInput, RecoveryResult } from './recovery.ts'
 const PREALLOCATED_BYTES_MIN = 4096
 
 const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
-  outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
+  outcome: { verifiedBytes: 0, cut: null, warnings: [] },
   damagedSegments: new Set(),
   tornSegment: null,
   endsInDamage: false,
@@ -85,7 +85,7 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
    * For an embedded log: returns the offset of the application's state snapshot in the given offset
    * range, or null if there is none.
    */
-  readonly snapshotWithin?: LogManagerOptions['snapshotWithin']
+  readonly findSnapshotOffsetInRange?: LogManagerOptions['findSnapshotOffsetInRange']
 }
 
 export interface LoadedLog {
@@ -138,7 +138,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     config,
     phase: 'recovering',
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
-    ends: new LogEnds(name, env.health, {
+    ends: new LogOffsets(name, env.health, {
       logStart,
       // Use `logStart`, which may be higher than the checkpointed value: on a full disk, segments
       // are deleted before the checkpoint is written.
@@ -223,7 +223,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     checkpointedRecoveryPoint !== null && recoveredEnd < checkpointedRecoveryPoint
   const logEnd =
     (hasLostFlushedRecords
-      ? request.snapshotWithin?.(recoveredEnd, checkpointedRecoveryPoint)
+      ? request.findSnapshotOffsetInRange?.(recoveredEnd, checkpointedRecoveryPoint)
       : null) ?? recoveredEnd
   log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
@@ -233,7 +233,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   if (recovered.outcome.cut !== null) await syncLogEnd(log)
   if (logEnd === recoveredEnd) return recovered
   // The log has lost flushed records, and the application has a snapshot of its state that covers
-  // their offsets (`snapshotWithin`). If new records reused those offsets, an application that
+  // their offsets (`findSnapshotOffsetInRange`). If new records reused those offsets, an application that
   // starts from the snapshot would never read them. So skip those offsets, and treat them as
   // damage.
   const damagedSegments = new Set([...recovered.damagedSegments, activeSegment(log)])
@@ -321,7 +321,7 @@ async function reconcileDerivedState(
     log.snapshots.latestOffset >= active.baseOffset
       ? flushState.bytesSinceFullFlush
       : active.sizeBytes
-  const wasChangedByRecovery = outcome.cut !== null || outcome.rebuilt.length > 0
+  const wasChangedByRecovery = outcome.cut !== null || outcome.warnings.length > 0
   // Every startup rebuilds the metadata log's indexes, so every close must write them again.
   flushState.needsFlushOnClose = wasChangedByRecovery || !request.isClean || !log.isDataLog
 }
@@ -418,8 +418,8 @@ function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): Rea
  * truncation of the log (`log.cut`).
  */
 function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
-  const { cut, rebuilt, verifiedBytes } = outcome
-  for (const warning of rebuilt)
+  const { cut, warnings, verifiedBytes } = outcome
+  for (const warning of warnings)
     log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${warning}`)
   if (cut === null) return
   log.env.telemetry.log(

@@ -248,7 +248,7 @@ describe('recovery below the recovery point', () => {
       const log = await open(path, config)
       const outcome = log.recovery
       expect(outcome.cut).toBeNull()
-      expect(outcome.rebuilt.join()).toContain('damaged')
+      expect(outcome.warnings.join()).toContain('damaged')
       expect(log.logEnd).toBe(36)
       const options = { maxBytes: 10_000, offsetEndMax: 36, minOneBatch: true }
       expect(await log.read(0, options)).toMatchObject({ kind: 'batches', offsetEnd: 15 })

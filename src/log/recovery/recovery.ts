@@ -185,7 +185,7 @@ class Recovery {
     return {
       verifiedBytes: this.#verifiedBytes,
       cut: this.#truncation,
-      rebuilt: this.#warnings,
+      warnings: this.#warnings,
     }
   }
 

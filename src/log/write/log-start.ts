@@ -30,7 +30,7 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
  * Like {@link deleteBefore}, for a DeleteRecords request. Also records the deleted range, so that
  * {@link retentionDeletedEndOf} can tell it from what retention has deleted.
  */
-export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<number> {
+export function deleteRecordsForClient(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
   if (offsetEnd > logStart)
     log.deleteRecordsRange = { offset: deleteRecordsRangeStart(log), offsetEnd }

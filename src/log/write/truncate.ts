@@ -109,7 +109,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
     await lowerRecoveryPoint(log, loweredTo)
     // Make sure that a replay of the commit journal (the log dir's shared write-ahead file) after a
     // crash cannot bring the truncated records back.
-    await env.journal?.release(log)
+    await env.journal?.detachLog(log)
     checkUsable(log)
   }
 

@@ -41,7 +41,7 @@ export const directoryIds = {
    * Our own: the replica lacks records that another one may have, and must not be elected. No
    * broker registers this id, so every controller counts it as offline.
    */
-  SHORT: 'highwater-short-log-AA',
+  MISSING_RECORDS: 'highwater-short-log-AA',
   /** Our own, and offline too: the replica's disk has no room for more records. */
   FULL: 'highwater-full-disk-AA',
 } as const

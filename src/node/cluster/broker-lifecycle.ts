@@ -3,7 +3,7 @@
  * metadata, is unfenced, sends heartbeats, and leaves by a controlled shutdown (KIP-631;
  * BrokerLifecycleManager in Apache Kafka).
  */
-import { untilTickMs } from '../../base/index.ts'
+import { msUntilNextMultiple } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterController, RequestOf } from '../../controller/index.ts'
 import { sleep } from '../../io/index.ts'
@@ -237,7 +237,7 @@ export class BrokerLifecycle {
     this.#onAnswer(answer)
     // Send heartbeats faster while stopping, while fenced and after an error.
     const isWaiting = this.#wantShutDown || answer.errorCode !== 0 || (answer.isFenced ?? true)
-    const usualMs = untilTickMs(clock.monotonicMs(), heartbeatIntervalMs)
+    const usualMs = msUntilNextMultiple(clock.monotonicMs(), heartbeatIntervalMs)
     const delayMs = this.#isDue ? 0 : isWaiting ? LEAVING_INTERVAL_MS : usualMs
     this.#timer = clock.after(delayMs, () => void this.#ask())
   }

@@ -95,7 +95,7 @@ export function withLevels(telemetry: Telemetry, sources: readonly PropertySourc
     metrics,
     levels,
     log: (level, event, message, fields) => {
-      if (levels.writes(level, event)) telemetry.log(level, event, message, fields)
+      if (levels.isEnabled(level, event)) telemetry.log(level, event, message, fields)
     },
   }
 }

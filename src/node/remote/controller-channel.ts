@@ -98,7 +98,7 @@ export class ControllerChannel {
         security,
         ...endpoint,
         clientId: `broker-${nodeId}`,
-        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX * (health?.slowdown ?? 1)),
+        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX * (health?.timeoutMultiplier ?? 1)),
       }),
     )
     return connection.send(request, response, body, { timeoutMs })

@@ -7,10 +7,10 @@ import { LoadSharePartitionsApi } from './32005-load-share-partitions.ts'
 import { AppendAtEndApi } from './32006-append-at-end.ts'
 
 /** The `clientSoftwareName` of our nodes and commands. ApiVersions lists our own APIs only to them. */
-export const OWN_SOFTWARE_NAME = 'highwater'
+export const HIGHWATER_SOFTWARE_NAME = 'highwater'
 
 /** The APIs that Apache Kafka does not have, by key. */
-export const ownApis: ReadonlyMap<number, Api> = new Map(
+export const highwaterApis: ReadonlyMap<number, Api> = new Map(
   [
     HttpCallApi,
     ActAsUserApi,

@@ -22,7 +22,7 @@ import * as load from './32005-load-share-partitions.ts'
 export interface LegacyEncoding {
   readonly api: Api
   /** `api` itself if older nodes serve it without listing it. */
-  readonly carrier: Api
+  readonly carrierApi: Api
   /** The first version of the carrier that can take it. */
   readonly carrierSince: number
   /** For a node: our request in a carrier's. Null if that means what it means in Kafka. */
@@ -37,7 +37,7 @@ export interface LegacyEncoding {
 
 const httpCallUnlisted: LegacyEncoding = {
   api: HttpCallApi,
-  carrier: HttpCallApi,
+  carrierApi: HttpCallApi,
   carrierSince: 0,
   unpackRequest: () => null,
   packResponse: (response) => response,
@@ -59,7 +59,7 @@ function hasUserMark(data: Buffer): boolean {
 
 export const actAsUserInSasl = {
   api: act.ActAsUserApi,
-  carrier: kafka.SaslAuthenticateApi,
+  carrierApi: kafka.SaslAuthenticateApi,
   carrierSince: 0,
   /** Throws WireError. */
   unpackRequest: ({ authBytes }: Decoded<typeof kafka.SaslAuthenticateRequest>) =>
@@ -105,7 +105,7 @@ type RestoreAppend = Decoded<typeof restore.RestoreAppendRequest>
 
 const restoreInProduce: LegacyEncoding = {
   api: restore.RestoreAppendApi,
-  carrier: kafka.ProduceApi,
+  carrierApi: kafka.ProduceApi,
   carrierSince: 13,
   unpackRequest({ acks, timeoutMs, topicData }: Produce): RestoreAppend | null {
     const topic = acks === RESTORE_ACKS && topicData.length === 1 ? topicData[0] : undefined
@@ -180,7 +180,7 @@ type HoldTransactions = Decoded<typeof hold.HoldTransactionsRequest>
 
 const holdInListOffsets: LegacyEncoding = {
   api: hold.HoldTransactionsApi,
-  carrier: kafka.ListOffsetsApi,
+  carrierApi: kafka.ListOffsetsApi,
   carrierSince: 1,
   unpackRequest(
     { topics, timeoutMs }: Decoded<typeof kafka.ListOffsetsRequest>,
@@ -217,7 +217,7 @@ type LoadSharePartitions = Decoded<typeof load.LoadSharePartitionsRequest>
 
 const loadInShareFetch: LegacyEncoding = {
   api: load.LoadSharePartitionsApi,
-  carrier: kafka.ShareFetchApi,
+  carrierApi: kafka.ShareFetchApi,
   carrierSince: 1,
   unpackRequest(request: Decoded<typeof kafka.ShareFetchRequest>): LoadSharePartitions | null {
     const { groupId, memberId, shareSessionEpoch } = request

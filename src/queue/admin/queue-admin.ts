@@ -8,7 +8,7 @@
  * the topic of delayed jobs to the main topic.
  */
 import { findGroup } from '../../client/admin/index.ts'
-import { orMissing } from '../../client/index.ts'
+import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Timing as TimingOptions } from '../api.ts'
 import {
@@ -26,7 +26,7 @@ import { dueTimeAfter } from '../state/timing.ts'
 import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
 import { countDeadLetters } from '../storage/dead-letters.ts'
-import type { Layout } from '../storage/layout.ts'
+import type { QueueLayout } from '../storage/layout.ts'
 import { checkQueueExists } from './queues.ts'
 
 /** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
@@ -64,14 +64,18 @@ const PROMOTION_COMMIT_DELAY_MS = 1_000
 
 export class QueueAdmin {
   readonly #client: ClusterClient
-  readonly #layout: Layout
+  readonly #layout: QueueLayout
   readonly #shared: SharedState
 
   /**
    * Sends no request. Once a method has loaded the shared state, that state is kept up to date
    * until {@link close}.
    */
-  constructor(client: ClusterClient, layout: Layout, shared = new SharedState(client, layout)) {
+  constructor(
+    client: ClusterClient,
+    layout: QueueLayout,
+    shared = new SharedState(client, layout),
+  ) {
     this.#client = client
     this.#layout = layout
     this.#shared = shared
@@ -84,9 +88,9 @@ export class QueueAdmin {
   async status(onMissing?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
     const [waiting, delayed, dead, isStateReadable] = await Promise.all([
-      orMissing(countBacklog(client, layout, 'waiting'), onMissing),
-      orMissing(countBacklog(client, layout, 'delayed'), onMissing),
-      orMissing(countDeadLetters(client, layout), onMissing),
+      nullOnError(countBacklog(client, layout, 'waiting'), onMissing),
+      nullOnError(countBacklog(client, layout, 'delayed'), onMissing),
+      nullOnError(countDeadLetters(client, layout), onMissing),
       this.#shared.refresh().catch((error: Error) => {
         if (onMissing === undefined) throw error
         onMissing(error)
@@ -232,7 +236,7 @@ export class QueueAdmin {
     }))
     if (delayed.some(hasCopy) && (await this.#findCopies(id, deliveredRanges)).length === 0)
       return true
-    await this.#client.pause(PROMOTION_COMMIT_DELAY_MS)
+    await this.#client.sleep(PROMOTION_COMMIT_DELAY_MS)
     // `claim` holds a job's deduplication key and a random token. The token is the same in all
     // copies of one job, but differs in a duplicate that was added separately.
     const dedupTokens = copies.map(({ job }) => job.claim?.token)
@@ -259,7 +263,7 @@ export class QueueAdmin {
     for (
       const deadlineMs = client.nowMs() + WORKER_REGISTRATION_TIMEOUT_MS;
       ;
-      await client.pause(WORKER_REGISTRATION_POLL_MS)
+      await client.sleep(WORKER_REGISTRATION_POLL_MS)
     ) {
       const { members = [] } = (await findGroup(client, name)) ?? {}
       const [unregistered] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))

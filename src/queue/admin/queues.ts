@@ -1,4 +1,4 @@
-/** Lists and deletes queues. A `Layout` holds the names of one queue's topics and groups. */
+/** Lists and deletes queues. A `QueueLayout` holds the names of one queue's topics and groups. */
 import {
   alterConfigs,
   deleteGroup,
@@ -12,10 +12,10 @@ import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { layoutOf, findQueueNames, topicsOf } from '../storage/layout.ts'
-import type { Layout } from '../storage/layout.ts'
+import type { QueueLayout } from '../storage/layout.ts'
 
 /** The queues whose topics the user may see, sorted by name. */
-export async function listQueues(client: ClusterClient): Promise<Layout[]> {
+export async function listQueues(client: ClusterClient): Promise<QueueLayout[]> {
   return findQueueNames(await visibleTopics(client))
     .sort()
     .map(layoutOf)
@@ -27,7 +27,7 @@ export async function listQueues(client: ClusterClient): Promise<Layout[]> {
  */
 export async function checkQueueExists(
   client: ClusterClient,
-  { name, delayed, dead }: Layout,
+  { name, delayed, dead }: QueueLayout,
 ): Promise<void> {
   const { topics } = await client.metadata([name, delayed, dead])
   for (const topic of [name, delayed, dead]) {
@@ -42,7 +42,7 @@ export async function checkQueueExists(
  * queue. It is safe to call again after a failure. Throws QueueError REFUSED while the queue has
  * workers, because they would recreate it. Also throws the errors of the Kafka client.
  */
-export async function deleteQueue(client: ClusterClient, layout: Layout): Promise<boolean> {
+export async function deleteQueue(client: ClusterClient, layout: QueueLayout): Promise<boolean> {
   const { topics } = await client.metadata(topicsOf(layout))
   const visible = topics.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
   // A queue is recognised by its topic `NAME.delayed`. That topic is deleted last, so that a retry
@@ -71,7 +71,7 @@ export async function deleteQueue(client: ClusterClient, layout: Layout): Promis
  */
 async function findEmptyGroupsOrThrow(
   client: ClusterClient,
-  { name, delayed }: Layout,
+  { name, delayed }: QueueLayout,
 ): Promise<string[]> {
   const [workerGroup, delayedJobsGroup] = [
     await findGroup(client, name),

@@ -8,7 +8,7 @@ import { DeadLetterLock } from '../state/dead-letter-lock.ts'
 import { SharedState } from '../state/shared-state.ts'
 import { countDeadLetters, removeDeadLetters } from '../storage/dead-letters.ts'
 import { JobStore } from '../storage/job-store.ts'
-import type { Layout } from '../storage/layout.ts'
+import type { QueueLayout } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { checkQueueExists } from './queues.ts'
 
@@ -28,7 +28,7 @@ export interface DeadLetterRemovalResult {
 /** For the command line and the console, which have no open queue. */
 export async function retryOrDeleteDeadLetters(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   operation: 'retry' | 'delete',
   selection: DeadLetterSelection,
 ): Promise<DeadLetterRemovalResult> {

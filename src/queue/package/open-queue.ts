@@ -1,7 +1,7 @@
 /** The public entry points. They run a queue with the real clock and network. */
 import { CONNECTION_OPTIONS } from '../../client/options/index.ts'
 import type { ConnectionOptions } from '../../client/options/index.ts'
-import { keepingAlive } from '../../io/index.ts'
+import { withProcessKeptAlive } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { deleteQueue as deleteFromCluster } from '../admin/queues.ts'
 import type { Queue, QueueOptions } from '../api.ts'
@@ -28,8 +28,10 @@ export async function openQueue<T = any>(
   checkOptions('open a queue', options, QUEUE_OPTIONS)
   const client = clientFor(options)
   const report = deferToMicrotask(options.onError ?? throttledWarnings(client.io.clock))
-  const queue = await keepingAlive(() => JobQueue.open(client, name, { ...options, report }))
-  void keepingAlive(() => queue.closed)
+  const queue = await withProcessKeptAlive(() =>
+    JobQueue.open(client, name, { ...options, report }),
+  )
+  void withProcessKeptAlive(() => queue.closed)
   return queue
 }
 
@@ -43,7 +45,7 @@ export async function deleteQueue(name: string, options: ConnectionOptions): Pro
   const layout = layoutOf(name)
   const client = clientFor(options)
   try {
-    return await keepingAlive(() => deleteFromCluster(client, layout))
+    return await withProcessKeptAlive(() => deleteFromCluster(client, layout))
   } catch (error) {
     throw asQueueError(error, `delete queue '${name}'`, layout)
   } finally {

@@ -38,7 +38,7 @@ export class DeadLetterLock {
       const takeoverAtMs = client.nowMs() + TAKEOVER_MS
       const isUnrenewed = () =>
         observedVersion !== undefined && shared.current?.letterLock?.version === observedVersion
-      while (isUnrenewed() && client.nowMs() < takeoverAtMs) await client.pause(POLL_INTERVAL_MS)
+      while (isUnrenewed() && client.nowMs() < takeoverAtMs) await client.sleep(POLL_INTERVAL_MS)
       version = isUnrenewed() ? (observedVersion ?? null) : null
     }
     return new DeadLetterLock(shared, owner)
@@ -49,7 +49,7 @@ export class DeadLetterLock {
    * is no longer open, for example because another client has deleted it.
    */
   async renewOrThrow(): Promise<void> {
-    if (await this.#shared.commitIfOpen('renewLetterLock', { owner: this.#owner })) return
+    if (await this.#shared.commitIfMachineOpen('renewLetterLock', { owner: this.#owner })) return
     const message = `Cannot go on with the dead letters of queue '${this.#shared.layout.name}': this call has lost its turn to another`
     throw new QueueError('UNAVAILABLE', message)
   }
@@ -57,6 +57,6 @@ export class DeadLetterLock {
   /** Never rejects: if the release fails, the next caller takes the lock over after the timeout. */
   async release(): Promise<void> {
     this.#renewal.cancel()
-    await this.#shared.commitIfOpen('unlockLetters', { owner: this.#owner }).catch(() => {})
+    await this.#shared.commitIfMachineOpen('unlockLetters', { owner: this.#owner }).catch(() => {})
   }
 }

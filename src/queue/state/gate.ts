@@ -15,14 +15,14 @@
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
 import { isRetriable } from '../../client/index.ts'
-import { pause, Wakeup } from '../../io/index.ts'
+import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
 import { toFinishedJobRef, isFinished, toJobRef, DEDUP_KEYS_MAX } from './machine.ts'
-import type { JobRef, TakenEnds, Verdict } from './machine.ts'
+import type { JobRef, AcquiredEndOffsets, Verdict } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -94,7 +94,7 @@ export class AdmissionGate {
     this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
       // The `take` command requests permission to start the jobs, and returns a verdict for each.
-      return shared.commitIfOpen('take', { jobs, ends: this.#listDeliveredEnds(), nowMs })
+      return shared.commitIfMachineOpen('take', { jobs, ends: this.#listDeliveredEnds(), nowMs })
     })
   }
 
@@ -174,7 +174,11 @@ export class AdmissionGate {
         if (verdict !== null) return verdict
       } catch (error) {
         if (stopping.aborted) break
-        await pause(this.#shared.client.io.clock, this.#retries.onFailure(error), stopping)
+        await sleepUnlessAborted(
+          this.#shared.client.io.clock,
+          this.#retries.onFailure(error),
+          stopping,
+        )
       }
     }
     return 'return'
@@ -286,7 +290,7 @@ export class AdmissionGate {
   async #registerMembers(): Promise<void> {
     const members = this.#unregisteredMemberIds()
     if (members.length === 0) return
-    await this.#shared.commitIfOpen('enrol', { members, ends: this.#listDeliveredEnds() })
+    await this.#shared.commitIfMachineOpen('enrol', { members, ends: this.#listDeliveredEnds() })
   }
 
   #recordDelivery({
@@ -299,7 +303,7 @@ export class AdmissionGate {
     else this.#deliveredEnds.set(partition, { topicId, end: offset + 1 })
   }
 
-  #listDeliveredEnds(): TakenEnds {
+  #listDeliveredEnds(): AcquiredEndOffsets {
     return Array.from(this.#deliveredEnds, ([index, it]) => [
       partitionName(it.topicId, index),
       it.end,

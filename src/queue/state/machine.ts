@@ -32,7 +32,7 @@ export type Verdict = 'run' | 'drop' | 'return'
  * For each partition (named by topic id and index), the offset after the last job that a worker has
  * acquired in order to run it.
  */
-export type TakenEnds = ReadonlyArray<readonly [partition: string, end: number]>
+export type AcquiredEndOffsets = ReadonlyArray<readonly [partition: string, end: number]>
 
 export type Timing =
   | { readonly cron: string; readonly timeZone: string; readonly everyMs: null }
@@ -148,7 +148,7 @@ const COMMANDS = {
   /** A worker's request to start these jobs. Returns a verdict for each. */
   take(
     state: QueueState,
-    { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: TakenEnds; nowMs: number },
+    { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: AcquiredEndOffsets; nowMs: number },
   ): Verdict[] {
     if (state.isPaused) return jobs.map(() => 'return')
     advanceTakenEnds(state, ends)
@@ -176,7 +176,10 @@ const COMMANDS = {
    * Records that these share group members commit `take` before every job from now on. `ends`
    * covers the jobs that they started without doing so.
    */
-  enrol(state: QueueState, { members, ends }: { members: readonly string[]; ends: TakenEnds }) {
+  enrol(
+    state: QueueState,
+    { members, ends }: { members: readonly string[]; ends: AcquiredEndOffsets },
+  ) {
     advanceTakenEnds(state, ends)
     for (const member of members) state.members.add(member)
     for (const member of state.members) {
@@ -416,7 +419,7 @@ function dedupEntryOf({ winners }: QueueState, { claim }: JobRef): DedupEntry | 
   return entry !== undefined && entry.token === claim?.token ? entry : null
 }
 
-function advanceTakenEnds({ takenEnds }: QueueState, ends: TakenEnds): void {
+function advanceTakenEnds({ takenEnds }: QueueState, ends: AcquiredEndOffsets): void {
   for (const [partition, end] of ends) {
     takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
   }

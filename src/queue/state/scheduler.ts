@@ -137,7 +137,8 @@ export class Scheduler {
       // times, and use the latest.
       const dueMs = isReserved ? storedDueMs : latestDueTime(timing, storedDueMs, nowMs)
       const nextDueMs = dueTimeAfter(timing, dueMs)
-      if (!(await this.#shared.commitIfOpen('reserveDueTime', { name, version, dueMs }))) return
+      if (!(await this.#shared.commitIfMachineOpen('reserveDueTime', { name, version, dueMs })))
+        return
       const id = `${name}@${new Date(dueMs).toISOString()}`
       // A job's `claim` is its deduplication key and window.
       const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
@@ -145,7 +146,7 @@ export class Scheduler {
       await store.requeue(job)
       // The job is stored, so advance the schedule to its next due time.
       const change = { name, timingVersion, job: toJobRef(job), dueMs, nextDueMs }
-      await this.#shared.commitIfOpen('passDueTime', change)
+      await this.#shared.commitIfMachineOpen('passDueTime', change)
     } catch (error) {
       if (!stopping.aborted) this.#backOff(name, version, this.#retries.onFailure(error))
     }

@@ -14,7 +14,7 @@ import type {
   ReplicatedMachine,
 } from '../../replicated/client/index.ts'
 import { QueueError } from '../errors.ts'
-import type { Layout } from '../storage/layout.ts'
+import type { QueueLayout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
 import { apply, initialState, toJobRef } from './machine.ts'
 import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from './machine.ts'
@@ -37,7 +37,7 @@ const CHANGE_FORMAT = {
 
 export class SharedState {
   readonly client: ClusterClient
-  readonly layout: Layout
+  readonly layout: QueueLayout
   /** Called when the state has changed, or was loaded or unloaded. Listeners must not throw. */
   readonly listeners = new Set<() => void>()
   readonly #finder: TopicFinder
@@ -48,7 +48,7 @@ export class SharedState {
   #isClosed = false
 
   /** @param report called with errors that concern snapshots */
-  constructor(client: ClusterClient, layout: Layout, report?: (error: QueueError) => void) {
+  constructor(client: ClusterClient, layout: QueueLayout, report?: (error: QueueError) => void) {
     this.client = client
     this.layout = layout
     this.#finder = new TopicFinder(client, layout.state)
@@ -109,7 +109,7 @@ export class SharedState {
    * As {@link commit}, but never creates the state, which another client may just have deleted.
    * Resolves with null if the state machine is not open.
    */
-  commitIfOpen<Type extends ChangeType>(
+  commitIfMachineOpen<Type extends ChangeType>(
     type: Type,
     fields: FieldsOf<Type>,
   ): Promise<ResultOf<Type> | null> {

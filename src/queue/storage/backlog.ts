@@ -10,7 +10,7 @@ import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { isClockProbe, decodeJob } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
-import type { Layout } from './layout.ts'
+import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
 import type { Range } from './pages.ts'
 import { fetchFinishedEndOffset } from './share-state.ts'
@@ -40,7 +40,7 @@ export interface Backlog extends Range {
 /** Includes running jobs. A job that is being moved to another topic may count twice. */
 export async function countBacklog(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   state: JobState,
 ): Promise<number> {
   return unreadRecords(await backlogLag(client, layout, state))
@@ -49,7 +49,7 @@ export async function countBacklog(
 /** The lag in each partition that the jobs' group reads. Throws if a log end offset is unknown. */
 export async function backlogLag(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   state: JobState,
 ): Promise<PartitionLag[]> {
   const group = groupOf(layout, state)
@@ -71,7 +71,7 @@ export async function backlogLag(
  */
 export async function findBacklogs(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   state: JobState,
   isExact = false,
 ): Promise<Backlog[]> {
@@ -134,14 +134,14 @@ function estimateAcquiredEnd({ offset, lag }: Committed, end: number | undefined
   return doneCount > 0 ? offset + doneCount + 1 : offset
 }
 
-function groupOf({ name, delayed }: Layout, state: JobState): GroupRef {
+function groupOf({ name, delayed }: QueueLayout, state: JobState): GroupRef {
   return state === 'waiting' ? { group: name, kind: 'share' } : { group: delayed, kind: 'consumer' }
 }
 
 /** The group's committed offsets. Empty if no worker has joined yet, so that it does not exist. */
 async function offsetsOf(client: ClusterClient, group: GroupRef): Promise<Committed[]> {
   // On a cluster without any group, the coordinator lookup would create `__consumer_offsets`.
-  if (await client.hasNeverHad('group')) return []
+  if (await client.lacksCoordinatorTopicFor('group')) return []
   try {
     return await groupOffsets(client, group)
   } catch (error) {

@@ -11,7 +11,7 @@ import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
 import { failureOf, decodeJob, newDedupClaim, originOf } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
-import type { Layout } from './layout.ts'
+import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
 import type { Range } from './pages.ts'
 
@@ -40,7 +40,7 @@ const GROUP_HEADER = '__dlq.errors.group'
 /** Yields the dead letters that exist at the call, oldest first. Throws the client's errors. */
 export async function* readDeadLetters(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
 ): AsyncGenerator<StoredDeadLetter> {
   for (const range of await rangesOf(client, layout)) {
     for await (const page of deadLettersIn(client, layout, range)) yield* page
@@ -50,7 +50,7 @@ export async function* readDeadLetters(
 /** `ends` has the end offset of each partition. Throws the client's errors. */
 export async function countDeadLetters(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
 ): Promise<{ count: number; ends: number[] }> {
   const ranges = await rangesOf(client, layout)
   const count = ranges.reduce((sum, { from, to }) => sum + to - from, 0)
@@ -142,7 +142,7 @@ async function deleteBefore(
 /** @param endsMax upper bounds for the end offsets, by partition */
 async function rangesOf(
   client: ClusterClient,
-  { dead }: Layout,
+  { dead }: QueueLayout,
   endsMax?: readonly number[],
 ): Promise<Range[]> {
   const partitions = await partitionsOf(client, [dead], null)
@@ -157,7 +157,7 @@ async function rangesOf(
 /** Yields no empty page. */
 async function* deadLettersIn(
   client: ClusterClient,
-  { name }: Layout,
+  { name }: QueueLayout,
   range: Range,
 ): AsyncGenerator<StoredDeadLetter[]> {
   for await (const page of fetchRecordPages(client, range)) {

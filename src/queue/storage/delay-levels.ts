@@ -7,7 +7,7 @@
  */
 
 /** The highest level holds a job for 18 hours. One that must wait longer enters it again. */
-export const LEVEL_COUNT = 20
+export const DELAY_LEVEL_COUNT = 20
 /** The hold time of level 0, and how late a job may leave its last level. */
 export const PRECISION_MS = 125
 
@@ -20,9 +20,9 @@ function holdMs(level: number): number {
  * precision, so that a job which is a few milliseconds short of a level does not pass through all
  * lower ones.
  */
-export function levelFor(remainingMs: number): number {
+export function delayLevelFor(remainingMs: number): number {
   const level = Math.floor(Math.log2((remainingMs + PRECISION_MS - 1) / PRECISION_MS))
-  return Math.min(Math.max(level, 0), LEVEL_COUNT - 1)
+  return Math.min(Math.max(level, 0), DELAY_LEVEL_COUNT - 1)
 }
 
 /** When a job leaves the level that it has entered. */

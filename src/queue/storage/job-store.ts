@@ -4,10 +4,10 @@
  */
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
-import { levelFor } from './delay-levels.ts'
+import { delayLevelFor } from './delay-levels.ts'
 import { batchBytesOf, newJob, encodeJob, withWaitHeader } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
-import type { Layout } from './layout.ts'
+import type { QueueLayout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
 import { TopicWriter } from './topic-writer.ts'
 
@@ -16,13 +16,13 @@ const RETRY_HEADROOM_BYTES = 256
 
 export class JobStore {
   readonly client: ClusterClient
-  readonly layout: Layout
+  readonly layout: QueueLayout
   readonly limits: QueueLimits
   readonly #dueWriter: TopicWriter
   readonly #delayedWriter: TopicWriter
   readonly #deadLetterWriter: TopicWriter
 
-  constructor(client: ClusterClient, layout: Layout, limits: QueueLimits) {
+  constructor(client: ClusterClient, layout: QueueLayout, limits: QueueLimits) {
     this.client = client
     this.layout = layout
     this.limits = limits
@@ -94,7 +94,7 @@ export class JobStore {
       return this.#dueWriter.write(encodeJob({ ...job, dueMs: 0 }), headroomBytes, signal)
     const record = withWaitHeader(encodeJob(job), remainingMs)
     // Each partition of the topic of delayed jobs is one level of a timing wheel (delay-levels.ts).
-    const partition = levelFor(remainingMs)
+    const partition = delayLevelFor(remainingMs)
     return this.#delayedWriter.write({ ...record, partition, timestampMs }, headroomBytes, signal)
   }
 }

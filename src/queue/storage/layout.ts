@@ -2,7 +2,7 @@
 import { DELAYED_SUFFIX } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 
-export interface Layout {
+export interface QueueLayout {
   /** The topic of the jobs that are due, and the share group that runs them. */
   readonly name: string
   /** The topic of the delayed jobs, and the consumer group that moves them when they are due. */
@@ -26,7 +26,7 @@ function isQueueName(name: string): boolean {
 }
 
 /** Throws QueueError if no queue can have this name. */
-export function layoutOf(name: string): Layout {
+export function layoutOf(name: string): QueueLayout {
   if (!isQueueName(name)) {
     throw new QueueError(
       'INVALID_ARGUMENT',
@@ -42,7 +42,7 @@ export function layoutOf(name: string): Layout {
 }
 
 /** All topics that a queue can have. */
-export function topicsOf({ name, delayed, dead, state }: Layout): string[] {
+export function topicsOf({ name, delayed, dead, state }: QueueLayout): string[] {
   return [name, delayed, dead, state, `${state}.meta`]
 }
 

@@ -4,7 +4,7 @@
  * jobs that still wait. Opening a queue that is already set up needs no CREATE or ALTER_CONFIGS
  * ACL.
  *
- * A {@link Layout} holds the names of the queue's topics and groups: `name` for the jobs that are
+ * A {@link QueueLayout} holds the names of the queue's topics and groups: `name` for the jobs that are
  * due, `delayed` (`NAME.delayed`) for the delayed jobs, and `dead` for the dead letters.
  */
 import {
@@ -34,8 +34,8 @@ import {
 } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
-import { LEVEL_COUNT } from './delay-levels.ts'
-import type { Layout } from './layout.ts'
+import { DELAY_LEVEL_COUNT } from './delay-levels.ts'
+import type { QueueLayout } from './layout.ts'
 
 export interface SetupOptions {
   /** An existing external topic whose records the share group also runs as jobs. */
@@ -99,7 +99,7 @@ const WRITE = 1 << 4
  */
 export async function setUpQueue(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   options: SetupOptions,
   connectMs = 0,
 ): Promise<QueueLimits> {
@@ -121,7 +121,7 @@ export async function setUpQueue(
         )
         return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
-        if (!isRetriable(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
     }
   } catch (cause) {
@@ -134,12 +134,12 @@ export async function setUpQueue(
 }
 
 /** The error for a cluster whose version or configuration cannot run the queue safely. */
-function unsuitableClusterError({ name }: Layout, reason: string): QueueError {
+function unsuitableClusterError({ name }: QueueLayout, reason: string): QueueError {
   return new QueueError('UNSUITABLE', `Cannot open queue '${name}': ${reason}`)
 }
 
 /** Returns the level of the feature `share.version`. */
-async function checkVersions(client: ClusterClient, layout: Layout): Promise<number> {
+async function checkVersions(client: ClusterClient, layout: QueueLayout): Promise<number> {
   if (((await client.any()).versionOf(ShareFetchRequest) ?? 0) < 2) {
     throw unsuitableClusterError(
       layout,
@@ -159,14 +159,14 @@ async function checkVersions(client: ClusterClient, layout: Layout): Promise<num
   return featureLevels.get('share.version') ?? 0
 }
 
-function topicNames({ name, delayed, dead }: Layout, { topic }: SetupOptions): string[] {
+function topicNames({ name, delayed, dead }: QueueLayout, { topic }: SetupOptions): string[] {
   return [name, delayed, dead, ...(topic === undefined ? [] : [topic])]
 }
 
 /** Returns the queue's topics that exist. Throws if an unrelated topic has the queue's name. */
 async function findQueueTopics(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   options: SetupOptions,
 ): Promise<Map<string, TopicMetadata>> {
   const { name, delayed } = layout
@@ -189,7 +189,7 @@ async function findQueueTopics(
  * Throws if a group of the queue's name has the wrong type, because no worker could join it. Skips
  * a group that the user may not describe.
  */
-async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<void> {
+async function checkGroupKinds(client: ClusterClient, layout: QueueLayout): Promise<void> {
   const allowed = [
     [layout.name, ['share']],
     // An admin's offset commit creates a classic group, which converts when a consumer joins.
@@ -205,7 +205,7 @@ async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<v
 
 async function setUpTopics(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   options: SetupOptions,
   existing: ReadonlyMap<string, TopicMetadata>,
 ): Promise<QueueLimits> {
@@ -247,7 +247,7 @@ async function setUpTopics(
  * Throws the KafkaError that a write to one of the queue's topics would get, as far as the metadata
  * shows it: for a missing topic, ACL or leader, or for too few in-sync replicas.
  */
-export async function checkWritable(client: ClusterClient, layout: Layout): Promise<void> {
+export async function checkWritable(client: ClusterClient, layout: QueueLayout): Promise<void> {
   const names = topicNames(layout, {})
   const topics = await findTopics(client, names)
   for (const name of names) {
@@ -279,14 +279,17 @@ function allows(topic: TopicMetadata | undefined, operation: number): boolean {
 }
 
 /** Reads the size limits of a queue that is already set up. Throws the client's errors. */
-export async function readSizeLimits(client: ClusterClient, layout: Layout): Promise<QueueLimits> {
+export async function readSizeLimits(
+  client: ClusterClient,
+  layout: QueueLayout,
+): Promise<QueueLimits> {
   const { name, delayed, dead } = layout
   return sizeLimitsIn(await describeTopicConfigs(client, [name, delayed, dead], null), layout)
 }
 
 function sizeLimitsIn(
   configs: ReadonlyMap<string, readonly ConfigValue[]>,
-  { name, delayed, dead }: Layout,
+  { name, delayed, dead }: QueueLayout,
 ): QueueLimits {
   const bytesMaxOf = (topic: string): number =>
     Number(settingOf(configs.get(topic), 'max.message.bytes'))
@@ -298,7 +301,7 @@ function sizeLimitsIn(
 
 /** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
 function topicsToCreate(
-  { name, delayed, dead }: Layout,
+  { name, delayed, dead }: QueueLayout,
   { partitions = 1 }: SetupOptions,
 ): NewTopic[] {
   // Small segments, because a broker frees disk space only by deleting whole segments.
@@ -307,7 +310,7 @@ function topicsToCreate(
     {
       name: delayed,
       // One partition for each delay level, like the levels of a hierarchical timing wheel.
-      partitions: LEVEL_COUNT,
+      partitions: DELAY_LEVEL_COUNT,
       configs: { ...configs, [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value },
     },
     { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },
@@ -342,20 +345,20 @@ async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<v
 async function waitForTopic(client: ClusterClient, topic: string): Promise<void> {
   const backoff = new Backoff(client, client.timeoutMs)
   while ((await findTopics(client, [topic])).size === 0) {
-    if (await backoff.pause()) continue
+    if (await backoff.wait()) continue
     checkError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, `use topic '${topic}'`)
   }
 }
 
 function checkTopics(
-  layout: Layout,
+  layout: QueueLayout,
   topics: ReadonlyMap<string, TopicMetadata>,
   externalTopic: string | undefined,
 ): void {
   const { name, delayed, dead } = layout
   const partitionCount = topics.get(delayed)?.partitions.length ?? 0
-  if (partitionCount < LEVEL_COUNT) {
-    const reason = `topic '${delayed}' has ${partitionCount} partitions, needed are ${LEVEL_COUNT}`
+  if (partitionCount < DELAY_LEVEL_COUNT) {
+    const reason = `topic '${delayed}' has ${partitionCount} partitions, needed are ${DELAY_LEVEL_COUNT}`
     throw unsuitableClusterError(layout, reason)
   }
   const isAllowed = (operation: number, topic: string): boolean =>
@@ -374,7 +377,7 @@ function checkTopics(
  * Sets the share group's configs that still have their default. An explicit value is never
  * overwritten: it is kept, or rejected if it is unsafe. Returns the configs from before the change.
  */
-async function setUpGroup(client: ClusterClient, layout: Layout): Promise<ConfigValue[]> {
+async function setUpGroup(client: ClusterClient, layout: QueueLayout): Promise<ConfigValue[]> {
   const group = { kind: 'group', name: layout.name } as const
   const current = await describeConfigsAt(await client.any(), group)
   const requiredChanges = defaultsToOverride(GROUP_SETTINGS, current)
@@ -395,7 +398,7 @@ async function setUpGroup(client: ClusterClient, layout: Layout): Promise<Config
  */
 async function enableBrokerDeadLetters(
   client: ClusterClient,
-  { name, dead }: Layout,
+  { name, dead }: QueueLayout,
   group: readonly ConfigValue[],
   shareVersion: number,
 ): Promise<void> {
@@ -440,7 +443,7 @@ async function tryOptional<T>(request: () => Promise<T>): Promise<T | null> {
  * Verifies the group's configs on every broker. A broker that has not received them yet would start
  * the group at the latest offset.
  */
-async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> {
+async function checkGroup(client: ClusterClient, layout: QueueLayout): Promise<void> {
   const { name } = layout
   const unsafeConfigError = (
     key: string,
@@ -464,7 +467,7 @@ async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> 
         break
       }
       const mayBePropagating = values.some((it) => it.name === key && it.source !== 'group')
-      if (!mayBePropagating || !(await backoff.pause()))
+      if (!mayBePropagating || !(await backoff.wait()))
         throw unsafeConfigError(key, settingOf(values, key), expected)
     }
   }

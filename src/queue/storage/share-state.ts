@@ -37,7 +37,7 @@ export async function fetchFinishedEndOffset(
       const isDenied =
         error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
       if (isDenied) deniedClients.add(client)
-      else if (!isRetriable(error) || !(await backoff.pause())) throw error
+      else if (!isRetriable(error) || !(await backoff.wait())) throw error
     }
   }
   return 0

@@ -121,7 +121,7 @@ export class TopicWriter {
             ? isRetriable(error)
             : error instanceof KafkaError && NEEDS_NEW_PRODUCER.has(error.errorCode)
         this.#producer = null
-        if (!mayRetry || !(await backoff.pause())) throw error
+        if (!mayRetry || !(await backoff.wait())) throw error
       }
     }
   }
@@ -149,7 +149,7 @@ export class TopicWriter {
       // An auto-created topic would have the default retention, which deletes waiting jobs.
       mayCreateTopic: false,
       // Fail with UNKNOWN_PRODUCER_ID if a refresh finds that the topic was deleted and recreated.
-      endsWithTopic: true,
+      failsIfTopicRecreated: true,
     })
   }
 }

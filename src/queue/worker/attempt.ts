@@ -26,7 +26,7 @@ export type Outcome =
 
 export class Attempt<T> {
   /**
-   * Resolves when the handler ends, the time limit expires or {@link handBack} is called, whichever
+   * Resolves when the handler ends, the time limit expires or {@link abortForShutdown} is called, whichever
    * comes first. The handler may therefore still be running.
    */
   readonly outcome: Promise<Outcome>
@@ -59,7 +59,7 @@ export class Attempt<T> {
   }
 
   /** Aborts the attempt because the queue is closing. The worker then requeues the job. */
-  handBack(): void {
+  abortForShutdown(): void {
     this.#resolve({ kind: 'handed back' })
     this.#abort('CLOSED', 'The queue closes, and hands the job to another worker')
   }

@@ -27,9 +27,9 @@ import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/co
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { logEnds } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
-import { pause, Wakeup } from '../../io/index.ts'
+import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { levelExitTimeMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
+import { levelExitTimeMs, DELAY_LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
 import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
@@ -84,7 +84,7 @@ export async function moveDelayedJobs(
     rebalanceMs: REBALANCE_MS,
     // A mover that has all levels can heartbeat rarely: revoking some is never urgent.
     intervalMsMin: (count) =>
-      Math.min(limits.heartbeatMsMax ?? 0, count < LEVEL_COUNT ? REBALANCE_MS : Infinity),
+      Math.min(limits.heartbeatMsMax ?? 0, count < DELAY_LEVEL_COUNT ? REBALANCE_MS : Infinity),
     warn: () => {},
   })
   const retries = new RetryTracker(context, `move the delayed jobs of queue '${layout.name}'`)
@@ -99,7 +99,7 @@ export async function moveDelayedJobs(
         member.acceptAssignment()
         // The log was truncated, or the topic recreated. The next mover resets its position.
         const isOutOfRange = error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE'
-        await pause(
+        await sleepUnlessAborted(
           client.io.clock,
           isOutOfRange ? POLL_INTERVAL_MS : retries.onFailure(error),
           stopping,

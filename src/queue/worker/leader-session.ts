@@ -127,7 +127,7 @@ export class LeaderSession implements Fetcher {
   }
 
   /** True if the last fetch returned jobs, so that this leader probably has more. */
-  get isBusy(): boolean {
+  get lastFetchHadJobs(): boolean {
     return this.#lastFetchHadJobs && this.#assigned.length > 0
   }
 
@@ -205,7 +205,7 @@ export class LeaderSession implements Fetcher {
     if (reservation !== null) return this.#fetch(session, reservation)
     const isAcknowledging = isRenewing || locksToAck.length > 0
     // Leave the wait queue for slots, because this session will not fetch now.
-    if (isAcknowledging || !mayFetch) slots.withdraw(this)
+    if (isAcknowledging || !mayFetch) slots.stopWaiting(this)
     if (isAcknowledging) return this.#acknowledge(session, isRenewing)
     await this.#wakeup.sleep(Math.min(renewalMs, isIdle ? this.#idleUntilMs : Infinity) - nowMs)
   }

@@ -1,7 +1,7 @@
 /** Backoff and error reporting for a worker's background loops, which retry forever. */
 import { retryDelayMs } from '../../base/index.ts'
 import { KafkaError, isRetriable } from '../../client/index.ts'
-import { pause } from '../../io/index.ts'
+import { sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
@@ -95,7 +95,7 @@ export async function runWithRestarts(
       await run()
     } catch (error) {
       if (stopping.aborted) return
-      await pause(store.client.io.clock, retries.onFailure(error), stopping)
+      await sleepUnlessAborted(store.client.io.clock, retries.onFailure(error), stopping)
     }
   }
 }

@@ -4,7 +4,7 @@ import { Slots } from './slots.ts'
 
 /** A session that always wants jobs, and that acts only when it is awake. */
 class Session {
-  isBusy = false
+  lastFetchHadJobs = false
   isLongPolling = false
   isAwake = true
   reserved = 0
@@ -40,7 +40,7 @@ class Model {
       const found = Math.min(jobsMax, session.reserved)
       this.slots.release(session.reserved - found)
       this.running += found
-      Object.assign(session, { reserved: 0, isBusy: found > 0, isAwake: true })
+      Object.assign(session, { reserved: 0, lastFetchHadJobs: found > 0, isAwake: true })
     } else if (session.isAwake) {
       session.isAwake = false
       session.reserved = this.slots.reserve(session)?.count ?? 0
@@ -72,7 +72,7 @@ it('Slots never reserves more than the concurrency, and starves no session', () 
         else if (action === 'end') model.endJob()
         else if (action !== 'withdraw') slots.setFetchingEnabled(action === 'open')
         else {
-          slots.withdraw(session)
+          slots.stopWaiting(session)
           session.wake()
         }
         expect(model.used).toBeLessThanOrEqual(total)
@@ -104,6 +104,6 @@ it('Slots reserves nothing while closed, and skips a waiting session that has le
 it('Slots lets no idle session wait with slots that a busy one could use', () => {
   const { slots, sessions } = new Model(4, 2)
   const [idle, busy] = sessions as [Session, Session]
-  busy.isBusy = true
+  busy.lastFetchHadJobs = true
   expect(slots.reserve(idle)).toEqual({ count: 2, mayWait: false, mayLongPoll: false })
 })

@@ -7,7 +7,7 @@
 /** A share session that competes for slots. */
 export interface Fetcher {
   /** True if its last fetch returned jobs. */
-  readonly isBusy: boolean
+  readonly lastFetchHadJobs: boolean
   /** True while it has a long poll in flight. */
   readonly isLongPolling: boolean
   /** Makes its long poll return early, which releases the slots that it has reserved. */
@@ -55,32 +55,33 @@ export class Slots {
 
   leave(fetcher: Fetcher): void {
     this.#fetchers.delete(fetcher)
-    this.withdraw(fetcher)
+    this.stopWaiting(fetcher)
   }
 
   /**
    * Reserves slots for one fetch. Returns null if the fetcher must wait. The fetcher is woken when
-   * it is first in line, and must then call `reserve` or `withdraw`.
+   * it is first in line, and must then call `reserve` or `stopWaiting`.
    */
   reserve(fetcher: Fetcher): SlotReservation | null {
     const [first] = this.#waiting.add(fetcher)
     const mayReserve = this.#isFetchingEnabled && this.#available > 0 && first === fetcher
-    if (!mayReserve || fetcher.isBusy) this.#interruptAll()
+    if (!mayReserve || fetcher.lastFetchHadJobs) this.#interruptAll()
     if (!mayReserve) return null
     this.#waiting.delete(fetcher)
-    const count = Math.ceil(this.#available / (fetcher.isBusy ? 1 : this.#fetchers.size))
+    const count = Math.ceil(this.#available / (fetcher.lastFetchHadJobs ? 1 : this.#fetchers.size))
     this.#free -= count
     this.#permits -= count
     this.#wakeNext()
     const otherFetchers = [...this.#fetchers].filter((it) => it !== fetcher)
-    const mayWait = this.#waiting.size === 0 && !otherFetchers.some(({ isBusy }) => isBusy)
+    const mayWait =
+      this.#waiting.size === 0 && !otherFetchers.some(({ lastFetchHadJobs }) => lastFetchHadJobs)
     const mayLongPoll =
       mayWait && this.#available >= otherFetchers.filter((it) => !it.isLongPolling).length
     return { count, mayWait, mayLongPoll }
   }
 
   /** Removes a fetcher from the wait queue, because it will not fetch now. */
-  withdraw(fetcher: Fetcher): void {
+  stopWaiting(fetcher: Fetcher): void {
     if (this.#waiting.delete(fetcher)) this.#wakeNext()
   }
 

@@ -7,7 +7,7 @@ import { partitionName } from '../../base/index.ts'
 import { Membership } from '../../client/consumer/index.ts'
 import type { AssignedPartition, Assignment } from '../../client/consumer/index.ts'
 import { findLeaders, KafkaError } from '../../client/index.ts'
-import { pause, Wakeup } from '../../io/index.ts'
+import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { LeaderSession } from './leader-session.ts'
@@ -97,7 +97,7 @@ export class Subscription {
       await this.#routeToLeaders(partitions).catch(this.#recordFailure)
       await this.#wakeup.sleep()
       if (this.#failure === null || stopping.aborted) continue
-      await pause(clock, this.#retries.onFailure(this.#failure), stopping)
+      await sleepUnlessAborted(clock, this.#retries.onFailure(this.#failure), stopping)
       this.#failure = null
     }
     timer.cancel()

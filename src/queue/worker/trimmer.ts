@@ -9,7 +9,7 @@ import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
 import type { Committed } from '../../client/admin/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
-import { pause } from '../../io/index.ts'
+import { sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { asQueueError } from '../wrap-error.ts'
 import type { WorkerContext } from './retries.ts'
@@ -62,7 +62,7 @@ export class Trimmer {
           report(asQueueError(error, `free the disk of queue '${store.layout.name}'`, store.layout))
         }
       }
-      await pause(store.client.io.clock, intervalMs, signal)
+      await sleepUnlessAborted(store.client.io.clock, intervalMs, signal)
     }
   }
 

@@ -151,7 +151,7 @@ export class Worker<T> {
 
   /** After {@link stop}: aborts the running jobs and requeues them unchanged. */
   requeueRunningJobs(): void {
-    for (const attempt of this.#attempts) attempt.handBack()
+    for (const attempt of this.#attempts) attempt.abortForShutdown()
   }
 
   readonly #receive = (deliveries: readonly Delivery[]): void => {

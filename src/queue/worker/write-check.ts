@@ -3,7 +3,7 @@
  * it could not requeue them, and each redelivery brings a job closer to the broker's delivery
  * limit.
  */
-import { pause, sleep } from '../../io/index.ts'
+import { sleepUnlessAborted, sleep } from '../../io/index.ts'
 import { checkWritable, isTopicMissing, setUpQueue } from '../storage/setup.ts'
 import type { SetupOptions } from '../storage/setup.ts'
 import { RetryTracker } from './retries.ts'
@@ -92,7 +92,11 @@ export class WriteCheck {
       } catch (error) {
         this.#needsRecheck = true
         if (stopping.aborted) break
-        await pause(store.client.io.clock, this.#checkRetries.onFailure(error), stopping)
+        await sleepUnlessAborted(
+          store.client.io.clock,
+          this.#checkRetries.onFailure(error),
+          stopping,
+        )
       }
     }
     this.#isChecking = false

@@ -1,5 +1,5 @@
 /** The leader tracks replicas by their fetches, commits, and resigns if it loses the majority. */
-import { untilTickMs } from '../../base/index.ts'
+import { msUntilNextMultiple } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
   fetchRefusal,
@@ -60,7 +60,7 @@ export function onFetchAsked(context: StepContext, token: number, request: Fetch
   const parked = {
     token,
     ...request,
-    deadlineMs: context.nowMs + untilTickMs(context.nowMs, maxWaitMs),
+    deadlineMs: context.nowMs + msUntilNextMultiple(context.nowMs, maxWaitMs),
   }
   if (isFetchDue(context, parked)) context.answer(token, fetchReply(context.state, offset))
   else context.setRole('leader', { parked: [...role.parked, parked] })

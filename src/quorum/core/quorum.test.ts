@@ -236,7 +236,7 @@ describe('an election', () => {
     })
     expect(timesMs).toEqual([1000, 2000, 4000, 8000, 8000])
     const started = run(replica({ voters: [own, second, third] }), fresh).state
-    const slow = step(started, tick, { nowMs: 1000, random: 0, slowdown: 3 }).state
+    const slow = step(started, tick, { nowMs: 1000, random: 0, timeoutMultiplier: 3 }).state
     expect(nextTickMs(slow)).toBe(4000)
   })
 
@@ -332,7 +332,7 @@ describe('an election', () => {
     'makes a slow follower that misses its leader %s when another voter asks for a pre-vote',
     (_, lastOffset, isGranted, role) => {
       const at = (nowMs: number, state: QuorumState, event: QuorumEvent): Step =>
-        step(state, event, { nowMs, random: 0, slowdown: 4 })
+        step(state, event, { nowMs, random: 0, timeoutMultiplier: 4 })
       const log = { ...withBatch(emptyLog, 1, 5), durableEnd: 5 }
       const begin = { epoch: 1, leaderId: 3, voter: self, endpoints: [endpoint] }
       const { state: fetching } = run(

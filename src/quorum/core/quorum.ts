@@ -102,7 +102,7 @@ export function initialState(
     retries: 0,
     leaderlessEpochs: 0,
     leaderHeardMs: -Infinity,
-    slowdown: 1,
+    timeoutMultiplier: 1,
     fetching: { kind: 'idle', atMs: Infinity },
     fetchId: 0,
     voters: controlState?.voters ?? init.staticVoters,

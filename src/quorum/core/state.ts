@@ -198,8 +198,8 @@ export interface QuorumState {
   readonly leaderlessEpochs: number
   /** When a leader last answered a fetch. */
   readonly leaderHeardMs: number
-  /** See {@link Moment.slowdown}. */
-  readonly slowdown: number
+  /** See {@link Moment.timeoutMultiplier}. */
+  readonly timeoutMultiplier: number
   readonly fetching: Fetching
   readonly fetchId: number
   /**
@@ -222,7 +222,7 @@ export interface Moment {
   /** In [0, 1). */
   readonly random: number
   /** By how much timeouts grow because this node is slow. Default: 1. */
-  readonly slowdown?: number
+  readonly timeoutMultiplier?: number
 }
 
 /** The epoch and leader reported in a response. */

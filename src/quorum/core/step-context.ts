@@ -9,8 +9,9 @@ export class StepContext {
   readonly nowMs: number
   readonly random: number
 
-  constructor(state: QuorumState, { nowMs, random, slowdown = 1 }: Moment) {
-    this.state = slowdown === state.slowdown ? state : { ...state, slowdown }
+  constructor(state: QuorumState, { nowMs, random, timeoutMultiplier = 1 }: Moment) {
+    this.state =
+      timeoutMultiplier === state.timeoutMultiplier ? state : { ...state, timeoutMultiplier }
     this.nowMs = nowMs
     this.random = random
   }

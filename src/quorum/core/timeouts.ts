@@ -10,8 +10,8 @@ const FACTOR_MAX = 8
  * The factor by which timeouts are multiplied. It grows while this node is slow, and doubles with
  * each election that brings no leader.
  */
-export function timeoutFactor({ slowdown, leaderlessEpochs }: QuorumState): number {
-  return Math.max(slowdown, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))
+export function timeoutFactor({ timeoutMultiplier, leaderlessEpochs }: QuorumState): number {
+  return Math.max(timeoutMultiplier, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))
 }
 
 export function electionTimeoutMs(state: QuorumState): number {

@@ -42,7 +42,7 @@ export interface WalkContext {
    */
   readonly mayHaveGaps?: boolean
   /** The previous batch is unknown, so the first batch must end exactly where the second begins. */
-  readonly isStartUnproven?: boolean
+  readonly isPreviousBatchUnknown?: boolean
   readonly epochs?: KnownEpochs
 }
 
@@ -137,7 +137,7 @@ export class BatchWalker {
     const sizeBytes = this.sizeBytes - passedBytes
     const end = at + sizeBytes
     const baseOffset = int64At(bytes, at)
-    const isUnproven = passedBytes === 0 && this.#context.isStartUnproven === true
+    const isUnproven = passedBytes === 0 && this.#context.isPreviousBatchUnknown === true
 
     let found = end > bytes.length ? cutShort(sizeBytes, bytes.length - at) : null
     if (!isIntact) found ??= checkCrc(bytes, at, end)

@@ -1,6 +1,6 @@
 /** Who gets in: the login, and the defence against web pages in the browser of somebody nearby. */
-import { isPrivate, logIn, visitorOf, whyForeignHost } from '../../http/index.ts'
-import type { HostRules, Users, Visitor } from '../../http/index.ts'
+import { isPrivate, logIn, httpCallerOf, whyForeignHost } from '../../http/index.ts'
+import type { HostRules, Users, HttpCaller } from '../../http/index.ts'
 import { isLoopback, LogLimiter, sleep } from '../../io/index.ts'
 import type { Io, PlainRequest } from '../../io/index.ts'
 import type { Authorizer } from '../../security/acls/index.ts'
@@ -32,7 +32,7 @@ export class Door {
   }
 
   /** Null on a node without security, which ignores credentials. Rejects with Refusal. */
-  async admit(request: PlainRequest): Promise<Visitor | null> {
+  async admit(request: PlainRequest): Promise<HttpCaller | null> {
     this.#refuseWebPages(request)
     const { users, authorizer, allowsAnonymous, failureDelayMs } = this.#options
     if (!this.#options.isSecured()) return null
@@ -53,7 +53,7 @@ export class Door {
       this.#log.log('warn', 'registry.login_failed', message, { host }, host)
       throw new Refusal('notLoggedIn', 'The credentials are wrong or have expired')
     }
-    if (session.proof !== 'none' || allowsAnonymous) return visitorOf(session, authorizer)
+    if (session.authMethod !== 'none' || allowsAnonymous) return httpCallerOf(session, authorizer)
     const message =
       "The cluster is secured: log in with a Kafka user's password, token or client certificate"
     throw new Refusal('notLoggedIn', message)

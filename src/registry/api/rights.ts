@@ -1,14 +1,14 @@
 /** Who may do what with a subject. Kafka has no ACLs for subjects, so those of a topic count. Pure. */
 import { seesSubject, topicOfSubject } from '../../http/index.ts'
-import type { Visitor } from '../../http/index.ts'
+import type { HttpCaller } from '../../http/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
 import { Refusal } from '../errors.ts'
 
 export class Rights {
-  readonly #visitor: Visitor | null
+  readonly #visitor: HttpCaller | null
 
   /** @param visitor null where the port asks nobody who they are */
-  constructor(visitor: Visitor | null) {
+  constructor(visitor: HttpCaller | null) {
     this.#visitor = visitor
   }
 
@@ -23,8 +23,8 @@ export class Rights {
     if (access === null) return
     if (
       subject === null
-        ? access.may(operation, 'CLUSTER')
-        : access.may(operation, 'TOPIC', topicOfSubject(subject))
+        ? access.isAuthorized(operation, 'CLUSTER')
+        : access.isAuthorized(operation, 'TOPIC', topicOfSubject(subject))
     )
       return
     const [what, resource] =

@@ -1,5 +1,5 @@
 /** Takes a request from the door to its route, and makes the response. */
-import type { Visitor } from '../../http/index.ts'
+import type { HttpCaller } from '../../http/index.ts'
 import { TimeSlice, LogLimiter } from '../../io/index.ts'
 import type { Io, PlainHandler, PlainRequest, PlainResponse } from '../../io/index.ts'
 import { Refusal } from '../errors.ts'
@@ -67,7 +67,7 @@ export class Registry {
     this.#respond(request, () => this.#door.admit(request))
 
   /** Answers a GET for the console, whose user has logged in at the HTTP port. Never rejects. */
-  readFor(visitor: Visitor | null, target: string): Promise<PlainResponse> {
+  readFor(visitor: HttpCaller | null, target: string): Promise<PlainResponse> {
     const request: PlainRequest = {
       method: 'GET',
       target,
@@ -80,7 +80,7 @@ export class Registry {
 
   async #respond(
     request: PlainRequest,
-    admit: () => Promise<Visitor | null>,
+    admit: () => Promise<HttpCaller | null>,
   ): Promise<PlainResponse> {
     const held = { bodyBytes: 0 }
     this.#open.requestCount += 1
@@ -97,7 +97,7 @@ export class Registry {
     }
   }
 
-  #answer(request: PlainRequest, visitor: Visitor | null, held: { bodyBytes: number }): unknown {
+  #answer(request: PlainRequest, visitor: HttpCaller | null, held: { bodyBytes: number }): unknown {
     const { io, cluster } = this.#host
     const [path = '', ...query] = request.target.split('?')
     const { answer, param } = findRoute(request.method, path)

@@ -2,7 +2,7 @@
 import { ClusterClient, parseBootstrap } from '../../client/index.ts'
 import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
-import { keepingAlive, nodeClientIo } from '../../io/index.ts'
+import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { ReplicatedLog } from '../log.ts'
@@ -20,8 +20,10 @@ const REQUEST_TIMEOUT_MS = 10_000
  */
 export async function openLog(name: string, options: OpenLogOptions): Promise<Log> {
   checkOptions(name, options, LOG_OPTIONS)
-  const log = await keepingAlive(() => ReplicatedLog.open(clientFor(options), name, options))
-  void keepingAlive(() => log.closed)
+  const log = await withProcessKeptAlive(() =>
+    ReplicatedLog.open(clientFor(options), name, options),
+  )
+  void withProcessKeptAlive(() => log.closed)
   return log
 }
 
@@ -38,8 +40,8 @@ export async function openStateMachine<State extends object, Change, Result = vo
 ): Promise<StateMachine<State, Change, Result>> {
   checkOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
-  const machine = await keepingAlive(() => ReplicatedMachine.open(client, name, options))
-  void keepingAlive(() => machine.log.closed)
+  const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
+  void withProcessKeptAlive(() => machine.log.closed)
   return machine
 }
 

@@ -94,7 +94,7 @@ export class Partition {
           return await attempt()
         } catch (error) {
           if (!shouldRetry(error)) throw error
-          await client.pause(retryDelayMs(retryCount, RETRY_DELAY_MS_MAX))
+          await client.sleep(retryDelayMs(retryCount, RETRY_DELAY_MS_MAX))
           await this.#refresh()
           if (client.nowMs() >= deadlineMs) throw error
         }

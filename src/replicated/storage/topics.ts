@@ -52,7 +52,7 @@ export async function setUpTopics(
     try {
       return await setUpOnce(client, name, options)
     } catch (error) {
-      if (!shouldRetry(error) || !(await backoff.pause())) throw error
+      if (!shouldRetry(error) || !(await backoff.wait())) throw error
     }
   }
 }

@@ -16,7 +16,7 @@ import { LogError } from '../../log/index.ts'
 import { errorCodes, errorName, FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import { connectHedged, offsetTimestamps, RpcError, sendListOffsets } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import type { FetchTarget } from '../requests/session-partitions.ts'
+import type { PartitionFetchParams } from '../requests/session-partitions.ts'
 import { FetcherSession } from './fetcher-session.ts'
 import type { SessionRequest } from './fetcher-session.ts'
 import type { Follower, FollowerListener } from './follower.ts'
@@ -219,12 +219,12 @@ export class Fetcher implements FollowerListener {
    * Returns the fetch parameters (the target) of each dirty partition, or null for a partition that
    * must leave the session. Returns null instead of a map if no partition can be fetched now.
    */
-  #drainDirtyPartitions(): Map<string, FetchTarget | null> | null {
+  #drainDirtyPartitions(): Map<string, PartitionFetchParams | null> | null {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const { partitionBytesMax } = this.#env.settings()
     const isQuotaExceeded = this.#env.throttle.isExceeded(nowMs)
-    const changes = new Map<string, FetchTarget | null>()
+    const changes = new Map<string, PartitionFetchParams | null>()
     const delayed: string[] = []
     const throttled: string[] = []
     for (const key of this.#dirty) {
@@ -245,7 +245,7 @@ export class Fetcher implements FollowerListener {
     return changes
   }
 
-  #buildTarget(follower: Follower, partitionMaxBytes: number): FetchTarget | null {
+  #buildTarget(follower: Follower, partitionMaxBytes: number): PartitionFetchParams | null {
     try {
       const { fetchOffset, lastFetchedEpoch, logStart } = follower.fetchPosition()
       const { topicId, index } = follower.replica
@@ -274,7 +274,9 @@ export class Fetcher implements FollowerListener {
       const body = this.#buildRequest(request)
       const onResponse = (response: FetchResponseData): void =>
         this.#handleResponse(response, request)
-      await connection.sendTaking(FetchRequest, FetchResponse, body, onResponse, { timeoutMs })
+      await connection.sendWithCallback(FetchRequest, FetchResponse, body, onResponse, {
+        timeoutMs,
+      })
     } finally {
       this.#isInFlight = false
       this.#cancelTimer?.cancel()
@@ -299,7 +301,7 @@ export class Fetcher implements FollowerListener {
     return connection
   }
 
-  #buildRequest({ sessionId, sessionEpoch, targets, forgotten }: SessionRequest) {
+  #buildRequest({ sessionId, sessionEpoch, toSend, forgotten }: SessionRequest) {
     const { nodeId } = this.#env
     const { waitMsMax, bytesMin, responseBytesMax } = this.#env.settings()
     return {
@@ -310,7 +312,7 @@ export class Fetcher implements FollowerListener {
       maxBytes: responseBytesMax,
       sessionId,
       sessionEpoch,
-      topics: groupByTopic(targets, (target) => target),
+      topics: groupByTopic(toSend, (target) => target),
       forgottenTopicsData: groupByTopic(forgotten, ({ partition }) => partition),
       rackId: '',
     }
@@ -330,7 +332,7 @@ export class Fetcher implements FollowerListener {
     for (const { topicId, partitions } of response.responses) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
-        const target = this.#session.lastSentTarget(key)
+        const target = this.#session.lastSentParams(key)
         const state = this.#partitionStates.get(key)
         if (target !== undefined && state !== undefined) {
           this.#dirty.add(key)
@@ -342,7 +344,7 @@ export class Fetcher implements FollowerListener {
 
   #applyPartition(
     state: PartitionFetchState,
-    target: FetchTarget,
+    target: PartitionFetchParams,
     response: PartitionResponse,
   ): void {
     const { follower } = state
@@ -441,11 +443,11 @@ function keyOf({ replica }: Follower): string {
 }
 
 function groupByTopic<T>(
-  targets: readonly FetchTarget[],
-  partitionOf: (target: FetchTarget) => T,
+  toSend: readonly PartitionFetchParams[],
+  partitionOf: (target: PartitionFetchParams) => T,
 ): Array<{ topicId: string; topic: string; partitions: T[] }> {
   const topics = new Map<string, { topicId: string; topic: string; partitions: T[] }>()
-  for (const target of targets) {
+  for (const target of toSend) {
     const { topicId } = target
     let topic = topics.get(topicId)
     if (topic === undefined) {

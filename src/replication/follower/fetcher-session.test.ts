@@ -2,14 +2,16 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
 import { FetchSessions } from '../requests/fetch-session.ts'
-import type { FetchTarget } from '../requests/session-partitions.ts'
+import type { PartitionFetchParams } from '../requests/session-partitions.ts'
 import { FetcherSession } from './fetcher-session.ts'
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAFw'
 
-const NONE = new Map<string, FetchTarget | null>(['0', '1', '2', '3'].map((key) => [key, null]))
+const NONE = new Map<string, PartitionFetchParams | null>(
+  ['0', '1', '2', '3'].map((key) => [key, null]),
+)
 
-function target(partition: number, fetchOffset: number): FetchTarget {
+function target(partition: number, fetchOffset: number): PartitionFetchParams {
   return {
     topic: '',
     topicId: TOPIC,
@@ -44,7 +46,13 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
           expect(attempt).toBeLessThan(2)
           const request = fetcher.buildRequest(new Map([...NONE, ...map]))
           const plan = leader.planFetch(
-            { ...request, principal: 'User:node', usesTopicIds: true, followerId: 2 },
+            {
+              ...request,
+              targets: request.toSend,
+              principal: 'User:node',
+              usesTopicIds: true,
+              followerId: 2,
+            },
             0,
             () => id++,
           )
@@ -56,9 +64,9 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
           if (!fetcher.handleResponse(isRefused ? plan : 0, isRefused ? 0 : plan.sessionId))
             continue
           if (isRefused) throw new Error('A refusal was taken for an answer')
-          const offsets = (targets: Iterable<FetchTarget>): Map<number, number> =>
+          const offsets = (targets: Iterable<PartitionFetchParams>): Map<number, number> =>
             new Map([...targets].map((one) => [one.partition, one.fetchOffset]))
-          expect(offsets(plan.sessionPartitions?.takeDirtyPartitions() ?? request.targets)).toEqual(
+          expect(offsets(plan.sessionPartitions?.takeDirtyPartitions() ?? request.toSend)).toEqual(
             offsets(map.values()),
           )
           break
@@ -86,9 +94,9 @@ test('a fetcher sends only changed partitions, and a full fetch after FETCH_SESS
     ]),
   )
   expect(second).toMatchObject({ sessionId: 7, sessionEpoch: 1 })
-  expect(second.targets).toEqual([target(0, 5)])
+  expect(second.toSend).toEqual([target(0, 5)])
   expect(second.forgotten).toEqual([target(1, 1)])
   expect(fetcher.handleResponse(errorCodes.FETCH_SESSION_ID_NOT_FOUND, 0)).toBe(false)
   expect(fetcher.buildRequest(first)).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
-  expect(fetcher.buildRequest(first).targets).toHaveLength(2)
+  expect(fetcher.buildRequest(first).toSend).toHaveLength(2)
 })

@@ -1,24 +1,24 @@
 /**
  * The follower's side of an incremental fetch session (KIP-227; FetchSessionHandler in Apache
- * Kafka). Tracks each partition's fetch parameters (its `FetchTarget`) as last sent to the leader,
+ * Kafka). Tracks each partition's fetch parameters (its `PartitionFetchParams`) as last sent to the leader,
  * so that requests carry only changes. Pure.
  */
 import { errorCodes } from '../../protocol/index.ts'
-import type { FetchTarget } from '../requests/session-partitions.ts'
+import type { PartitionFetchParams } from '../requests/session-partitions.ts'
 
 export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
   /** Partitions that are new or have changed since the last request. */
-  readonly targets: readonly FetchTarget[]
-  readonly forgotten: readonly FetchTarget[]
+  readonly toSend: readonly PartitionFetchParams[]
+  readonly forgotten: readonly PartitionFetchParams[]
 }
 
 export class FetcherSession {
   #id = 0
   /** Session epoch of the next request; 0 starts a new session. */
   #epoch = 0
-  readonly #sentTargets = new Map<string, FetchTarget>()
+  readonly #sentTargets = new Map<string, PartitionFetchParams>()
 
   /** True if the next request is a full fetch, so `buildRequest` must be given all partitions. */
   get needsFullFetch(): boolean {
@@ -26,7 +26,7 @@ export class FetcherSession {
   }
 
   /** The fetch parameters that were last sent for this partition. */
-  lastSentTarget(key: string): FetchTarget | undefined {
+  lastSentParams(key: string): PartitionFetchParams | undefined {
     return this.#sentTargets.get(key)
   }
 
@@ -34,21 +34,21 @@ export class FetcherSession {
    * @param changes the partitions that may have changed since the last request, under keys that the
    *   caller chooses. A null value removes the partition from the session.
    */
-  buildRequest(changes: ReadonlyMap<string, FetchTarget | null>): SessionRequest {
+  buildRequest(changes: ReadonlyMap<string, PartitionFetchParams | null>): SessionRequest {
     if (this.needsFullFetch) this.#sentTargets.clear()
-    const targets: FetchTarget[] = []
-    const forgotten: FetchTarget[] = []
+    const toSend: PartitionFetchParams[] = []
+    const forgotten: PartitionFetchParams[] = []
     for (const [key, target] of changes) {
       const lastSent = this.#sentTargets.get(key)
       if (target === null) {
         if (lastSent !== undefined) forgotten.push(lastSent)
         this.#sentTargets.delete(key)
       } else if (lastSent === undefined || !isSameTarget(lastSent, target)) {
-        targets.push(target)
+        toSend.push(target)
         this.#sentTargets.set(key, target)
       }
     }
-    return { sessionId: this.#id, sessionEpoch: this.#epoch, targets, forgotten }
+    return { sessionId: this.#id, sessionEpoch: this.#epoch, toSend, forgotten }
   }
 
   /** Handles the response. Returns false if it has a top-level error, so the caller must retry. */
@@ -77,7 +77,7 @@ export class FetcherSession {
   }
 }
 
-function isSameTarget(a: FetchTarget, b: FetchTarget): boolean {
+function isSameTarget(a: PartitionFetchParams, b: PartitionFetchParams): boolean {
   return (
     a.fetchOffset === b.fetchOffset &&
     a.currentLeaderEpoch === b.currentLeaderEpoch &&

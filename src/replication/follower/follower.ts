@@ -341,8 +341,8 @@ export class Follower {
     let recordCount = 0
     for (const header of wholeBatches(records)) recordCount += header.recordCount
     if (recordCount === replica.log.logEnd - offset) return
-    replica.highWatermarkAtCompactedCopy = Math.max(
-      replica.highWatermarkAtCompactedCopy,
+    replica.highWatermarkAtLastCompactedFetch = Math.max(
+      replica.highWatermarkAtLastCompactedFetch,
       highWatermark,
     )
   }
@@ -444,14 +444,14 @@ export class Follower {
    * fetches all records from the new leader.
    */
   #truncateOrReset(offset: number): Promise<void> {
-    const { log, highWatermarkAtCompactedCopy } = this.replica
+    const { log, highWatermarkAtLastCompactedFetch } = this.replica
     const compactedEnd = Math.max(
       log.compactionUpperBound,
-      Math.min(highWatermarkAtCompactedCopy, log.highWatermark),
+      Math.min(highWatermarkAtLastCompactedFetch, log.highWatermark),
     )
     if (offset >= compactedEnd) return log.truncateTo(offset)
     return log.truncateFully(Math.min(offset, log.logStart)).then(() => {
-      this.replica.highWatermarkAtCompactedCopy = 0
+      this.replica.highWatermarkAtLastCompactedFetch = 0
     })
   }
 

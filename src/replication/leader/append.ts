@@ -57,7 +57,7 @@ export function appendAsLeader(
   const { header } = batch
   assert(!leader.hasResigned, 'Cannot append in a leader epoch that is over')
   if (acks === -1 && state.isUnderMinIsr) return notEnoughReplicas(leader)
-  if (acks === -1 && origin === 'client' && leader.followerWatch.isLeaderIsolated()) {
+  if (acks === -1 && origin === 'client' && leader.followerMonitor.isLeaderIsolated()) {
     const message = `Cannot append to ${replica.name}: this node is cut off from its followers and the controller`
     return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
   }

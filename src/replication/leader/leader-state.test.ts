@@ -71,7 +71,7 @@ describe('the time until which the followers have confirmed their leader', () =>
     const state = leaderOf()
     for (const nodeId of [2, 3]) state.recordFollowerFetch(fetchOf(nodeId, 0), 0, 100)
     expect(state.leadershipConfirmedMs).toBe(-Infinity)
-    state.recordReread(fetchOf(2, 0), 600)
+    state.recordDelayedFetchRead(fetchOf(2, 0), 600)
     state.recordFollowerFetch(fetchOf(2, 0), 0, 20_000)
     state.recordFollowerFetch(fetchOf(3, 0), 0, 20_000)
     expect(state.leadershipConfirmedMs).toBe(100)
@@ -84,7 +84,7 @@ describe('the time until which the followers have confirmed their leader', () =>
     state.recordFollowerFetch(fetchOf(2, 0), 0, 100)
     const other = { ...fetchOf(2, 0), connection: {} }
     state.recordFollowerFetch(other, 0, 101)
-    state.recordReread(fetchOf(2, 0), 500)
+    state.recordDelayedFetchRead(fetchOf(2, 0), 500)
     expect(state.leadershipConfirmedMs).toBe(-Infinity)
     state.recordFollowerFetch(other, 0, 700)
     expect(state.leadershipConfirmedMs).toBe(101)

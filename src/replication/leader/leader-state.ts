@@ -225,7 +225,7 @@ export class LeaderState {
   }
 
   /** Records that a delayed fetch reads the log again, just before its response is sent. */
-  recordReread({ nodeId, connection }: FollowerFetch, nowMs: number): void {
+  recordDelayedFetchRead({ nodeId, connection }: FollowerFetch, nowMs: number): void {
     const follower = this.#findFollower(nodeId)
     if (follower?.connection === connection) follower.lastReadMs = nowMs
   }

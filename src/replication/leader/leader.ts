@@ -1,7 +1,7 @@
 /**
  * The leader role for one leader epoch: advances the high watermark and maintains the ISR.
  * {@link LeaderState} makes the decisions. The leader's other jobs are in `append.ts`,
- * `restore.ts`, `follower-watch.ts`, `idle-follower.ts` and `sending.ts`.
+ * `restore.ts`, `follower-monitor.ts`, `idle-follower.ts` and `sending.ts`.
  *
  * The log's ackable offset is the offset up to which this replica may acknowledge. With
  * `flush.before.ack` it is the fsynced offset, so the high watermark means "on the disks of all
@@ -14,8 +14,8 @@ import type { ReplicationThrottle } from '../throttle.ts'
 import type { ReplicaOffsets } from './unflushed-records.ts'
 import { selectReadReplica } from './follower-progress.ts'
 import type { FollowerFetch } from './follower-progress.ts'
-import { FollowerWatch } from './follower-watch.ts'
-import type { FollowerWatchEnv } from './follower-watch.ts'
+import { FollowerMonitor } from './follower-monitor.ts'
+import type { FollowerMonitorEnv } from './follower-monitor.ts'
 import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
 import type { BrokerLookup, LeaderAssignment } from './leader-state.ts'
@@ -23,7 +23,7 @@ import { LeaderLease } from './lease.ts'
 import type { UnconfirmedSequenceGaps } from './lease.ts'
 
 /** The services and settings of the broker that a leader uses. */
-export interface LeaderEnv extends FollowerWatchEnv {
+export interface LeaderEnv extends FollowerMonitorEnv {
   readonly nodeId: number
   readonly brokers: BrokerLookup
   /** `replica.lag.time.max.ms` */
@@ -48,7 +48,7 @@ export class Leader {
   readonly env: LeaderEnv
   /** When the epoch began here, on the monotonic clock. */
   readonly startedMs: number
-  readonly followerWatch: FollowerWatch
+  readonly followerMonitor: FollowerMonitor
   /**
    * Gaps in producers' sequence numbers that `append.ts` may not report until the followers have
    * confirmed, by fetching again, that this node is still the leader. Allocated at the first gap.
@@ -74,7 +74,7 @@ export class Leader {
     this.env = env
     const startedMs = env.clock.monotonicMs()
     this.startedMs = startedMs
-    this.followerWatch = new FollowerWatch(this)
+    this.followerMonitor = new FollowerMonitor(this)
     this.#policy = policy
     this.state = new LeaderState(
       env.nodeId,
@@ -166,7 +166,7 @@ export class Leader {
       // Report the follower's acknowledgement latency, to which the failure detector adapts its
       // timeout. `silenceMs` is the elapsed time without this node's own pauses.
       const followerProcess = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
-      detector.noteDelay(followerProcess, detector.silenceMs(ackedRecordsSentMs))
+      detector.recordPeerDelay(followerProcess, detector.silenceMs(ackedRecordsSentMs))
     }
     replica.logStartWaiters.notify(0)
     this.proposeIsrChange(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
@@ -175,8 +175,8 @@ export class Leader {
   }
 
   /** Records that a follower's delayed fetch reads the log again, just before it is answered. */
-  recordReread(fetch: FollowerFetch): void {
-    this.state.recordReread(fetch, this.env.clock.monotonicMs())
+  recordDelayedFetchRead(fetch: FollowerFetch): void {
+    this.state.recordDelayedFetchRead(fetch, this.env.clock.monotonicMs())
   }
 
   /** The smallest log start among live replicas, as far as the leader knows. Throws LogError. */
@@ -243,7 +243,7 @@ export class Leader {
     const { env, state } = this
     // If the broker's settings disable fast failure detection of followers, leaders follow only
     // Apache Kafka's ISR rules, which have no handover.
-    if (!env.detector.timing.watchesFollowers) return
+    if (!env.detector.timing.detectsFollowerFailures) return
     const nowMs = env.clock.monotonicMs()
     if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))
     // This controller does not support handovers, so the leader reports its log dir as offline
@@ -256,7 +256,7 @@ export class Leader {
    * this node is still the leader: see `lease.ts`) needs a new fetch from each follower.
    */
   #wakeFollowerFetches(): void {
-    this.followerWatch.start()
+    this.followerMonitor.start()
     this.replica.followerFetchWaiters.notify(Infinity)
   }
 
@@ -309,9 +309,9 @@ export class Leader {
     const { logEnd, ackableOffset: ackedEnd } = replica.log
     this.lease.completeConfirmations()
     if (ackedEnd < logEnd) this.#startLocalWrite()
-    replica.ackableOffsetWaiters.advance(ackedEnd)
+    replica.localWriteWaiters.advance(ackedEnd)
     const oldHighWatermark = replica.highWatermark
-    if (oldHighWatermark < logEnd) this.followerWatch.start()
+    if (oldHighWatermark < logEnd) this.followerMonitor.start()
     if (ackedEnd <= oldHighWatermark) return
     // The time and the lag limit matter only for followers outside the ISR, so skip the clock read
     // if there are none.

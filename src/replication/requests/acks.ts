@@ -112,7 +112,7 @@ export class PendingAcks {
  * offset, which is the end of the leader's completed local writes.
  */
 function waitersOf({ partition, acks }: PendingAck): CommitWaiters {
-  return acks === -1 ? partition.replica.commitWaiters : partition.replica.ackableOffsetWaiters
+  return acks === -1 ? partition.replica.commitWaiters : partition.replica.localWriteWaiters
 }
 
 function errorCodeOfOutcome(

@@ -4,9 +4,9 @@ import { errorCodes } from '../../protocol/index.ts'
 import { FetchSessions } from './fetch-session.ts'
 import type { FetchPlan, FetchSessionRequest } from './fetch-session.ts'
 import { failedFetch } from './partition-read.ts'
-import type { FetchTarget, SessionPartitions } from './session-partitions.ts'
+import type { PartitionFetchParams, SessionPartitions } from './session-partitions.ts'
 
-function target(partition: number, fetchOffset = 0): FetchTarget {
+function target(partition: number, fetchOffset = 0): PartitionFetchParams {
   return {
     topic: 't',
     topicId: ZERO_UUID,
@@ -22,7 +22,7 @@ function target(partition: number, fetchOffset = 0): FetchTarget {
 function request(
   sessionId: number,
   sessionEpoch: number,
-  targets: FetchTarget[],
+  targets: PartitionFetchParams[],
   forgotten: number[] = [],
 ): FetchSessionRequest {
   return {
@@ -175,7 +175,7 @@ describe('FetchSessions', () => {
 
   describe('with a low limit on cached partitions', () => {
     const few = (partitionsMax: number): FetchSessions => new FetchSessions(10, 1000, partitionsMax)
-    const targets = (count: number): FetchTarget[] =>
+    const targets = (count: number): PartitionFetchParams[] =>
       Array.from({ length: count }, (_, i) => target(i))
 
     test('a fetcher with too many partitions gets a full response and no session', () => {

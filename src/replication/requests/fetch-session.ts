@@ -5,7 +5,7 @@
  */
 import { errorCodes } from '../../protocol/index.ts'
 import { SessionPartitions } from './session-partitions.ts'
-import type { FetchTarget, PartitionRef } from './session-partitions.ts'
+import type { PartitionFetchParams, PartitionRef } from './session-partitions.ts'
 
 interface Session {
   readonly id: number
@@ -27,7 +27,7 @@ export interface FetchSessionRequest {
   /** Null for a consumer. */
   readonly followerId: number | null
   /** The requested partitions with their fetch parameters. */
-  readonly targets: readonly FetchTarget[]
+  readonly targets: readonly PartitionFetchParams[]
   readonly forgotten: readonly PartitionRef[]
 }
 

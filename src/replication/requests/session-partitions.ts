@@ -22,7 +22,7 @@ export interface PartitionRef {
 }
 
 /** A partition with its fetch parameters (FetchRequest.PartitionData in Apache Kafka). */
-export interface FetchTarget extends PartitionRef {
+export interface PartitionFetchParams extends PartitionRef {
   readonly currentLeaderEpoch: number
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
@@ -35,7 +35,7 @@ export type Subscribe = (listener: DataListener) => DataSubscription | null
 
 /** One partition of a session. */
 class CachedPartition implements DataListener {
-  target: FetchTarget
+  target: PartitionFetchParams
   /** This field and the next two hold what the last response sent to the fetcher. */
   highWatermark = -1
   logStartOffset = -1
@@ -44,7 +44,7 @@ class CachedPartition implements DataListener {
   subscription: DataSubscription | null = null
   readonly #onReplicaChange: OnReplicaChange
 
-  constructor(target: FetchTarget, onReplicaChange: OnReplicaChange) {
+  constructor(target: PartitionFetchParams, onReplicaChange: OnReplicaChange) {
     this.target = target
     this.#onReplicaChange = onReplicaChange
   }
@@ -97,7 +97,7 @@ export class SessionPartitions {
   }
 
   /** Adds a partition or updates its fetch parameters, and marks it as dirty. */
-  addOrUpdate(target: FetchTarget): void {
+  addOrUpdate(target: PartitionFetchParams): void {
     const key = keyOf(target)
     let cached = this.#byKey.get(key)
     if (cached === undefined) {
@@ -151,7 +151,7 @@ export class SessionPartitions {
   }
 
   /** Records that a delayed fetch reads its partitions again. */
-  recordReread(connection: object, nowMs: number): void {
+  recordDelayedFetchRead(connection: object, nowMs: number): void {
     if (this.fetchTimes.connection === connection) this.fetchTimes.lastReadMs = nowMs
   }
 
@@ -159,9 +159,9 @@ export class SessionPartitions {
    * Returns the dirty partitions and unsubscribes the session from them. A request that then waits
    * for data must subscribe to these partitions itself.
    */
-  takeDirtyPartitions(): FetchTarget[] {
+  takeDirtyPartitions(): PartitionFetchParams[] {
     this.#hasChanged = false
-    const targets: FetchTarget[] = []
+    const targets: PartitionFetchParams[] = []
     for (const cached of this.#dirty) {
       cached.unsubscribe()
       targets.push(cached.target)
@@ -174,7 +174,11 @@ export class SessionPartitions {
    *
    * @param isRedirected true if the response names a preferred read replica
    */
-  mustIncludeInResponse(target: FetchTarget, outcome: FetchOutcome, isRedirected = false): boolean {
+  mustIncludeInResponse(
+    target: PartitionFetchParams,
+    outcome: FetchOutcome,
+    isRedirected = false,
+  ): boolean {
     const cached = this.#byKey.get(keyOf(target))
     if (cached === undefined) return true
     const { records, errorCode, highWatermark, logStart } = outcome
@@ -197,7 +201,7 @@ export class SessionPartitions {
   /**
    * Makes the partition idle. Call it when the fetcher has received all its records and offsets.
    */
-  beginIdle(target: FetchTarget, subscribe: Subscribe): void {
+  beginIdle(target: PartitionFetchParams, subscribe: Subscribe): void {
     const cached = this.#byKey.get(keyOf(target))
     if (cached?.target !== target || cached.subscription !== null) return
     cached.subscription = subscribe(cached)

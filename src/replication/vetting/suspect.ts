@@ -43,7 +43,7 @@ export interface VettingInput {
    * When this node first reached a controller after its start. The other brokers have been able to
    * register since then, so the wait for a fenced peer is measured from this time.
    */
-  readonly controllerFoundMs: number
+  readonly firstControllerContactMs: number
   /** How long to wait for a peer's response before deciding without it. */
   readonly responseTimeoutMs: number
 }
@@ -183,7 +183,7 @@ export class SuspectReplica {
   /** The time until which this replica waits for the peer's probe response. */
   #probeDeadlineMs(
     nodeId: number,
-    { cluster, controllerFoundMs, responseTimeoutMs }: VettingInput,
+    { cluster, firstControllerContactMs, responseTimeoutMs }: VettingInput,
   ): number {
     if (cluster.isActive(nodeId)) {
       const isPeerRecoveringLog = this.#probeResults.get(nodeId)?.result === 'opening'
@@ -194,7 +194,7 @@ export class SuspectReplica {
     // soon.
     const hasRegisteredLater =
       (cluster.broker(nodeId)?.epoch ?? -1) > activeBrokerEpoch(cluster, this.#nodeId)
-    return (hasRegisteredLater ? this.#electedMs : controllerFoundMs) + responseTimeoutMs
+    return (hasRegisteredLater ? this.#electedMs : firstControllerContactMs) + responseTimeoutMs
   }
 
   #peerLogOf(nodeId: number, cluster: ClusterImage): PeerLog | null {

@@ -131,16 +131,16 @@ export class Vetting {
         // Records may be missing although no checkpoint shows it, as after a power failure.
         suspect.mayHaveSilentLoss = true
         // A replica that withdraws because its log is incomplete reports the sentinel directory id
-        // `SHORT` to the controller. Such a replica starts as withdrawn, as does one whose log dir
+        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one whose log dir
         // is lost.
         const wasWithdrawnBeforeRestart =
-          image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
+          image.directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS
         if (
           !wasWithdrawnBeforeRestart &&
           (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
         )
           continue
-        suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedEndBeforeLoss || Infinity
+        suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
         suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
       }
     }
@@ -182,7 +182,7 @@ export class Vetting {
     // `possibleLossEpoch` is the last leader epoch in which this replica was allowed to lead
     // despite possible data loss.
     if (leader !== null || partition.possibleLossEpoch === image.leaderEpoch) return true
-    const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
+    const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.logEndBeforeLoss ?? 0
     const isSuspect =
       log.logEnd < endOffsetBeforeLoss ||
       image.leaderRecovering ||
@@ -382,7 +382,7 @@ export class Vetting {
       allowsUncleanElection,
       mayReuseLeaderEpoch: this.#mayReuseLeaderEpoch(image),
       nowMs,
-      controllerFoundMs: this.#firstControllerContactMs,
+      firstControllerContactMs: this.#firstControllerContactMs,
       responseTimeoutMs: this.#env.settings().get('broker.session.timeout.ms'),
     })
     this.#logDecision(elected, decision)

@@ -112,7 +112,8 @@ test('the indexes find the same ACLs as a loop over all of them', () => {
 test('no image shows an ALLOW without the DENY that came before it', () => {
   const { state, add, as } = setUp()
   add({ resourceName: 'o', ...PREFIXED, ...WRITE })
-  const readable = () => ['orders', 'offers'].filter((it) => as('alice').has('READ', 'TOPIC', it))
+  const readable = () =>
+    ['orders', 'offers'].filter((it) => as('alice').isAuthorizedUnaudited('READ', 'TOPIC', it))
   const images = [state.image]
   const answers = [readable()]
   for (const acl of [DENY, { resourceName: 'o', ...PREFIXED }]) {
@@ -134,18 +135,18 @@ test('no image shows an ALLOW without the DENY that came before it', () => {
 
 test("a topic's first ACL locks out those who relied on allow.everyone", () => {
   const { add, as } = setUp({ allowsWithoutAcl: true })
-  expect(as('bob').may('WRITE', 'TOPIC', 'orders')).toBe(true)
+  expect(as('bob').isAuthorized('WRITE', 'TOPIC', 'orders')).toBe(true)
   add({})
-  expect(as('bob').may('WRITE', 'TOPIC', 'orders')).toBe(false)
-  expect(as('bob').may('WRITE', 'TOPIC', 'other')).toBe(true)
+  expect(as('bob').isAuthorized('WRITE', 'TOPIC', 'orders')).toBe(false)
+  expect(as('bob').isAuthorized('WRITE', 'TOPIC', 'other')).toBe(true)
 })
 
 test('until the ACLs are loaded only super users are allowed, and only early listeners serve', async () => {
   const { authorizer, as } = setUp({ allowsWithoutAcl: true, isLoaded: false })
   const answers = () => ['root', 'bob'].map((user) => as(user).check('ALTER', 'CLUSTER'))
   expect([...answers(), as('bob').mayWriteSomeTopic()]).toEqual([0, -1, false])
-  expect(authorizer.pendingFor('EARLY')).toBeNull()
-  const pending = authorizer.pendingFor('LATE')
+  expect(authorizer.pendingAclLoadFor('EARLY')).toBeNull()
+  const pending = authorizer.pendingAclLoadFor('LATE')
   authorizer.finishLoading()
   await expect(pending).resolves.toBeUndefined()
   expect(answers()).toEqual([0, 0])
@@ -165,7 +166,9 @@ test('a range allows and denies the addresses in it', () => {
   add({ ...WRITE, ...DENY, host: '10.1.0.0/16' }, { ...WRITE, ...DENY, host: '2001:db8:1::/48' })
   const hosts = ['10.0.0.1', '10.1.0.1', '11.0.0.1', '2001:db8::1', '2001:db8:1::1', '::1', '']
   const allowed = ['10.0.0.1', '2001:db8::1']
-  expect(hosts.filter((host) => as('alice', host).has('WRITE', 'TOPIC', 'orders'))).toEqual(allowed)
+  expect(
+    hosts.filter((host) => as('alice', host).isAuthorizedUnaudited('WRITE', 'TOPIC', 'orders')),
+  ).toEqual(allowed)
   expect(hosts.filter((host) => as('alice', host).mayWriteSomeTopic())).toEqual(allowed)
   expect(whyAclNeverMatches({ ...ALICE_READS, host: '10.0.0.0/8' })).toBeNull()
 })
@@ -173,8 +176,8 @@ test('a range allows and denies the addresses in it', () => {
 test('an IPv6 address matches in any spelling', () => {
   const { add, as } = setUp()
   add({ host: '2001:DB8:0:0:0:0:0:1' })
-  expect(as('alice', '2001:db8::1').has('READ', 'TOPIC', 'orders')).toBe(true)
-  expect(as('alice', '2001:db8::2').has('READ', 'TOPIC', 'orders')).toBe(false)
+  expect(as('alice', '2001:db8::1').isAuthorizedUnaudited('READ', 'TOPIC', 'orders')).toBe(true)
+  expect(as('alice', '2001:db8::2').isAuthorizedUnaudited('READ', 'TOPIC', 'orders')).toBe(false)
   expect(['::', 'fe80::%eth0'].map(canonicalAddress)).toEqual([
     '0:0:0:0:0:0:0:0',
     'fe80:0:0:0:0:0:0:0',
@@ -188,7 +191,7 @@ test("the audit log limits each user's denials per minute, and the metric counts
   add(DENY)
   for (let i = 0; i < 150; i++) as('bob').check('READ', 'GROUP', 'a\nb')
   as('alice').check('READ', 'TOPIC', 'orders')
-  as('alice').has('READ', 'TOPIC', 'orders')
+  as('alice').isAuthorizedUnaudited('READ', 'TOPIC', 'orders')
   as('root').check('READ', 'TOPIC', 'orders')
   state.nowMs = 60_000
   as('bob').check('READ', 'GROUP', 'a\nb')

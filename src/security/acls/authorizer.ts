@@ -21,14 +21,14 @@ export type Right =
   | [operation: Operation, type: 'CLUSTER']
   | [operation: Operation, type: keyof typeof REFUSALS, name: string]
 
-/** One caller's rights. Each question uses the ACLs of the moment in which it is asked. */
+/** One caller's rights. Each check uses the current ACLs. */
 export interface Access {
   /** Returns 0 if the caller has the right, otherwise the error code. Audited. */
   check(...right: Right): number
   /** Like {@link check}, as a boolean. */
-  may(...right: Right): boolean
+  isAuthorized(...right: Right): boolean
   /** Not audited: for filtering lists, and for the first of two alternative rights. */
-  has(...right: Right): boolean
+  isAuthorizedUnaudited(...right: Right): boolean
   mayWriteSomeTopic(): boolean
 }
 
@@ -54,7 +54,7 @@ export class Authorizer {
   }
 
   /** What a request on this listener must wait for, or null if it may be decided now. */
-  pendingFor(listenerName: string): Promise<void> | null {
+  pendingAclLoadFor(listenerName: string): Promise<void> | null {
     const mayStart = this.#isLoaded || this.#settings.earlyListeners.includes(listenerName)
     return mayStart ? null : this.#loading.promise
   }
@@ -76,8 +76,8 @@ export class Authorizer {
     }
     return {
       check,
-      may: (...right) => check(...right) === errorCodes.NONE,
-      has: (...right) => decide(...right).isAllowed,
+      isAuthorized: (...right) => check(...right) === errorCodes.NONE,
+      isAuthorizedUnaudited: (...right) => decide(...right).isAllowed,
       mayWriteSomeTopic: () => canDecide() && mayWriteSomeTopic(this.#policy(), caller),
     }
   }
@@ -130,7 +130,7 @@ export class Audit {
     const { principal, clientHost: host } = caller
     const result = isAllowed ? 'allowed' : 'denied'
     this.#totals[result] += 1
-    const logsGrants = this.#telemetry.levels?.writes('debug', 'authorizer') ?? true
+    const logsGrants = this.#telemetry.levels?.isEnabled('debug', 'authorizer') ?? true
     if (!(isAllowed ? logsGrants : this.#mayLogDenial(principal))) return
     const resource = name.slice(0, NAME_LENGTH_MAX)
     const why = typeof reason === 'string' ? reason : `the ACL ${quoted(formatAcl(reason))} applies`

@@ -51,7 +51,7 @@ function read(
       `Cannot set ${key} to ${mechanism} on a controller: SCRAM users are in the metadata log, which controllers cannot commit before they have logged in to each other. Use PLAIN, or client certificates (mTLS)`,
     )
   }
-  if (own?.offers.every((offer) => offer.mechanism !== mechanism) === true) {
+  if (own?.enabledMechanisms.every((offer) => offer.mechanism !== mechanism) === true) {
     throw new SecurityConfigError(
       `Cannot set ${key} to ${mechanism}: it is not in sasl.enabled.mechanisms`,
     )

@@ -72,8 +72,8 @@ export class NodeSasl {
 
   /** Names a listener on which nobody can log in with a token yet; null if there is none. */
   whyNotReady(): string | null {
-    for (const [name, { offers }] of this.#listeners) {
-      if (offers.some(({ signingKeys }) => signingKeys?.isLoaded === false))
+    for (const [name, { enabledMechanisms }] of this.#listeners) {
+      if (enabledMechanisms.some(({ signingKeys }) => signingKeys?.isLoaded === false))
         return `listener ${name} has got no keys from sasl.oauthbearer.jwks.endpoint.url yet`
     }
     return null
@@ -121,7 +121,7 @@ export class NodeSasl {
       report: (this.#report ??= new LoginReport(this.#io, [...this.#listeners.keys()])),
       settings: () => present(this.#listeners.get(name), 'A listener lost its SASL settings'),
       // Controllers must log in to each other before there is any metadata.
-      knowsUsers: (mechanism) =>
+      hasLoadedCredentials: (mechanism) =>
         this.#scramUsers !== null ||
         (this.#isOfController(name) && scramMechanism(mechanism) === undefined),
     }
@@ -171,8 +171,10 @@ export class NodeSasl {
    */
   #keepFresh(): void {
     this.#timer?.cancel()
-    const offers = [...this.#listeners.values()].flatMap((listener) => listener.offers)
-    const keys = offers.flatMap(({ signingKeys }) => signingKeys ?? [])
+    const enabledMechanisms = [...this.#listeners.values()].flatMap(
+      (listener) => listener.enabledMechanisms,
+    )
+    const keys = enabledMechanisms.flatMap(({ signingKeys }) => signingKeys ?? [])
     const peers = this.#config.standsAlone ? [] : [...this.#clients.values()]
     const logins = peers.flatMap((login) => (login?.keepFresh === undefined ? [] : login))
     if (this.#isClosed || keys.length + logins.length === 0) return
@@ -183,8 +185,8 @@ export class NodeSasl {
   }
 
   #warnOfTokenSettings(): void {
-    for (const [name, { offers }] of this.#listeners) {
-      if (offers.every(({ mechanism }) => mechanism !== 'OAUTHBEARER')) continue
+    for (const [name, { enabledMechanisms }] of this.#listeners) {
+      if (enabledMechanisms.every(({ mechanism }) => mechanism !== 'OAUTHBEARER')) continue
       for (const warning of tokenWarnings(this.#settings.lookup(name, 'OAUTHBEARER'))) {
         const fields = { listener: name }
         this.#io.telemetry.log('warn', 'sasl.token_settings', `Listener ${name} ${warning}`, fields)
@@ -193,8 +195,8 @@ export class NodeSasl {
   }
 
   #offers(): EnabledMechanism[] {
-    return [...this.#listeners].flatMap(([name, { offers }]) =>
-      this.#scramUsers !== null || this.#isOfController(name) ? offers : [],
+    return [...this.#listeners].flatMap(([name, { enabledMechanisms }]) =>
+      this.#scramUsers !== null || this.#isOfController(name) ? enabledMechanisms : [],
     )
   }
 

@@ -29,7 +29,7 @@ export interface EnabledMechanism {
 }
 
 export interface SaslSettings {
-  readonly offers: readonly EnabledMechanism[]
+  readonly enabledMechanisms: readonly EnabledMechanism[]
   /** `sasl.server.max.receive.size` */
   readonly frameBytesMax: number
   /** `connection.failed.authentication.delay.ms` */
@@ -89,7 +89,7 @@ export function readSaslSettings(
       return { ...common, plainUsers, firstStep: plainServer(plainUsers) }
     }
     refuseCustomClass(lookup, 'sasl.oauthbearer.jwt.validator.class')
-    const previousOffer = previous?.offers.find((offer) => offer.mechanism === mechanism)
+    const previousOffer = previous?.enabledMechanisms.find((offer) => offer.mechanism === mechanism)
     const signingKeys = readKeys(lookup, io, previousOffer?.signingKeys)
     const checkToken = readTokenCheck(lookup, io, signingKeys)
     return { ...common, checkToken, signingKeys, firstStep: bearerServer(checkToken) }
@@ -98,7 +98,7 @@ export function readSaslSettings(
   const names = new Set(settings.getForListener(listenerName, key))
   if (names.size === 0) throw new SecurityConfigError(`Cannot use ${key}: it is empty`)
   return {
-    offers: [...names].map((name) => readOffer(readMechanism(key, name))),
+    enabledMechanisms: [...names].map((name) => readOffer(readMechanism(key, name))),
     frameBytesMax: settings.getForListener(listenerName, 'sasl.server.max.receive.size'),
     failureDelayMs: settings.get('connection.failed.authentication.delay.ms'),
   }

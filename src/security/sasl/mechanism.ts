@@ -6,7 +6,7 @@ export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEAR
 export type Mechanism = (typeof MECHANISMS)[number]
 
 /** What a valid credential proves. `expiresAtMs` is the end of the credential's own life. */
-export type Login = Pick<Session, 'principal' | 'proof' | 'expiresAtMs'>
+export type Login = Pick<Session, 'principal' | 'authMethod' | 'expiresAtMs'>
 
 /** The server's side of one round: takes the client's message and decides what happens next. */
 export type ServerStep = (message: Buffer) => Verdict | Promise<Verdict>
@@ -28,8 +28,8 @@ export function refused(reason: string): Verdict {
   return { kind: 'refused', reason }
 }
 
-export function loginOf(user: string, proof: Mechanism, expiresAtMs = Infinity): Login {
-  return { principal: `User:${user}`, proof, expiresAtMs }
+export function loginOf(user: string, authMethod: Mechanism, expiresAtMs = Infinity): Login {
+  return { principal: `User:${user}`, authMethod, expiresAtMs }
 }
 
 /** Compares in a time that does not depend on where the values differ. */

@@ -87,7 +87,7 @@ test('a clear-text password is cached only while it is right', async () => {
   const changed = await usersOf('SCRAM-SHA-512=[name=user,password=pen]')
   expect(await passwords.check(changed, 'user', 'pencil', '::1')).toBeNull()
   expect(await passwords.check(changed, 'user', 'pen', '::1')).toMatchObject({
-    proof: 'SCRAM-SHA-512',
+    authMethod: 'SCRAM-SHA-512',
   })
 })
 

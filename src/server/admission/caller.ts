@@ -37,7 +37,7 @@ export function classifyCaller(
   if (!claimsToBeNode) return 'client'
   // 'quotas' is only a label for the audit log.
   const access = services.authorizer?.accessOf(session, 'quotas')
-  if (access?.has('CLUSTER_ACTION', 'CLUSTER') === false) return 'client'
+  if (access?.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER') === false) return 'client'
   if (replica === null) return 'node'
   const registration = services.image().cluster.broker(replica.nodeId)
   return registration?.epoch === replica.brokerEpoch ? 'follower' : 'node'

@@ -1,5 +1,5 @@
 /** Decides, frame by frame, when a connection gets the memory for its next request. */
-import { isAppend } from '../quotas/throttle.ts'
+import { isProduceOrRestore } from '../quotas/throttle.ts'
 import type { Reservation, MemoryBudget, MemoryPool, PoolName } from './memory-budget.ts'
 
 /**
@@ -62,7 +62,7 @@ export class RequestMemory {
    */
   tryAdmit(next: NextRequest): boolean {
     const { apiKey, sizeBytes, isFromNode, isOnlyInFlight } = next
-    const isProduce = isAppend(apiKey)
+    const isProduce = isProduceOrRestore(apiKey)
     if (!isFromNode && !isProduce && !this.#hasResponseMemory()) return false
     if (this.#reservation !== null) return !this.#reservation.isWaiting
     const costBytes =
@@ -100,7 +100,7 @@ export class RequestMemory {
 
   #poolOf({ apiKey, sizeBytes, isFromNode }: NextRequest): MemoryPool {
     if (isFromNode) return this.#budget.pool('nodes')
-    return this.#budget.pool(isAppend(apiKey) ? 'produce' : 'requests', sizeBytes)
+    return this.#budget.pool(isProduceOrRestore(apiKey) ? 'produce' : 'requests', sizeBytes)
   }
 
   /**

@@ -14,15 +14,15 @@ test('cached records count in the budget, and give way to a response that waits'
 
 test('a list keeps its reservation while it is built, also for a client that has left, but no place in line', async () => {
   const budget = new MemoryBudget(1_600)
-  const open = () => new ResponseMemory({ budget, buffers: new BufferPool(0), isNode: false })
+  const open = () => new ResponseMemory({ budget, buffers: new BufferPool(0), isInterNode: false })
   const [building, waiting] = [open(), open()]
-  expect(building.reserveForListResponse(800)).toBeNull()
-  const wait = waiting.reserveForListResponse(800)
+  expect(building.reserveForLargeResponse(800)).toBeNull()
+  const wait = waiting.reserveForLargeResponse(800)
   expect(waiting.awaitedPool).toBe('lists')
   building.close()
   waiting.close()
   await wait
   expect([budget.usedBytes, budget.pool('lists').hasWaiters]).toEqual([800, false])
-  building.endBuilding()
+  building.endResponseBuild()
   expect(budget.usedBytes).toBe(0)
 })

@@ -32,7 +32,7 @@ export interface ResponseOwner {
    * listener. Responses to such peers are neither accounted nor limited, because replication frees
    * memory, and votes and heartbeats keep the cluster available.
    */
-  readonly isNode: boolean
+  readonly isInterNode: boolean
 }
 
 /**
@@ -59,7 +59,7 @@ export class ResponseMemory {
    */
   #listReservation: Reservation | null = null
   /**
-   * True from {@link reserveForListResponse} until {@link endBuilding}. A handler keeps running
+   * True from {@link reserveForLargeResponse} until {@link endResponseBuild}. A handler keeps running
    * after its client disconnects, so a granted list reservation must outlive the connection.
    */
   #isBuilding = false
@@ -71,14 +71,14 @@ export class ResponseMemory {
     this.#owner = owner
   }
 
-  /** The pool for which {@link reserveFirstBatch} or {@link reserveForListResponse} waits. */
+  /** The pool for which {@link reserveFirstBatch} or {@link reserveForLargeResponse} waits. */
   get awaitedPool(): PoolName | null {
     const reservation = this.#listReservation ?? this.#recordsReservation
     return reservation?.isWaiting === true ? reservation.pool.name : null
   }
 
-  get isForNode(): boolean {
-    return this.#owner.isNode
+  get isInterNode(): boolean {
+    return this.#owner.isInterNode
   }
 
   /** True once the connection has closed, so that nobody will read the response. */
@@ -97,9 +97,9 @@ export class ResponseMemory {
   /**
    * Reserves the memory for building a response with many array elements. Returns null if the
    * memory is granted immediately, and otherwise a promise that resolves when it is granted or the
-   * connection closes. Always call {@link endBuilding} afterwards.
+   * connection closes. Always call {@link endResponseBuild} afterwards.
    */
-  reserveForListResponse(sizeBytes: number): Promise<void> | null {
+  reserveForLargeResponse(sizeBytes: number): Promise<void> | null {
     if (this.#isConnectionClosed) return null
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#resolveWait = resolve
@@ -109,7 +109,7 @@ export class ResponseMemory {
   }
 
   /** Call when the response has been encoded, or its handler has failed. */
-  endBuilding(): void {
+  endResponseBuild(): void {
     this.#isBuilding = false
     if (this.#isConnectionClosed) this.#release()
   }
@@ -119,7 +119,7 @@ export class ResponseMemory {
    * which can be more or less than `wantedBytes`. {@link holdRecords} releases the unused part.
    */
   reserveForRead(wantedBytes: number): number {
-    if (this.#owner.isNode) return Infinity
+    if (this.#owner.isInterNode) return Infinity
     const neededBytes = this.#heldRecordBytes + wantedBytes - UNRESERVED_RESPONSE_BYTES
     if (neededBytes > (this.#recordsReservation?.sizeBytes ?? 0) && !this.#isConnectionClosed) {
       const reservation = (this.#recordsReservation ??= this.#owner.budget
@@ -185,7 +185,7 @@ export class ResponseMemory {
     const neededBytes = sizeBytes - this.#heldRecordBytes - UNRESERVED_RESPONSE_BYTES
     if (this.#listReservation !== null)
       return this.#listReservation.resize(Math.max(0, neededBytes))
-    if (neededBytes <= 0 || this.#owner.isNode || this.#isConnectionClosed) return
+    if (neededBytes <= 0 || this.#owner.isInterNode || this.#isConnectionClosed) return
     this.#encodedReservation = this.#owner.budget.pool('responses').emptyReservation()
     this.#encodedReservation.resize(neededBytes)
   }

@@ -14,7 +14,7 @@ import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, SaslConnection } from '../sasl/authenticator.ts'
-import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
+import { isProduceOrRestore, isFetch, Throttle } from '../quotas/throttle.ts'
 import type { CallerKind, SaturableResource, TrafficClass } from '../admission/admission.ts'
 import { ResponseMemory, UNRESERVED_RESPONSE_BYTES } from '../admission/response-memory.ts'
 import type { ResponseOwner } from '../admission/response-memory.ts'
@@ -156,7 +156,7 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** True if the peer is a follower, or is connected to a controller listener. */
-  get isNode(): boolean {
+  get isInterNode(): boolean {
     return this.#options.isControllerListener || this.#isFollower
   }
 
@@ -225,7 +225,7 @@ export class ClientConnection implements ResponseOwner {
 
   /** True while a request that appends records is unanswered. */
   get isAppending(): boolean {
-    return this.#inFlight.some(({ apiKey }) => isAppend(apiKey))
+    return this.#inFlight.some(({ apiKey }) => isProduceOrRestore(apiKey))
   }
 
   /** True while any request is unanswered. */
@@ -292,9 +292,14 @@ export class ClientConnection implements ResponseOwner {
     const last = this.#inFlight.at(-1)
     const apiKey = apiKeyOf(frame)
     if (last !== undefined && !this.#mayPipeline(last, apiKey)) return false
-    if (this.#areAppendsPaused && isAppend(apiKey)) return false
+    if (this.#areAppendsPaused && isProduceOrRestore(apiKey)) return false
     if (this.throttle.mustDelay(this.session, apiKey)) return false
-    const next = { apiKey, sizeBytes, isFromNode: this.isNode, isOnlyInFlight: last === undefined }
+    const next = {
+      apiKey,
+      sizeBytes,
+      isFromNode: this.isInterNode,
+      isOnlyInFlight: last === undefined,
+    }
     if (!this.#memory.tryAdmit(next)) return false
     if (this.scheduler.hasTimeLeft()) return true
     this.#scheduleProcessing()
@@ -309,7 +314,8 @@ export class ClientConnection implements ResponseOwner {
     // enforce request order themselves (`in-flight-request.ts`). That must not happen during
     // authentication, when the first bytes of a raw SASL token may equal the API key of an append.
     return (
-      last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isAuthenticating)
+      last.isAppliedInOrder ||
+      (isProduceOrRestore(last.apiKey) && isProduceOrRestore(apiKey) && !this.isAuthenticating)
     )
   }
 

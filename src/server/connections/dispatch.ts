@@ -27,7 +27,7 @@ import {
 import { requestKeyOf, withCorrelationId } from '../admission/shared-responses.ts'
 import type { BuiltResponse } from '../admission/shared-responses.ts'
 import { QuotaMeter } from '../quotas/meter.ts'
-import { isAppend } from '../quotas/throttle.ts'
+import { isProduceOrRestore } from '../quotas/throttle.ts'
 import type { NodeServices } from '../services.ts'
 
 /**
@@ -171,7 +171,7 @@ class RequestExecution<Services extends NodeServices> {
     this.#decoded = decoded
     this.#caller = classifyCaller(services, this.#request.api.key, decoded, context)
     context.identifyCaller(this.#caller)
-    if (isAppend(this.#request.api.key)) return 0
+    if (isProduceOrRestore(this.#request.api.key)) return 0
     if (longPollMaxWaitMs !== undefined && longPollMaxWaitMs(decoded) >= LONG_POLL_MS)
       context.memory.isLongPoll = true
     const elementCount =
@@ -180,7 +180,7 @@ class RequestExecution<Services extends NodeServices> {
     this.#isLarge ||= elementCount >= LARGE_ELEMENTS_MIN
     // Requests from other nodes never wait for this memory. Such a request may be forwarded for a
     // client that holds a reservation on the sending node, so waiting could deadlock.
-    if (this.#caller !== 'client' || context.memory.isForNode) return 0
+    if (this.#caller !== 'client' || context.memory.isInterNode) return 0
     return elementCount * RESPONSE_ELEMENT_BYTES
   }
 
@@ -197,14 +197,14 @@ class RequestExecution<Services extends NodeServices> {
     const respond = () =>
       memory.isConnectionClosed ? null : this.#buildOrReuseResponse(sequence, sizeBytes, reader)
     try {
-      const pendingReservation = memory.reserveForListResponse(sizeBytes)
+      const pendingReservation = memory.reserveForLargeResponse(sizeBytes)
       if (pendingReservation === null && !this.#isLarge) return await respond()
       await pendingReservation
       this.#moveToHeavyClass()
       return await this.#yielder.runInLaterTurn(respond)
     } finally {
       sharedResponses.endRequest()
-      memory.endBuilding()
+      memory.endResponseBuild()
     }
   }
 
@@ -219,7 +219,7 @@ class RequestExecution<Services extends NodeServices> {
     const build = (): Promise<BuiltResponse> => this.#build(reader)
     // Responses are not shared under quotas, because each request is charged for its own work and
     // gets its own throttle time.
-    if (this.#handler.sharesResponses !== true || this.#quotaMeter !== null)
+    if (this.#handler.coalescesIdenticalRequests !== true || this.#quotaMeter !== null)
       return (await build()).frame
     const { session } = this.#context
     const requestKey = requestKeyOf(
@@ -332,7 +332,7 @@ function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): Re
     unsupportedLog,
     refusedWrites: origin.refusedWrites,
     order,
-    routes: origin.routes,
+    httpHandler: origin.httpHandler,
     apiVersion: version,
     clientId,
   }

@@ -25,10 +25,15 @@ const CALL = frameOf(HttpCallRequest, { method: 'GET', path: '/api/node' })
 
 /** Sends the frames on one connection. The dispatcher answers with the principal that it sees. */
 async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret?: string } = {}) {
-  const start = (_: Buffer, { session, routes }: RequestOrigin) => ({
-    response: [Buffer.from(routes ? `${session.principal} with routes` : session.principal)],
+  const start = (_: Buffer, { session, httpHandler: httpHandler }: RequestOrigin) => ({
+    response: [Buffer.from(httpHandler ? `${session.principal} with routes` : session.principal)],
   })
-  const options = { ...port, authorizer: null, interBrokerName: 'IN', routes: () => new Response() }
+  const options = {
+    ...port,
+    authorizer: null,
+    interBrokerName: 'IN',
+    httpHandler: () => new Response(),
+  }
   const dispatch = withImpersonation({ start }, options)
   const origin = { session: anonymousSession(listenerName, '::1') } as RequestOrigin
   let last = ''

@@ -8,7 +8,7 @@
  * 3. It sends ordinary Kafka requests, and HttpCall, a private API that tunnels HTTP requests to
  *    the broker's routes.
  */
-import type { VisitorHandler } from '../../http/index.ts'
+import type { AuthenticatedHttpHandler } from '../../http/index.ts'
 import { ApiVersionsApi, decodeRequest, encodeResponse, errorCodes } from '../../protocol/index.ts'
 import type { Api } from '../../protocol/index.ts'
 import {
@@ -30,7 +30,7 @@ export interface ImpersonationOptions {
   readonly authorizer: Authorizer | null
   readonly interBrokerName: string
   /** The handler of the HTTP routes that HttpCall serves. A "visitor" is the requesting user. */
-  readonly routes?: VisitorHandler
+  readonly httpHandler?: AuthenticatedHttpHandler
   /**
    * Set for a private port that only this node's web console or backup archiver uses. Such a port
    * serves only ApiVersions until it receives an ActAsUser with this secret.
@@ -43,7 +43,7 @@ export interface ImpersonationOptions {
  * not allowed to send.
  */
 export function withImpersonation(next: Dispatch, options: ImpersonationOptions): Dispatch {
-  const { authorizer, routes, secret } = options
+  const { authorizer, httpHandler, secret } = options
   // With neither an authorizer nor a secret, any client can pose as a node, and could use up
   // another user's quota. The connection then keeps its original session.
   const canTrustCaller = authorizer !== null || secret !== undefined
@@ -54,12 +54,12 @@ export function withImpersonation(next: Dispatch, options: ImpersonationOptions)
   return {
     start(frame, origin) {
       if (user !== null) {
-        // `proof` says how the principal was authenticated. Here a node vouches for it, as for a
+        // `authMethod` says how the principal was authenticated. Here a node vouches for it, as for a
         // request that is forwarded in an Envelope (KIP-590).
         const session: Session = canTrustCaller
-          ? { ...origin.session, ...user, proof: 'envelope' }
+          ? { ...origin.session, ...user, authMethod: 'envelope' }
           : origin.session
-        return next.start(frame, { ...origin, session, routes })
+        return next.start(frame, { ...origin, session, httpHandler })
       }
       const actAsUser = decodeActAsUser(frame)
       if (actAsUser === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
@@ -96,12 +96,12 @@ function mayImpersonate(
 function decodeActAsUser(frame: Buffer): { user: ActAsUser; successResponse: Buffer[] } | null {
   const legacyEncoding = actAsUserInSasl
   // The carrier is the Kafka API that tunnels the request, here SaslAuthenticate.
-  const isLegacy = isRequest(frame, legacyEncoding.carrier)
+  const isLegacy = isRequest(frame, legacyEncoding.carrierApi)
   const request = isLegacy || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
   if (request?.ok !== true) return null
   const { api, body, version, header } = request
   const user = isLegacy
-    ? legacyEncoding.unpackRequest(legacyEncoding.carrier.request.decode(body, version))
+    ? legacyEncoding.unpackRequest(legacyEncoding.carrierApi.request.decode(body, version))
     : ActAsUserRequest.decode(body, version)
   if (user === null) return null
   const success = { errorCode: errorCodes.NONE }

@@ -290,11 +290,11 @@ export class Listener {
   #serve(connection: Connection, principal: string | null, acceptedMs?: number): void {
     const { sasl } = this.#options.security
     const { limits, io, admission, buffers } = this.#options
-    // A session's `proof` is its authentication method.
     const anonymous = anonymousSession(this.name, connection.remoteHost)
     const client = new ClientConnection({
       connection,
-      session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
+      session:
+        principal === null ? anonymous : { ...anonymous, principal, authMethod: 'certificate' },
       authenticate:
         sasl &&
         ((saslConnection) =>
@@ -348,7 +348,7 @@ export class Listener {
     this.#clients.delete(client)
     this.#overflow.delete(client)
     // For rate limiting, a TLS handshake without a successful SASL authentication counts as failed.
-    if (this.#options.security.protocol === 'SASL_SSL' && client.session.proof === 'none') {
+    if (this.#options.security.protocol === 'SASL_SSL' && client.session.authMethod === 'none') {
       this.handshakes?.rateLimiter.charge(client.remoteHost)
     }
     this.#decrementHostCount(client.remoteHost)

@@ -74,7 +74,7 @@ export class RequestStream {
    */
   setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
-    this.reader.spareBytesMax =
+    this.reader.preallocatedBytesMax =
       sizeBytesMax === null ? Infinity : UNAUTHENTICATED_PREALLOCATED_BYTES_MAX
   }
 

@@ -6,7 +6,7 @@
 import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { apis } from '../../protocol/index.ts'
-import { ownApis } from '../../protocol/own/index.ts'
+import { highwaterApis } from '../../protocol/own/index.ts'
 import type { Session } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 
@@ -48,7 +48,7 @@ export class UnsupportedRequestLog {
   ): void {
     const clientId = truncatedClientId(header)
     const { apiKey } = header
-    const api = (apis.get(apiKey) ?? ownApis.get(apiKey))?.name ?? String(apiKey)
+    const api = (apis.get(apiKey) ?? highwaterApis.get(apiKey))?.name ?? String(apiKey)
     const message = `Refused the client ${JSON.stringify(clientId)} at ${host}: ${reason}`
     const fields = { clientId, host, listener, api, version: header.apiVersion }
     this.#limiter.log('warn', 'request.unsupported', message, fields, `${host} ${clientId}`)

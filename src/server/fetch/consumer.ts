@@ -6,7 +6,7 @@ import { findPartition, hideIfRestoring } from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { emptyFetch, failedFetch, storageError } from '../../replication/index.ts'
-import type { FetchOutcome, FetchTarget, Partition } from '../../replication/index.ts'
+import type { FetchOutcome, PartitionFetchParams, Partition } from '../../replication/index.ts'
 import { READ_COMMITTED, topicRefOf } from './request.ts'
 import { prepareReadSpec } from './state.ts'
 import type { FetchState, PartitionRead, FetchStrategy } from './state.ts'
@@ -40,8 +40,10 @@ export const consumerStrategy: FetchStrategy = {
     // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
     // (KIP-207). If so, the fetch waits for the high watermark to catch up (its "recovery"), and
     // then reads the partition again.
-    read.recovery = fetch.hasWaited ? null : partitionOrError.awaitRecovery(fetch.broker.io.clock)
-    if (read.recovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
+    read.highWatermarkRecovery = fetch.hasWaited
+      ? null
+      : partitionOrError.awaitHighWatermarkRecovery(fetch.broker.io.clock)
+    if (read.highWatermarkRecovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
     try {
       read.begin(
         partitionOrError,
@@ -97,7 +99,7 @@ function isUpToDate(
 /** The local follower replica, if the request's version supports fetching from followers. */
 function findFollowerReplica(
   { broker, context }: FetchState,
-  target: FetchTarget,
+  target: PartitionFetchParams,
 ): PartitionOrError {
   if (context.apiVersion < FETCH_FROM_FOLLOWER_SINCE) return NOT_LEADER_OR_FOLLOWER
   const { topicId, topic, partition } = target
@@ -106,11 +108,15 @@ function findFollowerReplica(
   )
 }
 
-function preferredReplica(fetch: FetchState, partition: Partition, target: FetchTarget): number {
+function preferredReplica(
+  fetch: FetchState,
+  partition: Partition,
+  target: PartitionFetchParams,
+): number {
   const { broker, request } = fetch
   // Do not redirect while a new leader's high watermark may still be too low: followers copy it,
   // and would report it as the end of the partition.
-  if (request.rackId === '' || partition.isRecovering) return -1
+  if (request.rackId === '' || partition.isHighWatermarkRecovering) return -1
   if (!RACK_AWARE_SELECTOR.test(broker.brokerSettings().get('replica.selector.class') ?? ''))
     return -1
   const { cluster } = broker.image()
@@ -126,7 +132,7 @@ function preferredReplica(fetch: FetchState, partition: Partition, target: Fetch
  */
 function validateEmptyFetch(
   fetch: FetchState,
-  target: FetchTarget,
+  target: PartitionFetchParams,
   partition: Partition,
   outcome: FetchOutcome,
 ): MaybeAsyncOutcome {
@@ -167,7 +173,7 @@ function validateEmptyFetch(
  */
 function isAtEnd(
   { request }: FetchState,
-  { fetchOffset }: FetchTarget,
+  { fetchOffset }: PartitionFetchParams,
   outcome: FetchOutcome,
 ): boolean {
   const end =

@@ -75,10 +75,12 @@ function storeOutcome(
 function respondOrWait(fetch: FetchState): FetchResult {
   const { broker, request, context, reads, strategy, readBytes } = fetch
   // If this broker has just become the leader of a partition, its high watermark may not have
-  // reached the start of the new epoch yet (KIP-207). `recovery` is the wait for that.
-  if (reads.some(({ recovery }) => recovery !== null)) {
+  // reached the start of the new epoch yet (KIP-207). `highWatermarkRecovery` is the wait for that.
+  if (reads.some(({ highWatermarkRecovery }) => highWatermarkRecovery !== null)) {
     // Wait for all such partitions concurrently, so that their fsyncs overlap.
-    const highWatermarkWaits = reads.flatMap(({ recovery }) => recovery ?? [])
+    const highWatermarkWaits = reads.flatMap(
+      ({ highWatermarkRecovery }) => highWatermarkRecovery ?? [],
+    )
     dropRecords(fetch)
     return Promise.all(highWatermarkWaits).then(() => readAgain(fetch))
   }
@@ -161,7 +163,7 @@ function readAgain(fetch: FetchState): FetchResult {
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
   fetch.yielder = new Yielder(context.scheduler)
-  session?.recordReread(context.session, broker.io.clock.monotonicMs())
+  session?.recordDelayedFetchRead(context.session, broker.io.clock.monotonicMs())
   if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
   else fetch.reads = session.takeDirtyPartitions().map((target) => new PartitionRead(target))
   return readPartitionsFrom(fetch, 0)

@@ -1,4 +1,4 @@
-import { untilTickMs } from '../../base/index.ts'
+import { msUntilNextMultiple } from '../../base/index.ts'
 import { findLeaderEvenIfRestoring } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { failedFetch, markFollowerIdle } from '../../replication/index.ts'
@@ -65,6 +65,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     },
     // The delayed fetch expires at a multiple of `maxWaitMs`, so that the timers of an idle broker
     // share one wake-up.
-    waitMs: ({ broker, request }) => untilTickMs(broker.io.clock.monotonicMs(), request.maxWaitMs),
+    waitMs: ({ broker, request }) =>
+      msUntilNextMultiple(broker.io.clock.monotonicMs(), request.maxWaitMs),
   }
 }

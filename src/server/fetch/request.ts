@@ -1,7 +1,7 @@
 /** Version-independent accessors for the fields of a Fetch request. */
 import type { TopicRef } from '../../leading/index.ts'
 import type { FetchRequest } from '../../protocol/index.ts'
-import type { FetchTarget } from '../../replication/index.ts'
+import type { PartitionFetchParams } from '../../replication/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 
 export type Request = Decoded<typeof FetchRequest>
@@ -29,8 +29,8 @@ export function fetchingReplica(request: Request, apiVersion: number): FetchingR
 }
 
 /** The partitions that the request names. */
-export function fetchTargetsOf(request: Request): FetchTarget[] {
-  const targets: FetchTarget[] = []
+export function fetchTargetsOf(request: Request): PartitionFetchParams[] {
+  const targets: PartitionFetchParams[] = []
   for (const { topic, topicId, partitions } of request.topics) {
     for (const requested of partitions) {
       // Copy field by field: a spread costs a microsecond, and there may be tens of thousands.
@@ -50,6 +50,6 @@ export function fetchTargetsOf(request: Request): FetchTarget[] {
 }
 
 /** Identifies the target's topic by id or by name, depending on the API version. */
-export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number): TopicRef {
+export function topicRefOf({ topic, topicId }: PartitionFetchParams, apiVersion: number): TopicRef {
   return apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name: topic }
 }

@@ -3,7 +3,7 @@ import type { Yielder } from '../../io/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { failedFetch } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome, FetchPlan } from '../../replication/index.ts'
-import type { FetchSpec, FetchTarget, Partition } from '../../replication/index.ts'
+import type { FetchSpec, PartitionFetchParams, Partition } from '../../replication/index.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Broker } from '../services.ts'
 import { READ_COMMITTED } from './request.ts'
@@ -40,7 +40,7 @@ export interface FetchState {
 export interface FetchStrategy {
   findPartition(
     fetch: FetchState,
-    target: FetchTarget,
+    target: PartitionFetchParams,
   ): PartitionOrError | Promise<PartitionOrError>
   /** Sets every field of `read` except its outcome, which it returns. Usually synchronous. */
   read(
@@ -67,7 +67,7 @@ const NOT_READ = failedFetch(-1)
 
 /** The state and the outcome of reading one partition of a Fetch. */
 export class PartitionRead {
-  readonly target: FetchTarget
+  readonly target: PartitionFetchParams
   /** Null until the partition has been found and read. */
   partition: Partition | null = null
   /** The partition's delayed fetches, which this request joins if it has to wait. */
@@ -85,12 +85,12 @@ export class PartitionRead {
    * has not yet reached the start of the leader's epoch (KIP-207). The read is retried when the
    * promise resolves.
    */
-  recovery: Promise<void> | null = null
+  highWatermarkRecovery: Promise<void> | null = null
   /** True if the partition had records, but the memory budget granted less than the fetch size. */
   wasLimitedByMemory = false
   #notificationsAtRead = -1
 
-  constructor(target: FetchTarget) {
+  constructor(target: PartitionFetchParams) {
     this.target = target
   }
 

@@ -95,11 +95,11 @@ export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = 
 
 /**
  * Marks a request that a client sent directly to the controller, so that no broker validated it.
- * `session.proof` is the authentication method, which is `envelope` if a broker forwarded the
+ * `session.authMethod` is the authentication method, which is `envelope` if a broker forwarded the
  * request.
  */
 function requestInfoOf(context: RequestContext): RequestInfo {
-  return { ...context, isDirectToController: context.session.proof !== 'envelope' }
+  return { ...context, isDirectToController: context.session.authMethod !== 'envelope' }
 }
 
 function authorizeAlterConfigs<Request extends AlterRequest>({

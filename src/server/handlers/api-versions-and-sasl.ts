@@ -6,7 +6,7 @@ import {
   SaslAuthenticateApi,
   SaslHandshakeApi,
 } from '../../protocol/index.ts'
-import { OWN_SOFTWARE_NAME, ownApis } from '../../protocol/own/index.ts'
+import { HIGHWATER_SOFTWARE_NAME, highwaterApis } from '../../protocol/own/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { allowEveryone } from '../authorization.ts'
@@ -43,9 +43,9 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
     if (kraftVersion > 0) levels.set(KRAFT_VERSION, kraftVersion)
     // Some clients infer the broker's release from this list, so only Highwater's own clients are
     // shown its private API keys.
-    const isHighwaterClient = clientSoftwareName === OWN_SOFTWARE_NAME
+    const isHighwaterClient = clientSoftwareName === HIGHWATER_SOFTWARE_NAME
     const advertisedApis = services.servedApis.filter(
-      ({ api }) => isHighwaterClient || !ownApis.has(api.key),
+      ({ api }) => isHighwaterClient || !highwaterApis.has(api.key),
     )
     return {
       errorCode: 0,

@@ -16,14 +16,16 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
     // topic.
     const isRegistry =
       resolveTopicName(authContext, request) === SCHEMAS_TOPIC &&
-      authContext.access.has('CLUSTER_ACTION', 'CLUSTER')
-    if (isRegistry) return authContext.serve(request)
+      authContext.access.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER')
+    if (isRegistry) return authContext.runHandler(request)
     // A writer epoch fences earlier writers, so it requires WRITE even without a batch.
     const isWrite = request.batch !== null || request.writerEpoch >= 0
     const errorCode =
       (isWrite ? authorizeNamedTopic(authContext, 'WRITE', request) : 0) ||
       authorizeNamedTopic(authContext, 'READ', request)
-    return errorCode === 0 ? authContext.serve(request) : authContext.refuse(request, errorCode)
+    return errorCode === 0
+      ? authContext.runHandler(request)
+      : authContext.refuse(request, errorCode)
   },
   handle(broker, request) {
     const name = broker.image().topics.byId(request.topicId)?.name ?? ''

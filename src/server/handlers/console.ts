@@ -2,7 +2,7 @@
  * Two private APIs of the web console. ActAsUser makes a connection impersonate the console's user,
  * and HttpCall tunnels an HTTP request to this node's routes. See `../connections/impersonation.ts`.
  */
-import { callNodeRoute, visitorOf } from '../../http/index.ts'
+import { callNodeRoute, httpCallerOf } from '../../http/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { ActAsUserApi, HttpCallApi } from '../../protocol/own/index.ts'
 import { defineHandler } from '../handler.ts'
@@ -20,12 +20,12 @@ export const actAsUser = defineHandler(ActAsUserApi, {
 
 export const httpCall = defineHandler(HttpCallApi, {
   authorize: requireClusterAcl('DESCRIBE'),
-  async handle({ authorizer }, request, { routes, session }) {
-    if (routes === undefined) {
+  async handle({ authorizer }, request, { httpHandler, session }) {
+    if (httpHandler === undefined) {
       const message = 'Cannot call a route: this connection acts for no user'
       return HttpCallApi.refuse(request, errorCodes.ILLEGAL_SASL_STATE, message)
     }
-    const response = await callNodeRoute(routes, request, visitorOf(session, authorizer))
+    const response = await callNodeRoute(httpHandler, request, httpCallerOf(session, authorizer))
     return { status: response.status, body: Buffer.from(await response.arrayBuffer()) }
   },
 })

@@ -18,7 +18,7 @@ export const consumerGroupHandlers: readonly Handler[] = [
   // A member joins the group, keeps its session alive, receives its assignment, or leaves.
   defineHandler(ConsumerGroupHeartbeatApi, {
     estimateResponseElements: skipMemoryReservation,
-    authorize(request, { access, serve, refuse }) {
+    authorize(request, { access, runHandler, refuse }) {
       let errorCode = authorizeGroupRead(access, request)
       for (const name of request.subscribedTopicNames ?? []) {
         errorCode ||= access.check('DESCRIBE', 'TOPIC', name)
@@ -27,8 +27,10 @@ export const consumerGroupHandlers: readonly Handler[] = [
       // A regex subscription skips unauthorized topics. The audit log does not record that as a
       // denial.
       const authorizeTopic = (name: string): number =>
-        access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
-      return serve(request, { authorizeTopic })
+        access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
+          ? 0
+          : errorCodes.TOPIC_AUTHORIZATION_FAILED
+      return runHandler(request, { authorizeTopic })
     },
     async handle(broker, request, context) {
       const response = await broker.groups.submit(
@@ -48,7 +50,7 @@ export const consumerGroupHandlers: readonly Handler[] = [
 
   // Describes epochs and members, with their current and target assignments.
   defineHandler(ConsumerGroupDescribeApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: (broker, { groupIds }) => estimateDescribedGroups(broker, groupIds),
     async authorize(request, authContext) {
       const { access, refuse } = authContext

@@ -33,7 +33,7 @@ export function controllerHandler<Request, Response>(
 /** Requests of administrators. Brokers accept these too, and forward them. */
 export const clusterAdminHandlers: readonly Handler<NodeServices>[] = [
   controllerHandler(controllerRequests.listPartitionReassignments, requireClusterAcl('DESCRIBE'), {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: (services) => countPartitions(services.image(), isReassigning),
   }),
   controllerHandler(controllerRequests.alterPartitionReassignments, requireClusterAcl('ALTER')),

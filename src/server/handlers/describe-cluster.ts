@@ -22,8 +22,8 @@ const NO_CONTROLLER_ID = -1
 
 /** The handler on broker listeners: lists the brokers. */
 export const describeCluster = defineHandler(DescribeClusterApi, {
-  authorize: async (request, { access, serve }) =>
-    withClusterOperations(access, await serve(request)),
+  authorize: async (request, { access, runHandler }) =>
+    withClusterOperations(access, await runHandler(request)),
   handle(services: NodeServices, request, context) {
     const errorResponse = validateEndpointType(services, request, context, BROKERS)
     if (errorResponse !== null) return errorResponse
@@ -45,10 +45,10 @@ export const describeCluster = defineHandler(DescribeClusterApi, {
 
 /** The handler on controller listeners: lists the registered controllers. */
 export const describeControllers = defineHandler(DescribeClusterApi, {
-  async authorize(request, { access, serve, refuse }) {
+  async authorize(request, { access, runHandler, refuse }) {
     const errorCode = access.check('ALTER', 'CLUSTER')
     if (errorCode !== 0) return refuse(request, errorCode)
-    return withClusterOperations(access, await serve(request))
+    return withClusterOperations(access, await runHandler(request))
   },
   handle(services: ControllerServices, request, context) {
     const errorResponse = validateEndpointType(services, request, context, CONTROLLERS)

@@ -31,7 +31,7 @@ type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 const BROKER_CONFIG_ELEMENTS = 500
 
 export const describeConfigs = defineHandler(DescribeConfigsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (_services: NodeServices, { resources }) =>
     sumOf(resources, estimateElements),
   authorize: (request, authContext) =>

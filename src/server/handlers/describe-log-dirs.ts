@@ -16,7 +16,7 @@ type DirResponse = Draft<typeof DescribeLogDirsResponse>['results'][number]
 type PartitionResponse = DirResponse['topics'][number]['partitions'][number]
 
 export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (broker, { topics }) =>
     topics === null
       ? broker.image().topics.partitionCount

@@ -20,7 +20,7 @@ type PartitionResponse = TopicResponse['partitions'][number]
 const PARTITION_ELEMENTS = 4
 
 export const describeProducers = defineHandler(DescribeProducersApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (_broker, { topics }) =>
     sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
   authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'READ')),

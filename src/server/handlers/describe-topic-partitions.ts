@@ -22,7 +22,7 @@ type Response = Draft<typeof DescribeTopicPartitionsResponse>
 type TopicResponse = Response['topics'][number]
 
 export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements(broker, { topics: requested, responsePartitionLimit }) {
     const { topics } = broker.image()
     const partitionCount =
@@ -37,7 +37,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
     return requested.length + 2 * Math.min(partitionCount, pageSize)
   },
   async authorize(request, authContext) {
-    const response = await authContext.serve(request, {
+    const response = await authContext.runHandler(request, {
       authorizeTopic: topicDescribeAuthorizerFor(authContext, request.topics),
     })
     const topics = response.topics.map((topic) =>

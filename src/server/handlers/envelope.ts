@@ -43,7 +43,7 @@ export function envelope(
       if (handler === undefined) return refuse(errorCodes.INVALID_REQUEST)
       const { apiVersion, clientId } = inner.header
       // Record `envelope` as the authentication method: the broker vouches for the client.
-      const session = { ...context.session, principal, clientHost, proof: 'envelope' as const }
+      const session = { ...context.session, principal, clientHost, authMethod: 'envelope' as const }
       const clientContext = { ...context, apiVersion, clientId: clientId ?? '', session }
       const responseData = await handleForwarded(services, inner, handler, clientContext)
       if (typeof responseData === 'number') return refuse(responseData)

@@ -41,7 +41,7 @@ const partition = {
   isUsable: true,
   leader: {},
   highWatermark: 2,
-  awaitRecovery: () => null,
+  awaitHighWatermarkRecovery: () => null,
   replica: {
     consumerFetchWaiters: {
       add(listener: { notify(newBytes: number, stableBytes: number): void }) {
@@ -82,7 +82,7 @@ const broker = {
 function send(
   count: number,
   minBytes = 1,
-  isNode = false,
+  isInterNode = false,
   scheduler = new TimeSliceScheduler(clock, 'requests'),
 ) {
   const part = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1e9 }
@@ -101,7 +101,7 @@ function send(
     forgottenTopicsData: [],
   }
   let leave = (): void => {}
-  const memory = new ResponseMemory({ budget, buffers: pool, isNode })
+  const memory = new ResponseMemory({ budget, buffers: pool, isInterNode })
   const context = {
     session: { principal: 'User:a' },
     apiVersion: 12,

@@ -25,22 +25,23 @@ export const fetch = defineHandler(FetchApi, {
   longPollMaxWaitMs: ({ maxWaitMs }) => maxWaitMs,
   estimateResponseElements: skipMemoryReservation,
   authorize(request, authContext) {
-    // `access.has` and `access.may` both check an ACL. Only `may` writes to the audit log.
-    const { access, apiVersion, serve } = authContext
+    const { access, apiVersion, runHandler } = authContext
     if (fetchingReplica(request, apiVersion) === null) {
       // The backup archiver, which copies logs to the backup storage, needs no topic ACLs. Nor does
       // a broker that only asks for log end offsets (see `logEndProbeStrategy`).
-      if (isBackupArchiver(authContext)) return serve(request)
-      if (isProbeOnlyFetch(request) && access.has('CLUSTER_ACTION', 'CLUSTER'))
-        return serve(request)
-      return serve(request, { authorizeTopic: topicAuthorizerFor(authContext, 'READ') })
+      if (isBackupArchiver(authContext)) return runHandler(request)
+      if (isProbeOnlyFetch(request) && access.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER'))
+        return runHandler(request)
+      return runHandler(request, { authorizeTopic: topicAuthorizerFor(authContext, 'READ') })
     }
     const authorizeTopic = () =>
-      access.has('CLUSTER_ACTION', 'CLUSTER') ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
+      access.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER')
+        ? 0
+        : errorCodes.TOPIC_AUTHORIZATION_FAILED
     // Without CLUSTER_ACTION, treat the sender as a consumer, because a follower's fetch session
     // can evict other sessions from the cache.
-    const isReplica = access.may('CLUSTER_ACTION', 'CLUSTER')
-    return serve(isReplica ? request : { ...request, ...CONSUMER_REPLICA_FIELDS }, {
+    const isReplica = access.isAuthorized('CLUSTER_ACTION', 'CLUSTER')
+    return runHandler(isReplica ? request : { ...request, ...CONSUMER_REPLICA_FIELDS }, {
       authorizeTopic,
     })
   },

@@ -25,14 +25,16 @@ const INVALID_SHARE_KEY_MESSAGE = `Key type ${SHARE} needs version ${SHARE_SINCE
 const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   authorize(request, authContext) {
     const check = (key: string): number => authorizeKey(authContext.access, request.keyType, key)
     if (authContext.apiVersion >= BATCHED_SINCE) {
       return serveAuthorizedItems(request, authContext, ['coordinatorKeys', 'coordinators'], check)
     }
     const errorCode = check(request.key)
-    return errorCode === 0 ? authContext.serve(request) : authContext.refuse(request, errorCode)
+    return errorCode === 0
+      ? authContext.runHandler(request)
+      : authContext.refuse(request, errorCode)
   },
   async handle(broker, request, { apiVersion, session, scheduler }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]

@@ -54,7 +54,7 @@ export const groupHandlers: readonly Handler[] = [
 
   // State and members of groups.
   defineHandler(DescribeGroupsApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: (broker, { groups }) => estimateDescribedGroups(broker, groups),
     async authorize(request, authContext) {
       const { access } = authContext
@@ -84,13 +84,13 @@ export const groupHandlers: readonly Handler[] = [
 
   // The groups that this broker coordinates.
   defineHandler(ListGroupsApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: estimateAllGroups,
-    async authorize(request, { access, serve }) {
-      const response = await serve(request)
-      if (access.has('DESCRIBE', 'CLUSTER')) return response
+    async authorize(request, { access, runHandler }) {
+      const response = await runHandler(request)
+      if (access.isAuthorizedUnaudited('DESCRIBE', 'CLUSTER')) return response
       const groups = response.groups.filter(({ groupId }) =>
-        access.has('DESCRIBE', 'GROUP', groupId),
+        access.isAuthorizedUnaudited('DESCRIBE', 'GROUP', groupId),
       )
       return { ...response, groups }
     },

@@ -13,7 +13,7 @@ import type { HandlerResult, Handler } from '../handler.ts'
  */
 export function withLegacyEncodings(handlers: readonly Handler[]): Handler[] {
   return handlers.map((handler) => {
-    const encoding = legacyEncodings.find(({ carrier }) => carrier === handler.api)
+    const encoding = legacyEncodings.find(({ carrierApi }) => carrierApi === handler.api)
     const privateHandler = handlers.find(({ api }) => api === encoding?.api)
     return encoding === undefined || privateHandler === undefined
       ? handler

@@ -13,7 +13,7 @@ import type { Broker } from '../services.ts'
 type ConfigResource = Draft<typeof ListConfigResourcesResponse>['configResources'][number]
 
 export const listConfigResources = defineHandler(ListConfigResourcesApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (broker) => broker.image().topics.size,
   authorize: requireClusterAcl('DESCRIBE_CONFIGS'),
   handle(broker, request, { apiVersion }) {

@@ -36,7 +36,7 @@ const EARLIEST_PENDING_UPLOAD = -6
  * Highwater's own sentinel: the end offset of the records that retention may have deleted. Records
  * from there up to the log start offset were deleted by clients.
  */
-const { EXPIRED_END } = offsetTimestamps
+const { RETENTION_DELETED_END } = offsetTimestamps
 const READ_COMMITTED = 1
 /** The replica id that consumers send. */
 const CONSUMER_REPLICA_ID = -1
@@ -52,11 +52,11 @@ const MIN_VERSION_BY_TIMESTAMP: ReadonlyMap<number, number> = new Map([
   [EARLIEST_LOCAL, 8],
   [LATEST_TIERED, 9],
   [EARLIEST_PENDING_UPLOAD, 11],
-  [EXPIRED_END, 0],
+  [RETENTION_DELETED_END, 0],
 ])
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   authorize: authorizeEachTopic((authContext) =>
     // The backup archiver, which copies logs to the backup storage, needs no topic ACLs.
     isBackupArchiver(authContext) ? () => 0 : topicAuthorizerFor(authContext, 'DESCRIBE'),
@@ -112,7 +112,7 @@ function listOffsetOfPartition(
 
 function needsHighWatermark(visibility: Visibility, timestamp: number): boolean {
   const isLogStartQuery =
-    timestamp === EARLIEST || timestamp === EARLIEST_LOCAL || timestamp === EXPIRED_END
+    timestamp === EARLIEST || timestamp === EARLIEST_LOCAL || timestamp === RETENTION_DELETED_END
   return visibility !== 'replica' && !isLogStartQuery
 }
 
@@ -184,7 +184,7 @@ function resolveSentinelTimestamp(
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { offset: log.logStart, timestamp: -1, leaderEpoch: log.epochAt(log.logStart) }
-    case EXPIRED_END:
+    case RETENTION_DELETED_END:
       return { ...NOT_FOUND, offset: log.retentionDeletedEnd }
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:

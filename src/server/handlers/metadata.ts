@@ -36,11 +36,11 @@ type TopicResponse = Draft<typeof MetadataResponse>['topics'][number]
 const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements,
   async authorize(request, authContext) {
-    const { access, serve } = authContext
-    const response = await serve(request, {
+    const { access, runHandler } = authContext
+    const response = await runHandler(request, {
       authorizeTopic: topicDescribeAuthorizerFor(authContext, request.topics ?? []),
       authorizeAutoCreate: (name) => authorizeTopicCreation(access, name),
     })
@@ -225,7 +225,9 @@ export function topicDescribeAuthorizerFor(
 ): TopicAuthorizer {
   if (requestedTopics.length > 0) return topicAuthorizerFor(authContext, 'DESCRIBE')
   return (name) =>
-    authContext.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
+    authContext.access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
+      ? 0
+      : errorCodes.TOPIC_AUTHORIZATION_FAILED
 }
 
 /** Replaces `topicAuthorizedOperations`, if the topic has that field, with what the ACLs allow. */

@@ -24,9 +24,9 @@ type PartitionResponse = Draft<
 
 export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
   // Identical concurrent requests may be answered with one shared response.
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   authorize: authorizeEachTopic((authContext) =>
-    authContext.access.has('CLUSTER_ACTION', 'CLUSTER')
+    authContext.access.isAuthorizedUnaudited('CLUSTER_ACTION', 'CLUSTER')
       ? () => 0
       : topicAuthorizerFor(authContext, 'DESCRIBE'),
   ),

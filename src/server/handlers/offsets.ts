@@ -127,7 +127,7 @@ export const offsetHandlers: readonly Handler[] = [
 
   // Returns the committed offsets of groups.
   defineHandler(OffsetFetchApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements(broker, request, apiVersion) {
       const groups = apiVersion >= BATCHED_GROUPS_SINCE ? request.groups : [request]
       const allTopicsGroupIds = groups
@@ -171,7 +171,7 @@ export const offsetHandlers: readonly Handler[] = [
         const topics = authContext.apiVersion >= TOP_LEVEL_ERROR_SINCE ? null : request.topics
         return authContext.refuse({ ...request, topics }, errorCode)
       }
-      const response = await authContext.serve(request)
+      const response = await authContext.runHandler(request)
       const topics = filterAuthorizedOffsets(
         authContext,
         response.topics ?? [],
@@ -214,7 +214,7 @@ export const offsetHandlers: readonly Handler[] = [
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
         }),
       )
-      const response = await authContext.serve({ ...request, topics })
+      const response = await authContext.runHandler({ ...request, topics })
       if (response.errorCode !== 0) return response
       return { ...response, topics: [...response.topics, ...refused] }
     },
@@ -251,7 +251,9 @@ function filterAuthorizedOffsets<Topic extends TopicWithPartitions>(
   if (!wereRequestedByName) {
     return topics.filter((topic) => {
       const name = resolveTopicName(authContext, topic)
-      return name !== undefined && authContext.access.has('DESCRIBE', 'TOPIC', name)
+      return (
+        name !== undefined && authContext.access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
+      )
     })
   }
   return topics.map((topic) => {

@@ -114,11 +114,11 @@ const DECOMPRESSED_BYTES_PER_YIELD = 16 * 1024 * 1024
 export const produce = defineHandler(ProduceApi, {
   canRecycleFrame: true,
   authorize(request, authContext) {
-    const { access, serve } = authContext
+    const { access, runHandler } = authContext
     const id = request.transactionalId
     const needsTransactionalIdAcl = id !== null && hasTransactionalBatch(request)
     const errorCode = needsTransactionalIdAcl ? access.check('WRITE', 'TRANSACTIONAL_ID', id) : 0
-    return serve(request, {
+    return runHandler(request, {
       authorizeTopic: errorCode === 0 ? topicAuthorizerFor(authContext, 'WRITE') : () => errorCode,
     })
   },

@@ -18,10 +18,10 @@ import type { ControllerServices, NodeServices } from '../services.ts'
 /** The Raft APIs that voters and observers send to each other. */
 export const quorumHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(FetchApi, {
-    authorize(request, { access, serve, refuse }) {
+    authorize(request, { access, runHandler, refuse }) {
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
       // As in Kafka, only the top-level error code is set.
-      return errorCode === 0 ? serve(request) : refuse({ ...request, topics: [] }, errorCode)
+      return errorCode === 0 ? runHandler(request) : refuse({ ...request, topics: [] }, errorCode)
     },
     handle: (services: NodeServices, request) => services.quorum.fetch(request),
   }),

@@ -34,7 +34,9 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
     // topic must not allow. So it also requires ALTER on the cluster.
     const errorCode = authContext.access.check('ALTER', 'CLUSTER')
     if (errorCode !== 0) return authContext.refuse(request, errorCode)
-    return authContext.serve(request, { authorizeTopic: topicAuthorizerFor(authContext, 'WRITE') })
+    return authContext.runHandler(request, {
+      authorizeTopic: topicAuthorizerFor(authContext, 'WRITE'),
+    })
   },
   async handle(broker, request, context) {
     const call = new RestoreCall(broker, request, context)

@@ -33,7 +33,7 @@ type ScramUserResult = Draft<typeof DescribeUserScramCredentialsResponse>['resul
 
 /** The ACLs that match a filter, grouped by resource pattern (KIP-140). */
 export const describeAcls = defineHandler(DescribeAclsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (services: NodeServices) => services.image().acls.byId.size,
   authorize: requireClusterAcl('DESCRIBE'),
   async handle(services: NodeServices, filter, { scheduler }) {
@@ -60,7 +60,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
 
 /** The quotas whose entities match a filter (KIP-546). */
 export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   // For the response's memory estimate, each quota counts as three array elements: the entry, its
   // entity and its values.
   estimateResponseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
@@ -83,7 +83,7 @@ export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
 
 /** Describes the SCRAM mechanisms and iteration counts of users (KIP-554). */
 export const describeUserScramCredentials = defineHandler(DescribeUserScramCredentialsApi, {
-  sharesResponses: true,
+  coalescesIdenticalRequests: true,
   estimateResponseElements: (broker, { users }) =>
     2 * (users?.length || broker.image().scram.byKey.size),
   authorize: requireClusterAcl('DESCRIBE'),

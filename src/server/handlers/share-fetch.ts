@@ -29,7 +29,7 @@ const shareFetch = defineHandler(ShareFetchApi, {
     }
     return buildResponse(broker, request.groupId, context, results, (result) => ({
       // A partition has two errors: one for the fetch, and one for its acknowledgements.
-      ...(result.refused ?? NO_ERROR),
+      ...(result.fetchError ?? NO_ERROR),
       acknowledgeErrorCode: result.acknowledgeError?.errorCode ?? 0,
       acknowledgeErrorMessage: result.acknowledgeError?.errorMessage ?? null,
       records: result.records ?? NO_RECORDS,
@@ -79,7 +79,9 @@ function authorizeGroupAndTopics<Request extends { readonly groupId: string | nu
   // The handler refuses a request without a group id.
   const errorCode = groupId === null ? 0 : authorizeGroupRead(authContext.access, { groupId })
   if (errorCode !== 0) return authContext.refuse(request, errorCode)
-  return authContext.serve(request, { authorizeTopic: topicAuthorizerFor(authContext, 'READ') })
+  return authContext.runHandler(request, {
+    authorizeTopic: topicAuthorizerFor(authContext, 'READ'),
+  })
 }
 
 /**
@@ -95,8 +97,8 @@ function buildResponse<Fields extends object>(
 ) {
   const hints = new LeaderHints(broker, session.listenerName)
   const partitionOf = (result: SharePartitionResponse) => {
-    const { index, refused, acknowledgeError } = result
-    const hasLeaderChanged = [refused, acknowledgeError].some(
+    const { index, fetchError, acknowledgeError } = result
+    const hasLeaderChanged = [fetchError, acknowledgeError].some(
       (error) => error && needsLeaderHint(error.errorCode),
     )
     const currentLeader =

@@ -59,7 +59,7 @@ export const shareGroupHandlers: readonly Handler[] = [
   // If the caller lacks DESCRIBE on any assigned topic, the whole group gets
   // TOPIC_AUTHORIZATION_FAILED.
   defineHandler(ShareGroupDescribeApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: (broker, { groupIds }) => estimateDescribedGroups(broker, groupIds),
     async authorize(request, authContext) {
       const { access, refuse } = authContext
@@ -89,7 +89,7 @@ export const shareGroupHandlers: readonly Handler[] = [
   // If the caller lacks DESCRIBE on a topic, the topic gets an error if the request names it, and
   // is otherwise omitted.
   defineHandler(DescribeShareGroupOffsetsApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements(broker, { groups }) {
       const allTopicsGroupIds = groups
         .filter(({ topics }) => topics === null)
@@ -138,13 +138,15 @@ export const shareGroupHandlers: readonly Handler[] = [
   }),
 
   defineHandler(AlterShareGroupOffsetsApi, {
-    async authorize(request, { access, image, serve, refuse }) {
+    async authorize(request, { access, image, runHandler, refuse }) {
       const errorCode = authorizeGroupRead(access, request)
       if (errorCode !== 0) return refuse(request, errorCode)
       // Apache Kafka returns the id of an unauthorized topic to any caller. Highwater returns it
       // only to a caller with DESCRIBE on the topic.
       const visibleTopicIdOf = (name: string) =>
-        access.has('DESCRIBE', 'TOPIC', name) ? image().topics.byName(name)?.id : undefined
+        access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
+          ? image().topics.byName(name)?.id
+          : undefined
       const [topics, denied] = splitByAuthorization(
         request.topics,
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
@@ -154,7 +156,7 @@ export const shareGroupHandlers: readonly Handler[] = [
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...DENIED })),
         }),
       )
-      const response = await serve({ ...request, topics })
+      const response = await runHandler({ ...request, topics })
       return { ...response, responses: [...response.responses, ...denied] }
     },
     handle: (broker, request, context) =>
@@ -162,7 +164,7 @@ export const shareGroupHandlers: readonly Handler[] = [
   }),
 
   defineHandler(DeleteShareGroupOffsetsApi, {
-    async authorize(request, { access, serve, refuse }) {
+    async authorize(request, { access, runHandler, refuse }) {
       const errorCode = access.check('DELETE', 'GROUP', request.groupId)
       if (errorCode !== 0) return refuse(request, errorCode)
       const [topics, denied] = splitByAuthorization(
@@ -170,7 +172,7 @@ export const shareGroupHandlers: readonly Handler[] = [
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
         ({ topicName }) => ({ topicName, topicId: ZERO_UUID, ...DENIED }),
       )
-      const response = await serve({ ...request, topics })
+      const response = await runHandler({ ...request, topics })
       return { ...response, responses: [...response.responses, ...denied] }
     },
     handle: (broker, request, context) =>

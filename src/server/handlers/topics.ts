@@ -48,8 +48,8 @@ export const topicHandlers: readonly Handler<NodeServices>[] = [
   }),
 
   controllerHandler(controllerRequests.deleteTopics, async (request, authContext) => {
-    const { access, serve, refuse } = authContext
-    if (access.has('DELETE', 'CLUSTER')) return serve(request)
+    const { access, runHandler, refuse } = authContext
+    if (access.isAuthorizedUnaudited('DELETE', 'CLUSTER')) return runHandler(request)
     // Before version 6 the request uses the field `topicNames`, and from then on `topics`.
     if (request.topics.length === 0) {
       return serveAuthorizedItems(request, authContext, ['topicNames', 'responses'], (name) =>
@@ -106,8 +106,9 @@ function makeRetriableDuringShutdown<Result extends { readonly errorCode?: numbe
 function redactUnauthorized(access: Access, created: CreateTopicResult): CreateTopicResult {
   const { name, topicId, errorCode } = created
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
-    // `has` and `may` both check an ACL, but only `may` writes to the audit log.
-    const maySeeTopic = access.has('CREATE', 'TOPIC', name) || access.may('DESCRIBE', 'TOPIC', name)
+    const maySeeTopic =
+      access.isAuthorizedUnaudited('CREATE', 'TOPIC', name) ||
+      access.isAuthorized('DESCRIBE', 'TOPIC', name)
     return maySeeTopic
       ? created
       : { name, errorCode: UNAUTHORIZED, errorMessage: errorMessage(UNAUTHORIZED) }
@@ -117,7 +118,8 @@ function redactUnauthorized(access: Access, created: CreateTopicResult): CreateT
   if (errorCode === errorCodes.INVALID_TOPIC_EXCEPTION && topicNameProblem(name) === null) {
     return { name, errorCode, errorMessage: `Topic names must differ in more than '.' and '_'` }
   }
-  if (errorCode !== 0 || access.has('DESCRIBE_CONFIGS', 'TOPIC', name)) return created
+  if (errorCode !== 0 || access.isAuthorizedUnaudited('DESCRIBE_CONFIGS', 'TOPIC', name))
+    return created
   return { name, topicId, errorCode, errorMessage: null, topicConfigErrorCode: UNAUTHORIZED }
 }
 
@@ -130,7 +132,7 @@ function authorizeDeletion(authContext: AuthorizationContext, topic: TopicNameOr
   const name = resolveTopicName(authContext, topic)
   if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID
   const errorCode = access.check('DELETE', 'TOPIC', name) || access.check('DESCRIBE', 'TOPIC', name)
-  if (errorCode === 0 || !access.has('DESCRIBE', 'TOPIC', name)) return errorCode
+  if (errorCode === 0 || !access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)) return errorCode
   return image().topics.byName(name) === undefined
     ? errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     : errorCode
@@ -142,6 +144,7 @@ function withVisibleName<Topic extends TopicNameOrId>(
   topic: Topic,
 ): Topic {
   const name = resolveTopicName(authContext, topic)
-  const isVisible = name !== undefined && authContext.access.has('DESCRIBE', 'TOPIC', name)
+  const isVisible =
+    name !== undefined && authContext.access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
   return isVisible ? { ...topic, name } : topic
 }

@@ -24,7 +24,7 @@ const TRANSACTION_ELEMENTS = 4
 export const transactionAdminHandlers: readonly Handler[] = [
   // The state and the partitions of transactions (KIP-664).
   defineHandler(DescribeTransactionsApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: (_broker, { transactionalIds }) =>
       transactionalIds.length * TRANSACTION_ELEMENTS,
     async authorize(request, authContext) {
@@ -37,7 +37,9 @@ export const transactionAdminHandlers: readonly Handler[] = [
       )
       const transactionStates = response.transactionStates.map((state) => ({
         ...state,
-        topics: state.topics.filter(({ topic }) => access.has('DESCRIBE', 'TOPIC', topic)),
+        topics: state.topics.filter(({ topic }) =>
+          access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', topic),
+        ),
       }))
       return { transactionStates }
     },
@@ -69,12 +71,12 @@ export const transactionAdminHandlers: readonly Handler[] = [
 
   // The transactional ids that this node coordinates (KIP-664, 994, 1152).
   defineHandler(ListTransactionsApi, {
-    sharesResponses: true,
+    coalescesIdenticalRequests: true,
     estimateResponseElements: estimateAllTransactions,
-    async authorize(request, { access, serve }) {
-      const response = await serve(request)
+    async authorize(request, { access, runHandler }) {
+      const response = await runHandler(request)
       const transactionStates = response.transactionStates.filter(({ transactionalId }) =>
-        access.has('DESCRIBE', 'TRANSACTIONAL_ID', transactionalId),
+        access.isAuthorizedUnaudited('DESCRIBE', 'TRANSACTIONAL_ID', transactionalId),
       )
       return { ...response, transactionStates }
     },

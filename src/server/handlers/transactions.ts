@@ -71,11 +71,11 @@ export const transactionHandlers: readonly Handler[] = [
   // Up to version 3, a producer adds partitions to its transaction. From version 4 on, a partition
   // leader adds or verifies them for many producers (KIP-890).
   defineHandler(AddPartitionsToTxnApi, {
-    authorize(request, { access, apiVersion, serve, refuse }) {
+    authorize(request, { access, apiVersion, runHandler, refuse }) {
       if (apiVersion < BATCHED_SINCE)
-        return authorizeProducerRequest(access, request) ?? serve(request)
+        return authorizeProducerRequest(access, request) ?? runHandler(request)
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
-      return errorCode === 0 ? serve(request) : refuse(request, errorCode)
+      return errorCode === 0 ? runHandler(request) : refuse(request, errorCode)
     },
     async handle(broker, request, { apiVersion, scheduler }) {
       if (apiVersion >= BATCHED_SINCE) {
@@ -138,7 +138,9 @@ export const transactionHandlers: readonly Handler[] = [
   // tools use this API to abort a hanging transaction (KIP-664).
   defineHandler(WriteTxnMarkersApi, {
     authorize: requireAcl((access) =>
-      access.has('ALTER', 'CLUSTER') ? 0 : access.check('CLUSTER_ACTION', 'CLUSTER'),
+      access.isAuthorizedUnaudited('ALTER', 'CLUSTER')
+        ? 0
+        : access.check('CLUSTER_ACTION', 'CLUSTER'),
     ),
     async handle(broker, request, { scheduler }) {
       const markers = request.markers.map((marker) => ({

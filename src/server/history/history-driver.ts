@@ -52,10 +52,10 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
     traffic: (topic, isTopicVisible) =>
       runInBackground(clock, history.traffic(topic, isTopicVisible)),
     // The history of a group's committed offsets.
-    commits: (groupId, isTopicVisible) =>
-      runInBackground(clock, history.commits(groupId, isTopicVisible)),
+    committedOffsetHistory: (groupId, isTopicVisible) =>
+      runInBackground(clock, history.committedOffsetHistory(groupId, isTopicVisible)),
     // The history of the high watermarks of the partitions that this node has led.
-    ends: (topics) => runInBackground(clock, history.ends(topics)),
+    highWatermarkHistory: (topics) => runInBackground(clock, history.highWatermarkHistory(topics)),
     close() {
       timer?.cancel()
       timer = null

@@ -118,7 +118,10 @@ export class HourlyHistory {
    * Reports, for each visible topic, the sum of a group's committed offsets and the partitions that
    * the sum covers.
    */
-  *commits(groupId: string, isTopicVisible: TopicFilter): Generator<void, CommitsReport> {
+  *committedOffsetHistory(
+    groupId: string,
+    isTopicVisible: TopicFilter,
+  ): Generator<void, CommitsReport> {
     const slots = this.#slots
     const topics: Array<CommitsReport['topics'][number]> = []
     for (const key of this.#commits.keys()) {
@@ -137,7 +140,7 @@ export class HourlyHistory {
   }
 
   /** Reports the high watermarks of the named topics' partitions, in the report's field `ends`. */
-  *ends(topicNames: readonly string[]): Generator<void, EndsReport> {
+  *highWatermarkHistory(topicNames: readonly string[]): Generator<void, EndsReport> {
     const slots = this.#slots
     const partitions: Array<EndsReport['partitions'][number]> = []
     for (const topic of topicNames.flatMap(

@@ -2,7 +2,7 @@
  * Metrics of share groups at the partitions' leaders and at the share coordinator. Kafka's names
  * come from ShareSessionCache, ShareGroupMetrics, SharePartitionMetrics and ShareCoordinatorMetrics.
  */
-import { queueOfDeadLetters } from '../../base/index.ts'
+import { queueOfDeadLetterTopic } from '../../base/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { SharePartitionStats } from '../../leading/index.ts'
 import type { Broker } from '../services.ts'
@@ -163,7 +163,7 @@ function* pendingDeadLetters(broker: Broker): Samples {
   const { topics } = broker.image()
   for (const topic of topics) {
     yield null
-    const queue = queueOfDeadLetters(topic.name, (name) => topics.byName(name) !== undefined)
+    const queue = queueOfDeadLetterTopic(topic.name, (name) => topics.byName(name) !== undefined)
     if (queue === null) continue
     for (const partition of topic.partitions) {
       const offsets = leaderOffsets(broker, topic, partition)

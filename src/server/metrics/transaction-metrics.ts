@@ -49,7 +49,7 @@ function registerCoordinator({ io, transactions }: Broker): void {
     name: 'highwater_transactional_ids',
     help: 'Transactional ids that this node coordinates',
     kind: 'gauge',
-    collect: () => [{ value: sum(partitionStates().map(({ stored }) => stored.size)) }],
+    collect: () => [{ value: sum(partitionStates().map(({ metadataById }) => metadataById.size)) }],
   })
   metrics.register({
     name: 'highwater_transactions_ongoing',
@@ -75,7 +75,7 @@ function registerCoordinator({ io, transactions }: Broker): void {
     kind: 'counter',
     labels: ['outcome'],
     collect: () =>
-      Object.entries(transactions.options.ended).map(([outcome, value]) => ({
+      Object.entries(transactions.options.completedCounts).map(([outcome, value]) => ({
         labels: { outcome },
         value,
       })),

@@ -8,7 +8,7 @@ import type { AppendAtEndResponse } from '../../protocol/own/index.ts'
 import type { QuotaBucket, ClientQuotaKey, QuotaManager } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
-import { isAppend, isFetch, MUTE_MS_MAX } from './throttle.ts'
+import { isProduceOrRestore, isFetch, MUTE_MS_MAX } from './throttle.ts'
 import type { Throttle } from './throttle.ts'
 
 /** A `request_percentage` of 1 allows 10 ms in each second. */
@@ -46,7 +46,7 @@ export class QuotaMeter {
     this.#isSubjectToQuotas = true
     // Charge before handling: Produce requests are pipelined, so the next one must be throttled
     // before this one completes.
-    const hasRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
+    const hasRecords = isProduceOrRestore(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
     if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#computeFetchBytesMax()
     const chargeTime = (spentMs: number): void => this.requestTimer.add(spentMs)

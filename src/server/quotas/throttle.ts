@@ -26,7 +26,7 @@ interface Delay {
 }
 
 /** True for the APIs that append records, and that `producer_byte_rate` limits. */
-export function isAppend(apiKey: number): boolean {
+export function isProduceOrRestore(apiKey: number): boolean {
   return apiKey === ProduceRequest.key || apiKey === RestoreAppendRequest.key
 }
 

@@ -51,7 +51,7 @@ export interface SaslConnection {
 interface ExchangingState {
   readonly name: 'exchanging'
   /** The mechanism that the client chose, with the listener's settings for it. */
-  readonly offer: EnabledMechanism
+  readonly mechanism: EnabledMechanism
   /** True after SaslHandshake version 0, whose tokens are not wrapped in SaslAuthenticate. */
   readonly usesRawTokens: boolean
   /** Evaluates the client's next token, like `SaslServer.evaluateResponse` in Java. */
@@ -128,8 +128,7 @@ export class Authenticator {
   }
 
   get #isReauthentication(): boolean {
-    // `proof` is the method by which the session's principal was authenticated.
-    return this.#session.proof !== 'none'
+    return this.#session.authMethod !== 'none'
   }
 
   #mayDispatch(frame: Buffer): boolean {
@@ -196,28 +195,28 @@ export class Authenticator {
       )
     }
     const { mechanism } = SaslHandshakeRequest.decode(body, version)
-    const { offers } = this.#sasl.settings()
-    const mechanisms = offers.map((enabled) => enabled.mechanism)
+    const { enabledMechanisms } = this.#sasl.settings()
+    const mechanisms = enabledMechanisms.map((enabled) => enabled.mechanism)
     const response = (errorCode: number): EncodedResponse =>
       encodeResponse(SaslHandshakeResponse, version, header.correlationId, {
         errorCode,
         mechanisms,
       })
-    const chosen = offers.find((candidate) => candidate.mechanism === mechanism)
+    const chosen = enabledMechanisms.find((candidate) => candidate.mechanism === mechanism)
     if (chosen === undefined) {
       const reason = `its sasl.mechanism is not one of ${mechanisms.join(', ')}`
       return this.#failLogin(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
     }
-    if (this.#isReauthentication && mechanism !== this.#session.proof) {
+    if (this.#isReauthentication && mechanism !== this.#session.authMethod) {
       return this.#failLogin('it changed its mechanism', response(errorCodes.NONE))
     }
     // The node has not loaded the credentials yet. Close the connection without an error code,
     // which clients would treat as fatal, so that the client retries.
-    if (!this.#sasl.knowsUsers(chosen.mechanism))
+    if (!this.#sasl.hasLoadedCredentials(chosen.mechanism))
       return this.#failLogin('this node is still starting', null)
     this.#state = {
       name: 'exchanging',
-      offer: chosen,
+      mechanism: chosen,
       usesRawTokens: version === 0,
       step: chosen.firstStep,
     }
@@ -234,7 +233,10 @@ export class Authenticator {
     if (stepResult.kind === 'refused') {
       const { reply, ...refusal } = stepResult
       if (reply === undefined)
-        return this.#failLogin(refusal.reason, message.errorResponse(failureMessage(state.offer)))
+        return this.#failLogin(
+          refusal.reason,
+          message.errorResponse(failureMessage(state.mechanism)),
+        )
       this.reportFailure(refusal.reason)
       this.#state = { ...state, step: () => refusal }
       return this.#afterFailureDelay(message.reply(reply))
@@ -243,7 +245,7 @@ export class Authenticator {
       const text = 'Cannot change principals during re-authentication'
       return this.#failLogin('it changed its principal', message.errorResponse(text))
     }
-    return message.reply(stepResult.reply, this.#openSession(stepResult.login, state.offer))
+    return message.reply(stepResult.reply, this.#openSession(stepResult.login, state.mechanism))
   }
 
   /** Begins the session, and returns its lifetime; 0 means unlimited. */

@@ -9,7 +9,7 @@ import type { GroupDescription } from '../../client/admin/index.ts'
 import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import { configResourceTypes, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { layoutOf, findQueueNames, setUpQueue } from '../../queue/index.ts'
-import type { Layout } from '../../queue/index.ts'
+import type { QueueLayout } from '../../queue/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { TestClusterError } from '../errors.ts'
 import { deleteGroup, deleteTopics } from '../observe/admin.ts'
@@ -58,7 +58,7 @@ function isKept({ registry }: LocalCluster, topic: string | null): boolean {
 }
 
 /** With their numbers of partitions. Nothing tells which queue a connection is for, so one keeps all. */
-function openQueues({ gateway, nodes }: LocalCluster): Map<Layout, number> {
+function openQueues({ gateway, nodes }: LocalCluster): Map<QueueLayout, number> {
   if (!gateway.isConnected(JOB_QUEUE_CLIENT_ID)) return new Map()
   const topics = [...(nodes.image?.topics ?? [])]
   const sizes = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
@@ -67,7 +67,10 @@ function openQueues({ gateway, nodes }: LocalCluster): Map<Layout, number> {
 }
 
 /** A queue is set up only when it is opened. Without its settings and its dead letters it loses jobs. */
-async function setUpAgain(local: LocalCluster, queues: ReadonlyMap<Layout, number>): Promise<void> {
+async function setUpAgain(
+  local: LocalCluster,
+  queues: ReadonlyMap<QueueLayout, number>,
+): Promise<void> {
   for (const [layout, partitions] of queues) {
     await local.nodes.waitForMetadata(({ topics }) =>
       Object.values(layout).every((it: string) => !topics.byName(it)),

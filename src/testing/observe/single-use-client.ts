@@ -26,9 +26,9 @@ export class SingleUseClient extends ClusterClient {
   }
 
   /** Every retry loop pauses, so an error here ends them all. */
-  override async pause(durationMs: number): Promise<void> {
+  override async sleep(durationMs: number): Promise<void> {
     if (this.#state.isClosed) throw closedError()
-    await super.pause(durationMs)
+    await super.sleep(durationMs)
   }
 
   override close(): Promise<void> {

@@ -16,7 +16,7 @@ import type { ArchiveIdentity } from '../../../archive/index.ts'
 import { partitionOfLog } from '../../../backup/index.ts'
 import { formatSize, isoTime } from '../../../base/index.ts'
 import { InputError } from '../../../base/text-files/index.ts'
-import { keepingAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
+import { withProcessKeptAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
 import type { Io, ObjectStore } from '../../../io/index.ts'
 import {
   backupKeyOf,
@@ -108,7 +108,7 @@ export async function useArchive<T>(
   const store = await nodeOpenStore({ url, s3: s3SettingsOf(settings) })
   try {
     // The timers between retries do not keep the process alive.
-    return await keepingAlive(async () => {
+    return await withProcessKeptAlive(async () => {
       const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
       const warning = await warningOfLines(io, store, reader.identity)
       if (warning !== null) note(warning)

@@ -69,7 +69,7 @@ async function health(
     const reason = found === null ? 'it does not answer' : problemsOf(found).join(' ')
     if (reason !== told) note(`waiting: ${reason}`)
     told = reason
-    await client.pause(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
+    await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
   }
 }
 

@@ -3,7 +3,7 @@ import { findGroup } from '../../../client/admin/index.ts'
 import type { GroupDescription, GroupKind } from '../../../client/admin/index.ts'
 import { consumeAsGroup, consumeAsMember, consumeAsQueue } from '../../../client/consumer/index.ts'
 import type { Verdict, Wait } from '../../../client/consumer/index.ts'
-import { orMissing } from '../../../client/index.ts'
+import { nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import type { Isolation, OffsetRange } from '../../../client/offsets/index.ts'
 import { UsageError } from '../../failure.ts'
@@ -59,7 +59,7 @@ export async function consumeInGroup(
   if (range.to !== null)
     throw new UsageError('Cannot read a range in a group: --offset says only where to begin')
   // A join waits longer for the coordinator than this look does, and reports what is wrong.
-  const found = await orMissing(findGroup(client, groupId), () => {})
+  const found = await nullOnError(findGroup(client, groupId), () => {})
   const kind = kindToJoin(found, flags)
   // Before a member fetches, and in a queue, only the group knows why nothing comes.
   const wanted =

@@ -7,7 +7,7 @@ import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
 import { describeConfigs, groupOffsets, setGroupOffsets } from '../../../client/admin/index.ts'
 import type { GroupRef } from '../../../client/admin/index.ts'
-import { checkError, KafkaError, orMissing } from '../../../client/index.ts'
+import { checkError, KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { logEnds, partitionsOf, resolveOffsets, within } from '../../../client/offsets/index.ts'
 import type { OffsetSpec } from '../../../client/offsets/index.ts'
@@ -29,7 +29,7 @@ export async function startQueue(client: ClusterClient, start: Start): Promise<v
   const group = { group: groupId, kind: 'share' } as const
   const all = await partitionsOf(client, topics, null)
   // Setting an offset makes the queue forget what is done, so never rely on a look that has failed.
-  const isFirst = await client.hasNeverHad('group')
+  const isFirst = await client.lacksCoordinatorTopicFor('group')
   const fresh = isFirst ? all : await withoutOffset(client, group, all)
   if (fresh.length === 0) {
     const advice = `'highwater group reset-offsets ${groupId}' moves it`
@@ -62,7 +62,7 @@ async function withoutOffset(
 
 /** False too if the user may not read the group's settings. */
 async function hasOwnReset(client: ClusterClient, name: string): Promise<boolean> {
-  const values = await orMissing(describeConfigs(client, { kind: 'group', name }), () => {})
+  const values = await nullOnError(describeConfigs(client, { kind: 'group', name }), () => {})
   return values?.some((it) => it.name === RESET_KEY && !it.isDefault) === true
 }
 

@@ -52,7 +52,7 @@ export function register(group: Command): void {
 
 async function forget(client: ClusterClient, group: string, options: DeleteOptions): Promise<void> {
   const { topic: selections, format } = options
-  if (await client.hasNeverHad('group'))
+  if (await client.lacksCoordinatorTopicFor('group'))
     checkError(errorCodes.GROUP_ID_NOT_FOUND, `delete offsets of group '${group}'`)
   const findLoss = (): Promise<Loss> => lossOf(client, group, selections)
   if ((await findGroup(client, group))?.kind === 'share') {

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { byTopic, someOf } from '../../../base/index.ts'
 import { deleteGroup, describeGroup, groupOffsets } from '../../../client/admin/index.ts'
 import { whyNotNow } from '../../../client/groups/index.ts'
-import { KafkaError, orMissing } from '../../../client/index.ts'
+import { KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { askAboutEach, examples, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
@@ -39,7 +39,7 @@ async function deleteGroups(
     return { question, lines: lines.flat() }
   }
   if (!(await confirmed(options, findLoss))) return
-  const hasNone = await client.hasNeverHad('group')
+  const hasNone = await client.lacksCoordinatorTopicFor('group')
   const outcomes = await askAboutEach(names, async (name) => {
     const result = hasNone
       ? { errorCode: errorCodes.GROUP_ID_NOT_FOUND, errorMessage: null }
@@ -64,7 +64,7 @@ async function lossOf(
   name: string,
   { dryRun }: DeleteOptions,
 ): Promise<string[]> {
-  const line = await orMissing(lineOf(client, name), dryRun ? noteMissing : () => {})
+  const line = await nullOnError(lineOf(client, name), dryRun ? noteMissing : () => {})
   return line === null && dryRun ? [] : [line ?? `Would try to delete group '${name}'`]
 }
 

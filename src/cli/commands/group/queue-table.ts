@@ -4,7 +4,7 @@ import { deadLetterCounts } from '../../../client/admin/index.ts'
 import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
 import { gatherQueue } from '../../../client/http/index.ts'
 import type { HttpAddress, QueueRow } from '../../../client/http/index.ts'
-import { findLeaders, orMissing } from '../../../client/index.ts'
+import { findLeaders, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { note } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -35,9 +35,10 @@ export async function queueFigures(
   if (lags.length === 0) return []
   const unknown = (why: string): void => note(oneLine(`what is in flight is unknown: ${why}`))
   const tell = ({ message }: Error): void => unknown(message)
-  const queue = await orMissing(gatherQueue(client, group, http), tell)
+  const queue = await nullOnError(gatherQueue(client, group, http), tell)
   const topics = lags.flatMap(({ topic, end }) => (end === null ? [] : [topic]))
-  const leaders = (await orMissing(findLeaders(client, topics), tell)) ?? new Map<string, number>()
+  const leaders =
+    (await nullOnError(findLeaders(client, topics), tell)) ?? new Map<string, number>()
   const leaderIds = new Set(leaders.values())
   for (const [id, why] of queue?.missing ?? []) {
     if (leaderIds.has(id)) note(oneLine(`broker ${id} does not say what is in flight: ${why}`))
@@ -83,7 +84,7 @@ export async function deadLettersOf(
   client: ClusterClient,
   group: string,
 ): Promise<{ deadLetters?: number | null }> {
-  const counts = await orMissing(deadLetterCounts(client, topicsOfQueue(group)), () => {})
+  const counts = await nullOnError(deadLetterCounts(client, topicsOfQueue(group)), () => {})
   const deadLetters = counts?.get(group)
   return deadLetters === undefined ? {} : { deadLetters }
 }

@@ -1,5 +1,5 @@
 /** A cluster may create any topic that a producer names, also a misspelt one. So `produce` says when that has happened. */
-import { orMissing } from '../../../client/index.ts'
+import { nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { note } from '../../command-kit.ts'
@@ -11,7 +11,7 @@ export async function isUnknown(client: ClusterClient, topic: string): Promise<b
 
 export async function noteCreation(client: ClusterClient, topic: string): Promise<void> {
   const { nearestName, visibleTopics } = await import('../../../client/admin/index.ts')
-  const names = (await orMissing(visibleTopics(client), () => {})) ?? []
+  const names = (await nullOnError(visibleTopics(client), () => {})) ?? []
   const others = names.filter((name) => name !== topic)
   const nearest = nearestName(topic, others)
   const question = nearest === null ? '' : `. Did you mean '${nearest}'?`

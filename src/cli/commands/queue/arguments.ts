@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
 import { checkQueueExists, layoutOf, QueueAdmin, QueueError } from '../../../queue/index.ts'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import { failPartly, note, runCommand } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
@@ -16,9 +16,9 @@ export interface ChoiceOptions {
   readonly all?: true
 }
 
-/** Adds the argument `<queue>`, which reaches the action as a {@link Layout}. */
+/** Adds the argument `<queue>`, which reaches the action as a {@link QueueLayout}. */
 export function withQueue(command: Command): Command {
-  return command.argument('<queue>', 'the name of the queue', (name): Layout => {
+  return command.argument('<queue>', 'the name of the queue', (name): QueueLayout => {
     try {
       return layoutOf(name)
     } catch (error) {
@@ -30,7 +30,7 @@ export function withQueue(command: Command): Command {
 /** Runs a command on a queue that must exist. */
 export function runOnQueue(
   options: CommonOptions,
-  layout: Layout,
+  layout: QueueLayout,
   work: (admin: QueueAdmin) => Promise<void>,
 ): Promise<void> {
   return runCommand(options, async (client) => {
@@ -41,7 +41,7 @@ export function runOnQueue(
 
 export async function withAdmin<T>(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   work: (admin: QueueAdmin) => Promise<T>,
 ): Promise<T> {
   const admin = new QueueAdmin(client, layout)
@@ -85,7 +85,7 @@ export function chosenIds(ids: readonly string[], { all }: ChoiceOptions): strin
 }
 
 /** Makes the command fail if there are any such ids. */
-export function noteNotFound({ name }: Layout, ids: readonly string[]): void {
+export function noteNotFound({ name }: QueueLayout, ids: readonly string[]): void {
   for (const id of ids) {
     note(oneLine(`Cannot find a dead letter with the id '${id}' in queue '${name}'`))
     failPartly()

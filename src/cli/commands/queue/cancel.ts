@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
-import type { Layout, QueueAdmin } from '../../../queue/index.ts'
+import type { QueueLayout, QueueAdmin } from '../../../queue/index.ts'
 import { examples, failPartly, note, printJson, printText, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
@@ -17,14 +17,14 @@ export function register(queue: Command): void {
   withConfirmation(withCommon(withQueue(command)))
     .argument('<id...>', "the jobs' ids, as 'highwater queue jobs' lists them")
     .addHelpText('after', examples('highwater queue cancel mails order-42'))
-    .action((layout: Layout, ids: string[], options: CancelOptions) =>
+    .action((layout: QueueLayout, ids: string[], options: CancelOptions) =>
       runOnQueue(options, layout, (admin) => cancel(admin, layout, new Set(ids), options)),
     )
 }
 
 async function cancel(
   admin: QueueAdmin,
-  { name }: Layout,
+  { name }: QueueLayout,
   ids: ReadonlySet<string>,
   options: CancelOptions,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
 import { setUpQueue } from '../../../queue/index.ts'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import {
   countArgument,
   examples,
@@ -24,14 +24,14 @@ export function register(queue: Command): void {
   withCommon(withQueue(command))
     .option('-p, --partitions <count>', 'of a new queue (default: 1)', countArgument(1))
     .addHelpText('after', examples('highwater queue create mails'))
-    .action((layout: Layout, options: CreateOptions) =>
+    .action((layout: QueueLayout, options: CreateOptions) =>
       runCommand(options, (client) => create(client, layout, options)),
     )
 }
 
 async function create(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   { partitions, format }: CreateOptions,
 ): Promise<void> {
   const { name, delayed, dead } = layout

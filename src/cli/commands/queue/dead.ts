@@ -3,7 +3,7 @@ import { counted, isoTime } from '../../../base/index.ts'
 import { bytesToJson } from '../../../client/decoding/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { checkQueueExists, readDeadLetters } from '../../../queue/index.ts'
-import type { Layout, StoredDeadLetter } from '../../../queue/index.ts'
+import type { QueueLayout, StoredDeadLetter } from '../../../queue/index.ts'
 import { examples, note, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -23,14 +23,14 @@ export function register(queue: Command): void {
         "highwater queue dead mails --format json | jq '.value | fromjson'",
       ),
     )
-    .action((layout: Layout, options: CommonOptions) =>
+    .action((layout: QueueLayout, options: CommonOptions) =>
       runCommand(options, (client) => printLetters(client, layout, options)),
     )
 }
 
 async function printLetters(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   { format }: CommonOptions,
 ): Promise<void> {
   await checkQueueExists(client, layout)

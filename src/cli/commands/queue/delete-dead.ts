@@ -7,7 +7,7 @@ import {
   readDeadLetters,
   retryOrDeleteDeadLetters,
 } from '../../../queue/index.ts'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
@@ -29,14 +29,14 @@ export function register(queue: Command): void {
         'highwater queue delete-dead mails --all --dry-run',
       ),
     )
-    .action((layout: Layout, ids: string[], options: DeleteOptions) =>
+    .action((layout: QueueLayout, ids: string[], options: DeleteOptions) =>
       runCommand(options, (client) => deleteDead(client, layout, chosenIds(ids, options), options)),
     )
 }
 
 async function deleteDead(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   ids: readonly string[] | null,
   options: DeleteOptions,
 ): Promise<void> {
@@ -59,7 +59,7 @@ async function deleteDead(
   noteNotFound(layout, notFound)
 }
 
-function lossOf({ name }: Layout, count: number): Loss {
+function lossOf({ name }: QueueLayout, count: number): Loss {
   const line = `Would delete ${counted(count, 'dead letter')} of queue '${name}' for good`
   return { question: count === 1 ? 'Delete it?' : 'Delete them?', lines: count > 0 ? [line] : [] }
 }
@@ -67,7 +67,7 @@ function lossOf({ name }: Layout, count: number): Loss {
 /** A dry run also notes the ids that it does not find. */
 async function countChosen(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   ids: readonly string[],
   { dryRun }: DeleteOptions,
 ): Promise<number> {

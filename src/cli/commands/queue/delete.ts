@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
 import { checkQueueExists, deleteQueue } from '../../../queue/index.ts'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
@@ -16,7 +16,7 @@ export function register(queue: Command): void {
     .description('Delete a queue that has no workers, with its jobs, dead letters and schedules')
   withConfirmation(withCommon(withQueue(command)))
     .addHelpText('after', examples('highwater queue delete mails --dry-run'))
-    .action((layout: Layout, options: DeleteOptions) =>
+    .action((layout: QueueLayout, options: DeleteOptions) =>
       runCommand(options, async (client) => {
         if (!(await confirmed(options, () => findLoss(client, layout)))) return
         // The check words the error.
@@ -27,7 +27,7 @@ export function register(queue: Command): void {
     )
 }
 
-async function findLoss(client: ClusterClient, layout: Layout): Promise<Loss> {
+async function findLoss(client: ClusterClient, layout: QueueLayout): Promise<Loss> {
   await checkQueueExists(client, layout)
   const status = await withAdmin(client, layout, (admin) => admin.status(() => {}))
   const [waiting, delayed, dead, schedules] = [

@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { counted, isoTime } from '../../../base/index.ts'
 import { bytesToJson } from '../../../client/decoding/index.ts'
-import type { Layout, StoredJob } from '../../../queue/index.ts'
+import type { QueueLayout, StoredJob } from '../../../queue/index.ts'
 import { examples, note, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -26,7 +26,7 @@ export function register(queue: Command): void {
       'after',
       examples('highwater queue jobs mails', 'highwater queue jobs mails --state delayed'),
     )
-    .action((layout: Layout, options: JobsOptions) =>
+    .action((layout: QueueLayout, options: JobsOptions) =>
       runOnQueue(options, layout, async (admin) => {
         const { state, format } = options
         const hasAny = await printLines(admin.jobs(state), format === 'json' ? jsonLine : textLine)

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { slices } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { listQueues } from '../../../queue/index.ts'
-import type { Layout, QueueStatus } from '../../../queue/index.ts'
+import type { QueueLayout, QueueStatus } from '../../../queue/index.ts'
 import { examples, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -54,7 +54,7 @@ async function list(client: ClusterClient, { format }: CommonOptions): Promise<v
   else await printTable(COLUMNS, queues)
 }
 
-async function rowOf(client: ClusterClient, layout: Layout): Promise<Row> {
+async function rowOf(client: ClusterClient, layout: QueueLayout): Promise<Row> {
   const onMissing = ({ message }: Error): void => note(oneLine(message))
   const status = await withAdmin(client, layout, (admin) => admin.status(onMissing))
   return { queue: layout.name, ...status, due: status.waiting }

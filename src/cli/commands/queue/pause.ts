@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { runOnQueue, withQueue } from './arguments.ts'
@@ -13,7 +13,7 @@ export function register(queue: Command): void {
   for (const verb of ['pause', 'resume'] as const) {
     withCommon(withQueue(queue.command(verb).description(DESCRIPTIONS[verb])))
       .addHelpText('after', examples(`highwater queue ${verb} mails`))
-      .action((layout: Layout, options: CommonOptions) =>
+      .action((layout: QueueLayout, options: CommonOptions) =>
         runOnQueue(options, layout, async (admin) => {
           await admin[verb]()
           const isPaused = verb === 'pause'

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { retryOrDeleteDeadLetters } from '../../../queue/index.ts'
-import type { Layout } from '../../../queue/index.ts'
+import type { QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { chosenIds, noteNotFound, withChoice } from './arguments.ts'
@@ -22,14 +22,14 @@ export function register(queue: Command): void {
         'highwater queue retry mails Zk3vQ1mPTq2xW8yLr5nB7A.42',
       ),
     )
-    .action((layout: Layout, ids: string[], options: RetryOptions) =>
+    .action((layout: QueueLayout, ids: string[], options: RetryOptions) =>
       runCommand(options, (client) => retry(client, layout, chosenIds(ids, options), options)),
     )
 }
 
 async function retry(
   client: ClusterClient,
-  layout: Layout,
+  layout: QueueLayout,
   ids: readonly string[] | null,
   { format }: RetryOptions,
 ): Promise<void> {

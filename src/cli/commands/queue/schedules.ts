@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { isoTime } from '../../../base/index.ts'
 import { bytesToJson } from '../../../client/decoding/index.ts'
 import { QueueError } from '../../../queue/index.ts'
-import type { Layout, QueueAdmin, ScheduleEntry, Timing } from '../../../queue/index.ts'
+import type { QueueLayout, QueueAdmin, ScheduleEntry, Timing } from '../../../queue/index.ts'
 import {
   durationArgument,
   examples,
@@ -36,7 +36,7 @@ export function register(queue: Command): void {
     .description("List a queue's schedules with their due times; JSON also has the value")
   withCommon(withQueue(listing))
     .addHelpText('after', examples('highwater queue schedules reports'))
-    .action((layout: Layout, options: CommonOptions) =>
+    .action((layout: QueueLayout, options: CommonOptions) =>
       runOnQueue(options, layout, (admin) => list(admin, layout, options)),
     )
 
@@ -55,7 +55,7 @@ export function register(queue: Command): void {
         "highwater queue schedule reports nightly --cron '0 3 * * *' --time-zone Asia/Tokyo",
       ),
     )
-    .action((layout: Layout, name: string, options: ScheduleOptions) =>
+    .action((layout: QueueLayout, name: string, options: ScheduleOptions) =>
       runOnQueue(options, layout, (admin) => set(admin, layout, name, options)),
     )
 
@@ -65,7 +65,7 @@ export function register(queue: Command): void {
   withConfirmation(withCommon(withQueue(removing)))
     .argument('<name>', 'the name of the schedule')
     .addHelpText('after', examples('highwater queue remove-schedule reports nightly'))
-    .action((layout: Layout, name: string, options: CommonOptions & ConfirmOptions) =>
+    .action((layout: QueueLayout, name: string, options: CommonOptions & ConfirmOptions) =>
       runOnQueue(options, layout, (admin) => remove(admin, layout, name, options)),
     )
 }
@@ -83,7 +83,11 @@ const COLUMNS: readonly Column<ScheduleEntry>[] = [
   { title: 'next', cell: ({ nextDueMs }) => timeText(nextDueMs) },
 ]
 
-async function list(admin: QueueAdmin, layout: Layout, { format }: CommonOptions): Promise<void> {
+async function list(
+  admin: QueueAdmin,
+  layout: QueueLayout,
+  { format }: CommonOptions,
+): Promise<void> {
   const schedules = await admin.schedules()
   if (format === 'text') return printTable(COLUMNS, schedules)
   const shown = schedules.map((it) => ({ ...it, value: bytesToJson(it.value) }))
@@ -92,7 +96,7 @@ async function list(admin: QueueAdmin, layout: Layout, { format }: CommonOptions
 
 async function set(
   admin: QueueAdmin,
-  { name: queue }: Layout,
+  { name: queue }: QueueLayout,
   name: string,
   { cron, timeZone, every: everyMs, value, format }: ScheduleOptions,
 ): Promise<void> {
@@ -109,7 +113,7 @@ async function set(
 
 async function remove(
   admin: QueueAdmin,
-  { name: queue }: Layout,
+  { name: queue }: QueueLayout,
   name: string,
   options: CommonOptions & ConfirmOptions,
 ): Promise<void> {

@@ -9,8 +9,8 @@ export type { Log as EmbeddedLog, ReadOptions, SaveSnapshotOptions } from '../co
 export { encodeRecords } from '../encoding.ts'
 export type { Bytes, RecordInput, RecordParts } from '../encoding.ts'
 export { hasLog } from '../internals.ts'
-export { describeMove, readMoveMarker, writeMoveMarker } from '../move-mark.ts'
-export type { MoveMarker } from '../move-mark.ts'
+export { describeMove, readMoveMarker, writeMoveMarker } from '../move-marker.ts'
+export type { MoveMarker } from '../move-marker.ts'
 export { emitOrWarn, openIgnoringMoveMarker } from '../open-log.ts'
 export { DEFAULTS } from '../options.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.

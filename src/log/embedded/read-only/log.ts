@@ -3,14 +3,14 @@
  * {@link ReadOnlyLog}, which documents the members. `sync` here means refreshing the start and end
  * offsets from the files, not fsync.
  */
-import { DiskError, keepingAlive, sleep } from '../../../io/index.ts'
+import { DiskError, withProcessKeptAlive, sleep } from '../../../io/index.ts'
 import { offsetEndOf } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import type { ReadOptions } from '../contracts.ts'
 import { hasLog } from '../internals.ts'
-import { throwIfMoved } from '../move-mark.ts'
+import { throwIfMoveMarkerExists } from '../move-marker.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
 import { corruptError, outOfRangeError, decodeRecords } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
@@ -129,7 +129,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
       next += records.length
       for (const record of records) if (!shouldStop()) yield record
       // The clock's timers are unref'd, so keep the process from exiting between two polls.
-      if (records.length === 0) await keepingAlive(() => sleep(this.#io.clock, POLL_MS))
+      if (records.length === 0) await withProcessKeptAlive(() => sleep(this.#io.clock, POLL_MS))
     }
   }
 
@@ -174,7 +174,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   async #refreshStartAndEnd(): Promise<void> {
     const files = this.#files
     // `highwater log move` may be migrating the log to or from a cluster, or may have done so.
-    throwIfMoved(this.#io.disk, this.path)
+    throwIfMoveMarkerExists(this.#io.disk, this.path)
     for (let start = files.logStart(); ; start = files.logStart()) {
       const flushedEnd = files.recoveryPoint()
       let end = this.#end

@@ -10,7 +10,7 @@ import {
   DiskError,
   fileIdOf,
   isFileLocked,
-  keepingAlive,
+  withProcessKeptAlive,
   nodeClock,
   nodeDisk,
   sleep,
@@ -71,7 +71,7 @@ export class Standby {
 
   constructor(options: StandbyOptions) {
     this.#options = options
-    this.ended = keepingAlive(() => this.#run()).then(
+    this.ended = withProcessKeptAlive(() => this.#run()).then(
       () => null,
       (error: unknown) =>
         error instanceof NodeError

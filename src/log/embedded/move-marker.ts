@@ -62,7 +62,7 @@ export function describeMove(path: string, { state, name }: MoveMarker): string 
 }
 
 /** Throws LogError UNREADABLE if the directory has a move marker. */
-export function throwIfMoved(disk: Disk, path: string): void {
+export function throwIfMoveMarkerExists(disk: Disk, path: string): void {
   const marker = readMoveMarker(disk, path)
   if (marker === null) return
   throw new LogError('UNREADABLE', `Cannot open ${path}: ${describeMove(path, marker)}`)

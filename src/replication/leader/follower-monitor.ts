@@ -13,25 +13,25 @@ import type { FollowerLiveness, LeaderState } from './leader-state.ts'
 import { hasControllerLease } from './lease.ts'
 import type { LeaderLease, LeaseEnv } from './lease.ts'
 
-export interface FollowerWatchEnv extends LeaseEnv {
+export interface FollowerMonitorEnv extends LeaseEnv {
   readonly detector: FailureDetector
   /** When the broker last sent a replica fetch, for any partition; -Infinity if never. */
   lastFetchMsOf(brokerId: number): number
 }
 
-/** The members of `Leader` that {@link FollowerWatch} uses. */
+/** The members of `Leader` that {@link FollowerMonitor} uses. */
 interface LeaderView {
   readonly replica: LocalReplica
   readonly state: LeaderState
   readonly lease: LeaderLease
-  readonly env: FollowerWatchEnv
+  readonly env: FollowerMonitorEnv
   readonly startedMs: number
   readonly hasResigned: boolean
   proposeIsrChange(proposal: IsrProposal | null): void
   advanceHighWatermark(): void
 }
 
-export class FollowerWatch {
+export class FollowerMonitor {
   readonly #leader: LeaderView
   #isRunning = false
   /**
@@ -54,7 +54,7 @@ export class FollowerWatch {
     if (this.#isRunning || this.#leader.state.followers.length === 0) return
     this.#isRunning = true
     const { detector } = this.#leader.env
-    if (detector.timing.watchesFollowers) detector.watch(() => this.#checkFollowers())
+    if (detector.timing.detectsFollowerFailures) detector.watch(() => this.#checkFollowers())
   }
 
   /**
@@ -70,7 +70,7 @@ export class FollowerWatch {
    */
   isLeaderIsolated(): boolean {
     const { env, lease, state, replica } = this.#leader
-    if (!env.detector.timing.watchesFollowers || !lease.isExpired) return false
+    if (!env.detector.timing.detectsFollowerFailures || !lease.isExpired) return false
     if (replica.abandonedAppends?.isAnyUncommitted(replica.highWatermark) === true) return true
     return state.followers.some(
       (follower) =>

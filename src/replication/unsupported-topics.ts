@@ -11,7 +11,7 @@ interface RefusedTopicsEnv {
  * Identifies the topics whose configuration this broker does not support, such as topics with
  * tiered storage. The broker refuses to open their replicas.
  */
-export class RefusedTopics {
+export class UnsupportedTopics {
   readonly #env: RefusedTopicsEnv
   /**
    * The topic configurations whose refusal has been logged, by object identity. A configuration
