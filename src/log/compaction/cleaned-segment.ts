@@ -105,7 +105,7 @@ export class CleanedSegment {
     await this.#throttle(sizeBytes)
     const { freeBytes } = env.disk.space(env.path)
     if (freeBytes < sizeBytes + Math.min(FREE_BYTES_MIN, config.segmentBytes)) {
-      const message = `${env.path} has no room for the copy of a segment: ${freeBytes} bytes are free`
+      const message = `${env.path} has no room for the cleaned segment: ${freeBytes} bytes are free`
       throw new LogError('NO_SPACE', message)
     }
     const parts = this.#pendingRanges
@@ -152,7 +152,7 @@ export class CleanedSegment {
   }
 
   get #openFile(): AsyncFile {
-    return present(this.#file ?? undefined, 'a new segment takes batches only while it is open')
+    return present(this.#file ?? undefined, 'the cleaned segment is written only while open')
   }
 
   async #sync(): Promise<void> {

@@ -32,7 +32,10 @@ export interface CompactionPlan {
   readonly firstUncleanableOffset: number
   /** The share of the bytes below `firstUncleanableOffset` that was never compacted. */
   readonly dirtyRatio: number
-  /** By how much the oldest dirty record below `firstUncleanableOffset` has exceeded `max.compaction.lag.ms`. */
+  /**
+   * By how much the oldest dirty record below `firstUncleanableOffset` has exceeded
+   * `max.compaction.lag.ms`.
+   */
   readonly compactionDelayMs: number
 }
 

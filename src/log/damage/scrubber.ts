@@ -117,7 +117,7 @@ export class Scrubber {
   /** Waits until the rate limit allows the read. Rejects with LogError CLOSED after a shutdown. */
   async #throttleRead(sizeBytes: number): Promise<void> {
     if (!(await this.#throttler.acquire(sizeBytes))) {
-      throw new LogError('CLOSED', 'The scrub ends: the logs are being closed')
+      throw new LogError('CLOSED', 'Cannot continue the scrub: the logs are being closed')
     }
     this.#status = { ...this.#status, bytes: this.#status.bytes + sizeBytes }
   }

@@ -58,8 +58,8 @@ export interface FileChange {
    */
   readonly createsPath?: string
   /**
-   * The change is an append that is queued only to be coalesced with the other appends of this event
-   * loop iteration.
+   * The change is an append that is queued only to be coalesced with the other appends of this
+   * event loop iteration.
    */
   readonly isCoalesced?: boolean
 }

@@ -2,6 +2,10 @@
  * The embedded write-ahead log: implements the public interface {@link Log}, which documents the
  * members, on one PartitionLog. The file is long because appends, readers, truncations and
  * snapshots must each know which of the others is in flight.
+ *
+ * A "commit" is an append that resolves once it is durable. Commits are buffered briefly, so that
+ * they share one write and one fsync (group commit). `StateAt` is a snapshot: the application's
+ * serialized state as of an offset.
  */
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
@@ -275,11 +279,11 @@ export class OpenedLog implements Log {
     this.#partitionWithCommitsWritten.roll()
   }
 
+  /** Applies the retention limits now. */
   async retain(): Promise<number> {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
 
-  /** @param state the snapshot: the application's serialized state as of an offset */
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
     if (this.#closing !== null) {
       throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
@@ -300,7 +304,7 @@ export class OpenedLog implements Log {
     const { start, end } = this
     const state = this.#snapshots.read(start, end)
     if (state !== null || start === 0) return state
-    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no whole snapshot covers what was before`
+    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no valid snapshot covers the earlier records`
     throw new LogError('CORRUPT', message)
   }
 
@@ -374,7 +378,7 @@ export class OpenedLog implements Log {
    */
   #throwIfBeyondEnd(action: string, offset: number): void {
     if (!this.#isBeyondEnd(offset)) return
-    const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and begin anew there, call saveSnapshot with truncate`
+    const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and restart at that offset, call saveSnapshot with truncate`
     throw new LogError('OUT_OF_RANGE', message)
   }
 
@@ -430,7 +434,7 @@ export class OpenedLog implements Log {
     const baseOffset = await baseOffsetOfValidBatch(this.#partition, offset)
     if (baseOffset === offset) return
     const reason =
-      baseOffset === null ? 'the record is damaged' : 'it was appended with the ones before'
+      baseOffset === null ? 'the record is damaged' : 'the offset is in the middle of a batch'
     const message = `Cannot truncate ${this.path} from ${offset}: ${reason}`
     throw new LogError('INSIDE_BATCH', message)
   }
@@ -478,7 +482,7 @@ export class OpenedLog implements Log {
       this.#isTruncating = false
       this.#changeWaiters.wake()
     }
-    const message = `${this.path} ended at offset ${end}, and begins anew with a snapshot at ${offset}`
+    const message = `${this.path} ended at offset ${end}, and was emptied to restart from a snapshot at ${offset}`
     this.#options.onEvent?.({ level: 'info', event: 'log.restarted', message })
   }
 

@@ -81,7 +81,7 @@ export async function readChunk(
 export function outOfRangeError(offset: number, start: number, end: number): LogError {
   return new LogError(
     'OUT_OF_RANGE',
-    `Cannot read offset ${offset}: the log has ${start} to ${end} (exclusive)`,
+    `Cannot read offset ${offset}: the log has offsets ${start} to ${end} (exclusive)`,
   )
 }
 

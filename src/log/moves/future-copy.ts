@@ -3,9 +3,9 @@
  * a `…-future` directory of the target log dir.
  *
  * The log stays in use while it is copied, and the copy takes no lock. Copying runs in passes. Each
- * `LogFile` tracks the lowest position that has changed since the last pass (`firstUncopiedPosition`;
- * Infinity if nothing has changed). The next pass copies from there. So appends, truncations,
- * repairs and index rebuilds need no special handling.
+ * `LogFile` tracks the lowest position that has changed since the last pass
+ * (`firstUncopiedPosition`; Infinity if nothing has changed). The next pass copies from there. So
+ * appends, truncations, repairs and index rebuilds need no special handling.
  *
  * All promises reject with LogError.
  */
@@ -218,7 +218,7 @@ export class FutureCopy {
       // The source has changed below the end of this chunk. The next pass copies from there.
       if (file.firstUncopiedPosition < position + sizeBytes) return
       if (bytesRead < sizeBytes) {
-        const message = `Cannot copy ${file.path}: it ends at byte ${position + bytesRead}, but had ${end}`
+        const message = `Cannot copy ${file.path}: it ends at byte ${position + bytesRead}, but its size was ${end}`
         throw new LogError('UNREADABLE', message)
       }
       writer.writeAdmission.checkSpaceForData(sizeBytes, this.path)
@@ -313,7 +313,8 @@ export function removeFutureDir(
 }
 
 /**
- * Like {@link removeFutureDir}, but only warns if that fails. The next startup finds whatever is left.
+ * Like {@link removeFutureDir}, but only warns if that fails. The next startup finds whatever is
+ * left.
  */
 export async function tryToRemoveFutureDir(
   catalog: Catalog,

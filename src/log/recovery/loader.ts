@@ -233,9 +233,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   if (recovered.outcome.cut !== null) await syncLogEnd(log)
   if (logEnd === recoveredEnd) return recovered
   // The log has lost flushed records, and the application has a snapshot of its state that covers
-  // their offsets (`findSnapshotOffsetInRange`). If new records reused those offsets, an application that
-  // starts from the snapshot would never read them. So skip those offsets, and treat them as
-  // damage.
+  // their offsets (`findSnapshotOffsetInRange`). If new records reused those offsets, an
+  // application that starts from the snapshot would never read them. So skip those offsets, and
+  // treat them as damage.
   const damagedSegments = new Set([...recovered.damagedSegments, activeSegment(log)])
   return { ...recovered, damagedSegments, endsInDamage: true }
 }
@@ -425,7 +425,7 @@ function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
   log.env.telemetry.log(
     'warn',
     'log.cut',
-    `${log.name}: cut ${cut.sizeBytes} bytes above the recovery point, at byte ${cut.position} of segment ${cut.segmentBaseOffset}: ${cut.reason}. The log ends at ${cut.offset}`,
+    `${log.name}: truncated ${cut.sizeBytes} bytes above the recovery point, at byte ${cut.position} of segment ${cut.segmentBaseOffset}: ${cut.reason}. The log ends at ${cut.offset}`,
     { verifiedBytes, logEnd: cut.offset },
   )
 }

@@ -98,6 +98,6 @@ export function checkAllRestoredDirsPresent(disk: Disk, paths: readonly string[]
   if (restored.length >= count) return
   throw new LogError(
     'UNREADABLE',
-    `Cannot start: a restore has written ${count} directories of this node, but it has only ${restored.join(', ')}. Mount the others and name them in log.dirs, or empty all and restore again`,
+    `Cannot start: a restore has written ${count} directories of this node, but it has only ${restored.join(', ')}. Mount the others and list them in log.dirs, or empty them all and restore again`,
   )
 }

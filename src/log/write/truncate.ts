@@ -120,7 +120,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   // With a recovery point above the new log end offset, recovery would trust the unflushed records
   // that get those offsets next.
   if (recoveryPoint > logEnd)
-    throw log.ends.failAssertion(`cut below the recovery point ${recoveryPoint}`)
+    throw log.ends.failAssertion(`truncate below the recovery point ${recoveryPoint}`)
   // Capture the log end offset that the fsyncs below will make durable.
   const flushTarget = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
