@@ -36,11 +36,10 @@ function isAuthorizationError(error: unknown): boolean {
   return error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
-/** The "option topic" is the existing topic that the queue's `topic` option names. */
 function describeRequiredAcls({ name, delayed, dead }: QueueLayout): string {
   return (
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +
-    `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the option topic, if any. ` +
+    `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the topic in the 'topic' option, if set. ` +
     `Whoever opens it first, or runs 'highwater queue create ${name}', also needs CREATE on its topics and ALTER_CONFIGS on group '${name}'`
   )
 }

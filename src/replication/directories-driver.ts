@@ -117,7 +117,7 @@ export class DirectoryAssignments {
   }
 
   #logFailure(reason: string): false {
-    const message = `Cannot tell the controller where replicas lie: ${reason}`
+    const message = `Cannot tell the controller which log dirs hold the replicas: ${reason}`
     this.#env.telemetry.log('debug', 'replica.directories.failed', message)
     return false
   }

@@ -258,7 +258,7 @@ export class LeaderState {
     for (const { nodeId, ackedEnd } of this.#followers) {
       if (ackedEnd >= end || !this.isr.isMaximalMember(nodeId)) continue
       throw new AssertionError(
-        `Cannot commit up to ${end}: in-sync replica ${nodeId} has ${ackedEnd}`,
+        `Cannot commit up to ${end}: in-sync replica ${nodeId} has log end offset ${ackedEnd}`,
       )
     }
   }
@@ -267,14 +267,17 @@ export class LeaderState {
   assertSafeProposal({ kind, isr }: IsrProposal, highWatermark: number): void {
     const { committed } = this.isr
     const keepsLeader = isr.includes(this.nodeId) || !committed.includes(this.nodeId)
-    assert(keepsLeader || kind === 'handover', 'Only a handover takes the leader out of the ISR')
+    assert(keepsLeader || kind === 'handover', 'Only a handover removes the leader from the ISR')
     // The previous leader may have committed records up to the start of this epoch.
     const end = Math.max(highWatermark, this.epochStartOffset)
     for (const id of isr) {
       if (committed.includes(id)) continue
-      assert(this.isr.isMaximalMember(id), `Commits do not wait for joining replica ${id}`)
+      assert(this.isr.isMaximalMember(id), `Joining replica ${id} is not in the maximal ISR`)
       const ackedEnd = this.#findFollower(id)?.ackedEnd ?? -1
-      assert(ackedEnd >= end, `Replica ${id} cannot join the ISR: it has ${ackedEnd}, not ${end}`)
+      assert(
+        ackedEnd >= end,
+        `Replica ${id} cannot join the ISR: its log ends at ${ackedEnd}, below ${end}`,
+      )
     }
   }
 

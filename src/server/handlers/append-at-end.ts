@@ -30,7 +30,7 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
   handle(broker, request) {
     const name = broker.image().topics.byId(request.topicId)?.name ?? ''
     if (!isInternalTopic(name)) return appendIfAtEnd(broker, request)
-    const message = `Cannot append to ${name}: only its coordinator writes it`
+    const message = `Cannot append to ${name}: only its coordinator may write to it`
     return AppendAtEndApi.refuse(request, errorCodes.INVALID_TOPIC_EXCEPTION, message)
   },
 })

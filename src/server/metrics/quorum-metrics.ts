@@ -26,7 +26,7 @@ function registerElection(metrics: Metrics, quorum: Quorum): void {
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_current_leader',
-    help: "Node id of the quorum's leader; -1 if this node knows none",
+    help: "Node id of the quorum's leader; -1 if unknown to this node",
     kind: 'gauge',
     collect: () => singleSample(quorum.leaderId ?? UNKNOWN),
   })
@@ -53,19 +53,19 @@ function registerElection(metrics: Metrics, quorum: Quorum): void {
 function registerProgress(metrics: Metrics, quorum: Quorum): void {
   metrics.register({
     name: 'kafka_server_raftmetrics_high_watermark',
-    help: 'High watermark of the metadata log; -1 if this node knows none',
+    help: 'High watermark of the metadata log; -1 if unknown to this node',
     kind: 'gauge',
     collect: () => singleSample(quorum.stats.highWatermark ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_log_end_offset',
-    help: "End of this node's metadata log",
+    help: "End offset of this node's metadata log",
     kind: 'gauge',
     collect: () => singleSample(quorum.nextOffset),
   })
   metrics.register({
     name: 'highwater_quorum_voter_lag',
-    help: "Metadata records that a voter lacks; only the quorum's leader has samples",
+    help: "Lag of a voter in metadata records; only the quorum's leader reports it",
     kind: 'gauge',
     labels: ['voter'],
     collect: () =>
@@ -90,13 +90,13 @@ function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): v
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_fetch_records_rate',
-    help: 'Metadata records per second that this node has recently copied from the leader',
+    help: 'Metadata records per second that this node has recently fetched from the leader',
     kind: 'gauge',
     collect: () => singleSample(fetchRate.value()),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_commit_latency_avg',
-    help: "Milliseconds from append to commit, averaged over this leader's recent batches; NaN without any",
+    help: "Milliseconds from append to commit, averaged over this leader's recent batches; NaN if there are none",
     kind: 'gauge',
     collect: () => singleSample(commitLatencyMs.value()),
   })
