@@ -117,7 +117,7 @@ export class Checkpoints {
       const loaded = decodeOffsets(text)
       this.#files[kind].loaded = loaded
       if (loaded !== null) continue
-      const message = `Cannot read ${path}: it is not a checkpoint; going on without it`
+      const message = `Cannot read ${path}: it is not a valid checkpoint file, and is ignored`
       telemetry.log('warn', 'log.checkpoint.unreadable', message)
     }
   }
@@ -134,7 +134,7 @@ export class Checkpoints {
     return kind === 'logStart' ? log.ends.checkpointLogStart : log.ends[kind]
   }
 
-  /** The partitions that the files named at startup, without those removed since. */
+  /** The partitions that had an entry at startup, except those removed since. */
   loadedNames(): Set<string> {
     return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].loaded?.keys() ?? [])]))
   }

@@ -277,8 +277,8 @@ export class LogDir implements LogEnv, LogDirStatus {
    * Writes the checkpoints and the clean-shutdown marker, and unlocks. Call {@link quiesce} first,
    * and then close all logs.
    *
-   * @param isClean every log closed without an error and allows a clean shutdown; else no marker is
-   *   written
+   * @param isClean true if every log closed without an error and none still needs recovery;
+   *   otherwise no marker is written
    */
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {

@@ -20,8 +20,8 @@ import {
 } from './partition-metadata.ts'
 
 /**
- * How a log came to be registered: `existing` on disk at startup, `created` by this process, or opened
- * as the KRaft `metadataLog`.
+ * How a log came to be registered: `existing` on disk at startup, `created` by this process, or
+ * opened as the KRaft `metadataLog`.
  */
 export type LogOrigin = 'existing' | 'created' | 'metadataLog'
 
@@ -87,8 +87,8 @@ export class StoredLog {
   }
 
   /**
-   * The {@link logEndBeforeLoss} in the `highwater.lost` file, available without opening the log. 0 if
-   * it cannot be read.
+   * The {@link logEndBeforeLoss} in the `highwater.lost` file, available without opening the log. 0
+   * if it cannot be read.
    */
   get persistedLogEndBeforeLoss(): number {
     try {
@@ -245,7 +245,7 @@ export class StoredLog {
     const topicId = topicIdOf(this.topic, this.partition)
     if (topicId === null) throw closedError(this.name)
     if (this.belongsTo(topicId)) return topicId
-    const message = `Cannot open ${this.dir}: its topic id is ${this.topicId ?? 'not readable'}, that of ${this.topic} is ${topicId}`
+    const message = `Cannot open ${this.dir}: its topic id is ${this.topicId ?? 'not readable'}, but topic ${this.topic} has id ${topicId}`
     this.parentDir.addStray(this.name, message)
     throw new LogError('WRONG_IDENTITY', message)
   }
@@ -286,6 +286,7 @@ export class StoredLog {
       config: config ?? configOf(this.topic),
       isDataLog: this.#origin !== 'metadataLog',
       isClean: this.#needsNoRecovery,
+      // Until the log has been flushed, its directory's entry in the log dir may not be durable.
       isNewDirectory: !this.#hasRecoveryPoint,
       // If flushed records were lost, finds an application snapshot from whose offset the log can
       // continue.
@@ -307,8 +308,8 @@ export class StoredLog {
   }
 
   /**
-   * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss was
-   * accepted.
+   * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss
+   * was accepted.
    */
   clearLoss(): void {
     this.logEndBeforeLoss = 0
@@ -350,7 +351,7 @@ export class StoredLog {
 
   #reportLostRecords(logEnd: number, previousEnd: number): void {
     this.logEndBeforeLoss = previousEnd
-    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records get the offsets from ${logEnd} on again`
+    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${previousEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records will reuse the offsets from ${logEnd} on`
     this.parentDir.telemetry.log('warn', 'log.lost', message, {
       partition: this.name,
       logEnd,

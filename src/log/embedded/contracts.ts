@@ -79,7 +79,7 @@ export interface Log extends AsyncDisposable {
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
    * Removes the records below `offset`: no later read finds them, and the segment files that hold
-   * only such records are deleted. A running iterator still returns those that it has read already.
+   * only such records are deleted. A running iterator still returns records that it has buffered.
    * Resolves, with the new start, when that survives a power cut. Rejects with LogError
    * OUT_OF_RANGE (beyond the end: see {@link saveSnapshot}), BUSY, FAILED, CLOSED.
    */

@@ -5,7 +5,8 @@
  * for that case.
  *
  * A snapshot beyond the log's end is installed as in Raft: the log is emptied, and starts at the
- * snapshot's offset. Until then it is named `snapshot-<offset>.pending` ({@link finishSnapshotInstall}).
+ * snapshot's offset. Until then it is named `snapshot-<offset>.pending`
+ * ({@link finishSnapshotInstall}).
  *
  * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
  * the data.
@@ -218,7 +219,7 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   }
   const dataBytesMax = FILE_BYTES_MAX - SNAPSHOT_HEADER_BYTES
   if (data.length > dataBytesMax) {
-    const message = `Cannot save a snapshot of ${data.length} bytes: at most ${dataBytesMax} can be read again`
+    const message = `Cannot save a snapshot of ${data.length} bytes: the limit is ${dataBytesMax}, because a larger one could not be loaded`
     throw new LogError('TOO_LARGE', message)
   }
   const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)

@@ -86,10 +86,13 @@ export class JournalRing {
     )
     assert(
       logicalPosition + bytes - replayStart <= ringBytes,
-      'a journal frame overwrites no needed one',
+      'a journal frame overwrites no frame that a replay needs',
     )
-    assert(oldestNeeded >= replayStart, 'a journal frame that was freed is not needed again')
-    assert(oldestNeeded <= logicalPosition, 'a journal frame does not free itself')
+    assert(oldestNeeded >= replayStart, 'the replay start of the journal never moves back')
+    assert(
+      oldestNeeded <= logicalPosition,
+      'the replay start is not past the frame that records it',
+    )
   }
 
   /** Records that the frame is durable. Only then may the next frame be allocated. */

@@ -101,7 +101,7 @@ export class StrayDir {
     )
     const path = `${env.path}/${dirName}`
     env.writer.makeDirectory(path)
-    const message = `${name}: kept in ${path} what its log cannot hold: records that nobody has deleted`
+    const message = `${name}: saving truncated records in ${path}, because no user or retention policy deleted them`
     env.addStray(dirName, message)
     return path
   }

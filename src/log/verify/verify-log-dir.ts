@@ -62,7 +62,7 @@ export async function* verifyLogDir(
     const offsets = decodeOffsets(text)
     if (offsets !== null) checkpoints.set(name, offsets)
     else if (!isEmptyCheckpoint(text)) {
-      yield { severity: 'derived', file, message: 'it is no checkpoint of offsets' }
+      yield { severity: 'derived', file, message: 'it is not a valid offset checkpoint file' }
     }
   }
   const partitions = entries.filter(({ name, kind }) => {
@@ -85,7 +85,7 @@ export async function* verifyLogDir(
   for (const { name } of entries) {
     const dirSuffix = parseSuffixedDirName(name)?.suffix
     if (dirSuffix === undefined || dirSuffix === 'delete') continue
-    const message = 'it is no replica of this node, and is not verified with the others'
+    const message = 'it is a stray or future directory, and was not verified'
     yield { severity: 'note', file: `${dir}/${name}`, message }
   }
 }

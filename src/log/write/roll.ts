@@ -17,7 +17,7 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   const active = activeSegment(log)
   if (baseOffset <= active.baseOffset || baseOffset < log.ends.logEnd) {
     throw log.ends.failAssertion(
-      `begin a segment at ${baseOffset} after the one at ${active.baseOffset}`,
+      `roll a new segment at ${baseOffset} after the one at ${active.baseOffset}`,
     )
   }
   active.seal()
