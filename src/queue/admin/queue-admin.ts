@@ -82,18 +82,18 @@ export class QueueAdmin {
   }
 
   /**
-   * @param onMissing called with the error if a field cannot be read, which is then null. Without
-   *   this callback, the error is thrown
+   * @param onError called for each field that cannot be read. That field is then null. Without this
+   *   callback, the error is thrown
    */
-  async status(onMissing?: (error: Error) => void): Promise<QueueStatus> {
+  async status(onError?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
     const [waiting, delayed, dead, isStateReadable] = await Promise.all([
-      nullOnError(countBacklog(client, layout, 'waiting'), onMissing),
-      nullOnError(countBacklog(client, layout, 'delayed'), onMissing),
-      nullOnError(countDeadLetters(client, layout), onMissing),
+      nullOnError(countBacklog(client, layout, 'waiting'), onError),
+      nullOnError(countBacklog(client, layout, 'delayed'), onError),
+      nullOnError(countDeadLetters(client, layout), onError),
       this.#shared.refresh().catch((error: Error) => {
-        if (onMissing === undefined) throw error
-        onMissing(error)
+        if (onError === undefined) throw error
+        onError(error)
         return false
       }),
     ])
@@ -269,7 +269,7 @@ export class QueueAdmin {
       const [unregistered] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))
       if (unregistered === undefined) return
       if (client.nowMs() < deadlineMs) continue
-      const message = `Cannot ${action}: the worker '${unregistered.clientId}' at ${unregistered.host} does not follow the queue's shared state. It may be of an earlier build, or lack the rights for the topics '${state}' and '${state}.meta'`
+      const message = `Cannot ${action}: the worker '${unregistered.clientId}' at ${unregistered.host} has not registered in the queue's shared state. It may run an older version, or lack ACLs for the topics '${state}' and '${state}.meta'`
       throw new QueueError('UNAVAILABLE', message)
     }
   }
@@ -306,7 +306,7 @@ function checkTiming(action: string, options: TimingOptions, nowMs: number) {
     timing = { cron: null, timeZone: null, everyMs }
   } else
     throw invalidArgumentError(
-      `Cannot ${action}: wanted either cron, perhaps with timeZone, or everyMs`,
+      `Cannot ${action}: expected either cron (with an optional timeZone) or everyMs`,
     )
   let nextDueMs: number | null
   try {
@@ -315,6 +315,8 @@ function checkTiming(action: string, options: TimingOptions, nowMs: number) {
     throw invalidArgumentError(`Cannot ${action} at '${cron}': ${(error as Error).message}`, error)
   }
   if (nextDueMs === null)
-    throw invalidArgumentError(`Cannot ${action} at '${cron}': that time never comes`)
+    throw invalidArgumentError(
+      `Cannot ${action} at '${cron}': the cron expression matches no future time`,
+    )
   return { timing, nextDueMs }
 }

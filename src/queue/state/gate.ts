@@ -1,6 +1,6 @@
 /**
  * Decides whether a worker may start a job (`run`), must drop it because it is cancelled or a
- * duplicate (`drop`), or must return it to the queue because the queue is paused (`return`).
+ * duplicate (`drop`), or must requeue it because the queue is paused (`return`).
  *
  * To check a job, the worker commits a command to the queue's shared state, a replicated state
  * machine on a topic (machine.ts). The check is always needed for a job with a deduplication key
@@ -267,8 +267,8 @@ export class AdmissionGate {
 
   readonly #onChange = (): void => {
     const state = this.#shared.current
-    // The state machine was unloaded, because it failed or its topic was deleted. Force a refresh,
-    // which finds out which.
+    // The state machine was unloaded, because it failed or its topic was deleted. Force a refresh
+    // to find out the cause.
     if (state === null) this.#refreshedFromAllBrokersAtMs = null
     if (this.#unregisteredMemberIds().length > 0) this.#wakeup.wake()
     // `overflowCount` counts the deduplication keys that were evicted because of the size limit.
@@ -316,15 +316,12 @@ export class AdmissionGate {
     this.#context.report(new QueueError('NOT_ALLOWED', message, { jobId }))
   }
 
-  /**
-   * Reports that deduplication keys were evicted before they expired. The message calls these keys
-   * "own ids", because the application chooses them as job ids.
-   */
+  /** Reports that deduplication keys (custom job ids) were evicted before they expired. */
   #reportEvictedKeys(evictedCount: number | null): void {
     const hasGrown = evictedCount !== null && evictedCount > (this.#evictedKeyCount ?? evictedCount)
     this.#evictedKeyCount = evictedCount
     if (!hasGrown) return
-    const message = `Queue '${this.#shared.layout.name}' has over ${DEDUP_KEYS_MAX} own ids, and forgets the oldest early. Lower uniqueForMs, or use several queues`
+    const message = `Queue '${this.#shared.layout.name}' has over ${DEDUP_KEYS_MAX} custom job ids to deduplicate, and evicts the oldest before they expire. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))
   }
 }

@@ -18,16 +18,16 @@ export interface AttemptOptions<T> {
  *
  * - `aborted`: the job lost its acquisition lock, which aborted its signal, and the handler then
  *   returned. So its work may be incomplete.
- * - `handed back`: the shutdown timeout of `close` expired, so the job is requeued unchanged.
+ * - `shutdownTimeout`: the timeout of `close` expired, so the job is requeued unchanged.
  */
 export type Outcome =
-  | { readonly kind: 'done' | 'aborted' | 'handed back' }
+  | { readonly kind: 'done' | 'aborted' | 'shutdownTimeout' }
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 export class Attempt<T> {
   /**
-   * Resolves when the handler ends, the time limit expires or {@link abortForShutdown} is called, whichever
-   * comes first. The handler may therefore still be running.
+   * Resolves when the handler ends, the time limit expires or {@link abortForShutdown} is called,
+   * whichever comes first. The handler may therefore still be running.
    */
   readonly outcome: Promise<Outcome>
   readonly #jobId: string
@@ -44,7 +44,7 @@ export class Attempt<T> {
     this.#jobId = record.id
     this.#resolve = resolve
     const timer = clock.after(timeoutMs, () => {
-      const message = `The job has run for its time limit of ${timeoutMs} ms`
+      const message = `The job has exceeded its time limit of ${timeoutMs} ms`
       resolve({ kind: 'failed', cause: this.#abort('TIMED_OUT', message) })
     })
     delivery.onLockLost = () =>
@@ -60,8 +60,8 @@ export class Attempt<T> {
 
   /** Aborts the attempt because the queue is closing. The worker then requeues the job. */
   abortForShutdown(): void {
-    this.#resolve({ kind: 'handed back' })
-    this.#abort('CLOSED', 'The queue closes, and hands the job to another worker')
+    this.#resolve({ kind: 'shutdownTimeout' })
+    this.#abort('CLOSED', 'The queue is closing, and requeues the job for another worker')
   }
 
   async #run(

@@ -59,7 +59,8 @@ export class Trimmer {
         const isGroupMissing =
           error instanceof KafkaError && error.errorCode === errorCodes.GROUP_ID_NOT_FOUND
         if (!signal.aborted && !isRetriable(error) && !isGroupMissing) {
-          report(asQueueError(error, `free the disk of queue '${store.layout.name}'`, store.layout))
+          const action = `delete the consumed records of queue '${store.layout.name}'`
+          report(asQueueError(error, action, store.layout))
         }
       }
       await sleepUnlessAborted(store.client.io.clock, intervalMs, signal)

@@ -120,7 +120,7 @@ export class Worker<T> {
     const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
     this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
-        runWithRestarts(context, `take jobs from topic '${topic}'`, () =>
+        runWithRestarts(context, `fetch jobs from topic '${topic}'`, () =>
           new Subscription(context, topic, callbacks).run(),
         ),
       ),
@@ -180,7 +180,7 @@ export class Worker<T> {
     if (this.#reportedAsBlocking.has(delivery)) return
     reportHeadOfLineBlocking(this.#context, { delivery, job: this.#jobOf(delivery) }).then(
       (isReported) => isReported && this.#reportedAsBlocking.add(delivery),
-      () => {}, // The session calls again at its next renewal.
+      () => {}, // The share session retries at its next lock renewal.
     )
   }
 
@@ -265,8 +265,7 @@ export class Worker<T> {
     const outcome = await attempt.outcome
     this.#attempts.delete(attempt)
     if (outcome.kind === 'done') this.#finished.add(task, true)
-    // 'handed back' means that `requeueRunningJobs` has aborted the attempt.
-    if (outcome.kind === 'handed back') await this.#requeue(task, job)
+    if (outcome.kind === 'shutdownTimeout') await this.#requeue(task, job)
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLockLost) return
     if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
@@ -321,7 +320,7 @@ export class Worker<T> {
       interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
     }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
-    const error = `The job was interrupted ${job.interruptions} times, at last while it ran alone. It may crash or block its process`
+    const error = `The job was interrupted ${job.interruptions} times, the last time with no other job running in its worker. It may crash or block its process`
     return this.#moveToDeadLetters({ ...task, job }, { error, stack: null })
   }
 
