@@ -20,5 +20,6 @@ export type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 export { Partitions } from './partitions.ts'
 export type { TopicPolicy } from './policy.ts'
 export type { CommitOutcome, DataWaiters } from './requests/waiting.ts'
+// A newly elected leader sends these probes to check whether another replica has a better log.
 export { isLogEndProbe } from './vetting/probes.ts'
 export { RefusedBatches } from './leader/refused-batches.ts'

@@ -2,7 +2,7 @@ import type { Telemetry } from '../io/index.ts'
 import { topicRefusal } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 
-interface RefusedTopicsEnv {
+interface UnsupportedTopicsEnv {
   readonly telemetry: Telemetry
   image(): MetadataImage
 }
@@ -12,14 +12,14 @@ interface RefusedTopicsEnv {
  * tiered storage. The broker refuses to open their replicas.
  */
 export class UnsupportedTopics {
-  readonly #env: RefusedTopicsEnv
+  readonly #env: UnsupportedTopicsEnv
   /**
    * The topic configurations whose refusal has been logged, by object identity. A configuration
    * change creates a new object, so the refusal is then logged again.
    */
   readonly #loggedConfigs = new WeakSet<object>()
 
-  constructor(env: RefusedTopicsEnv) {
+  constructor(env: UnsupportedTopicsEnv) {
     this.#env = env
   }
 
