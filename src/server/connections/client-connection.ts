@@ -38,9 +38,9 @@ const LIGHT_FRAME_BYTES = 512
  */
 const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
 /** The close reason when the authenticator ends the connection. */
-const CLOSED_BY_AUTHENTICATOR = new WireError('The login has failed or expired')
+const CLOSED_BY_AUTHENTICATOR = new WireError('Authentication has failed or expired')
 /** The close reason when the node shuts down. */
-const CLOSED_BY_SHUTDOWN = new WireError('The node stops')
+const CLOSED_BY_SHUTDOWN = new WireError('The node is shutting down')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface StartedRequest {

@@ -9,7 +9,7 @@ export function registerAdmissionMetrics(io: Io, { saturation, budget }: Admissi
   const { metrics } = io.telemetry
   metrics.register({
     name: 'highwater_saturation_ratio',
-    help: 'The part of the last minute in which requests waited for a resource, or connections were refused',
+    help: 'Fraction of the last minute in which requests waited for a resource, or connections were refused',
     kind: 'gauge',
     labels: ['resource'],
     collect: () =>
@@ -17,7 +17,7 @@ export function registerAdmissionMetrics(io: Io, { saturation, budget }: Admissi
   })
   metrics.register({
     name: 'highwater_request_memory_bytes',
-    help: 'What requests and responses hold of queued.max.request.bytes',
+    help: 'Memory that requests and responses use, out of queued.max.request.bytes',
     kind: 'gauge',
     labels: ['pool'],
     collect: () =>

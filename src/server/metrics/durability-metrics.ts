@@ -10,14 +10,14 @@ export function registerDurabilityMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_durability_durable_end',
-    help: 'Offset below which everything is on this disk',
+    help: 'Offset below which all records are fsynced on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => byPartition(broker, (p) => p.log.durableEnd),
   })
   metrics.register({
     name: 'highwater_durability_dirty_bytes',
-    help: 'Bytes in the page cache that no flush has covered',
+    help: 'Bytes in the page cache that are not fsynced yet',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => byPartition(broker, (p) => p.log.unflushedBytes),

@@ -1,6 +1,7 @@
 /**
  * Metrics of share groups at the partitions' leaders and at the share coordinator. Kafka's names
- * come from ShareSessionCache, ShareGroupMetrics, SharePartitionMetrics and ShareCoordinatorMetrics.
+ * come from ShareSessionCache, ShareGroupMetrics, SharePartitionMetrics and
+ * ShareCoordinatorMetrics.
  */
 import { queueOfDeadLetterTopic } from '../../base/index.ts'
 import type { Samples } from '../../io/index.ts'
@@ -53,7 +54,7 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_sharesessioncache_sharepartitionscount',
-    help: 'Partitions in those sessions',
+    help: 'Partitions in the share sessions of this broker',
     kind: 'gauge',
     collect: () => singleSample(shares.sessionPartitionCount),
   })
@@ -88,7 +89,7 @@ function registerPartitions(broker: Broker, limiter: SharePartitionLimiter): voi
   })
   metrics.register({
     name: 'highwater_share_acquired_records',
-    help: 'Records that members have locked now',
+    help: 'Records that are currently acquired by members',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () => bySharePartition(limiter, ({ acquired }) => acquired),
@@ -102,7 +103,7 @@ function registerPartitions(broker: Broker, limiter: SharePartitionLimiter): voi
   })
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
-    help: 'Records whose lock ended before they were acknowledged',
+    help: 'Records whose acquisition lock expired before they were acknowledged',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
     collect: () => bySharePartition(limiter, ({ counts }) => counts.lockTimeouts),
@@ -116,7 +117,7 @@ function registerPartitions(broker: Broker, limiter: SharePartitionLimiter): voi
   })
   metrics.register({
     name: 'highwater_share_dead_records_total',
-    help: 'Records that were rejected, or have used up their deliveries',
+    help: 'Records that were rejected, or have reached the delivery count limit',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
     collect: () => bySharePartition(limiter, ({ counts }) => counts.dead),
@@ -140,7 +141,7 @@ function registerDeadLetters(broker: Broker, limiter: SharePartitionLimiter): vo
   })
   metrics.register({
     name: 'highwater_queue_dead_letters',
-    help: 'Dead letters of a job queue that nobody has run again or deleted, from their leader',
+    help: 'Dead letters of a job queue that were neither retried nor deleted; reported by the partition leader',
     kind: 'gauge',
     labels: ['queue', 'partition'],
     collect: () => pendingDeadLetters(broker),
