@@ -53,7 +53,7 @@ function checkSegments(log: LogState): void {
       !isRemoved || compaction.runningSwap !== null,
       `${name} lists no segment that was removed`,
     )
-    assert(durability.durableBytes <= sizeBytes, `Only bytes that ${name} has count as durable`)
+    assert(durability.durableBytes <= sizeBytes, `No segment of ${name} is durable beyond its size`)
   }
 }
 
@@ -65,7 +65,7 @@ function checkSealedSegmentCache(log: LogState): void {
   const skipped = segments.slice(0, sealedSegmentsOf(log).countFullySynced())
   assert(
     skipped.every(({ isFullySynced }) => isFullySynced),
-    `A flush of ${name} skips only what is durable`,
+    `A flush of ${name} skips only fully fsynced segments`,
   )
   assert(sizeOfLog(log) === sizeOfSegments(log), `The size of ${name} is that of its segments`)
 }
@@ -73,11 +73,11 @@ function checkSealedSegmentCache(log: LogState): void {
 function checkEpochs({ name, epochs: { entries } }: LogState): void {
   assert(
     isStrictlyAscending(entries.map(({ epoch }) => epoch)),
-    `The leader epochs of ${name} rise`,
+    `The leader epochs of ${name} are ascending`,
   )
   assert(
     isStrictlyAscending(entries.map((epochEntry) => epochEntry.startOffset)),
-    `The epochs of ${name} begin in order`,
+    `The epoch start offsets of ${name} are ascending`,
   )
 }
 
@@ -99,12 +99,12 @@ function checkProducers({ name, producers, ends }: LogState): void {
     if (currentTxnFirstOffset === -1) continue
     assert(
       firstUnstableOffset <= currentTxnFirstOffset,
-      `The open transaction of ${subject} holds the stable offset back`,
+      `The open transaction of ${subject} starts at or after the first unstable offset`,
     )
   }
   assert(
     firstUnstableOffset === Infinity || firstUnstableOffset < ends.logEnd,
-    `The unstable records of ${name} exist`,
+    `The first unstable offset of ${name} is below the log end`,
   )
 }
 

@@ -63,13 +63,13 @@ export function validateReplacement(
     if (baseOffset !== expectedOffset || walker.offsetEnd > range.offsetEnd) {
       const actualOffsets = `${baseOffset} to ${walker.offsetEnd - 1}`
       return refused(
-        `a batch of the offsets ${actualOffsets} where ${expectedOffset} to ${range.offsetEnd - 1} are due`,
+        `a batch with offsets ${actualOffsets}, expected offsets ${expectedOffset} to ${range.offsetEnd - 1}`,
       )
     }
     const epoch = epochAt(expectedOffset)
     if (epoch < 0 || leaderEpoch !== epoch) {
       return refused(
-        `leader epoch ${leaderEpoch} at offset ${expectedOffset} where ${epoch} is due`,
+        `leader epoch ${leaderEpoch} at offset ${expectedOffset}, expected epoch ${epoch}`,
       )
     }
   }
@@ -81,7 +81,7 @@ export function validateReplacement(
     range.mustFillExactly && (offset === range.offsetEnd) !== fillsAvailableBytes
   if (validBytes > range.availableBytes || isSizeMismatch) {
     return refused(
-      `${validBytes} bytes for the offsets ${range.offset} to ${offset - 1} where there are ${range.availableBytes} for all up to ${range.offsetEnd - 1}`,
+      `${validBytes} bytes for offsets ${range.offset} to ${offset - 1}, but the segment has ${range.availableBytes} bytes for the range up to offset ${range.offsetEnd - 1}`,
     )
   }
   return { kind: 'valid', sizeBytes: validBytes, offsetEnd: offset }

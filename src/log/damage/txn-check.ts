@@ -10,8 +10,8 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /**
  * Makes every producer count as expired, which keeps the producer state small. That is safe,
- * because only open transactions matter here. `staleProducersMax` limits how many expired producers
- * stay in memory.
+ * because only open transactions matter here. A producer whose timestamps look expired is called
+ * "stale", and `staleProducersMax` limits how many of those stay in memory.
  */
 const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
   monotonicMs: 0,
@@ -97,6 +97,6 @@ export class TxnIndexCheck {
 }
 
 function describeTxn(txn: AbortedTxn | undefined): string {
-  if (txn === undefined) return 'no more'
+  if (txn === undefined) return 'no further aborted transaction'
   return `the transaction of producer ${txn.producerId} from offset ${txn.firstOffset} to ${txn.lastOffset}`
 }

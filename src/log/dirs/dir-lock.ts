@@ -18,7 +18,7 @@ export function lockLogDir(disk: Disk, path: string): () => void {
     return disk.lock(`${path}/${LOCK_FILE}`)
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
-    throw new LogError('LOCKED', `Cannot use log dir ${path}: another process does`, error)
+    throw new LogError('LOCKED', `Cannot use log dir ${path}: another process has locked it`, error)
   }
 }
 

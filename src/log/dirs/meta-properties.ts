@@ -60,7 +60,7 @@ export function parseMetaProperties(text: string): MetaProperties | string {
 
 /** The error text for a log dir that has `version=0` and no metadata log. */
 export const ZOOKEEPER_LOG_DIR_MESSAGE =
-  'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
+  'it belongs to an Apache Kafka broker in ZooKeeper mode, whose topic metadata is in ZooKeeper. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new cluster'
 
 /**
  * Adds the `directory.id` that a log dir from before Apache Kafka 3.7 lacks, and keeps the rest of

@@ -60,8 +60,8 @@ export class FrameBuilder {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
     const positionEnd = segment.sizeBytes
-    assert(log.directorySync.isDurable, 'a replay finds the segment file that it must write to')
-    assert(segment.durability.isLengthSynced, 'no old bytes can follow those that a replay writes')
+    assert(log.directorySync.isDurable, 'the directory entries of a journaled log are durable')
+    assert(segment.durability.isLengthSynced, 'the length of a journaled segment is fsynced')
     // An empty frame accepts an entry of any size, so that no flush starves.
     if (this.entriesBytes > 0 && this.entriesBytes + positionEnd - from > FRAME_BYTES_MAX)
       return false

@@ -150,7 +150,7 @@ export class Journal implements CommitJournal {
    * a promise per layer would be most of the cost.
    */
   commit(builder: FrameBuilder, done: (outcome: CommitOutcome) => void): void {
-    const file = present(this.#file, 'only a journal that is ready gets a draft')
+    const file = present(this.#file, 'a frame is committed only to a journal that is ready')
     this.#fileLock.take()
     this.#writeFrame(file, builder, this.#isBlocking, (isDurable) => {
       this.#fileLock.release()
@@ -168,7 +168,7 @@ export class Journal implements CommitJournal {
    * holds the log's exclusive lock, so that no commit adds new entries meanwhile.
    */
   async detachLog(log: LogState): Promise<void> {
-    assert(!log.lock.isAvailable('flush'), 'no commit journals a log again while it is released')
+    assert(!log.lock.isAvailable('flush'), 'a log is locked while it is detached from the journal')
     if (!this.#mayHaveEntriesOf(log.name)) return
     await syncSegments(log)
     this.forget(log)
@@ -292,7 +292,7 @@ export class Journal implements CommitJournal {
       for (const { log, segment, positionEnd, target } of logs) {
         if (!this.#segments.isDurableUpTo(segment, positionEnd, ring.replayStart)) {
           throw log.ends.failAssertion(
-            `count ${positionEnd} bytes as durable that no needed journal frame holds`,
+            `count ${positionEnd} bytes as durable that a journal replay would not restore`,
           )
         }
         if (target.logEnd > log.ends.durableEnd) log.flushState.flushedAtMs = flushedAtMs

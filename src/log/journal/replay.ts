@@ -39,7 +39,7 @@ export async function replayJournal(
   }
   const plan = planReplayOfFile(path, disk.readFile(path))
   if (plan.missingFrameCount > 0) {
-    const message = `${path}: ${plan.missingFrameCount} frames that were flushed are damaged; what they held may be missing in the segments`
+    const message = `${path}: ${plan.missingFrameCount} frames that were flushed are damaged; their records may be missing from the segments`
     telemetry.log('error', 'log.journal.damaged', message, { frames: plan.missingFrameCount })
   }
   let bytes = 0
@@ -64,7 +64,7 @@ export async function discardJournal(
   telemetry: Telemetry,
 ): Promise<void> {
   if (disk.exists(journalPath(dirPath))) {
-    const message = `${journalPath(dirPath)}: older than the clean stop of the log dir, and not replayed`
+    const message = `${journalPath(dirPath)}: discarded without a replay, because it predates the log dir's clean shutdown`
     telemetry.log('warn', 'log.journal.discarded', message)
   }
   await removeJournal(disk, dirPath)
@@ -82,13 +82,13 @@ function planReplayOfFile(path: string, file: Buffer): ReturnType<typeof planRep
   const decoded = decodeHeader(file)
   if (decoded.kind === 'header') return planReplay(readFrames(file, decoded.header))
   if (decoded.kind === 'version') {
-    const message = `Cannot replay ${path}: found version ${decoded.version}, wanted ${JOURNAL_VERSION}. Start the Highwater that wrote it once, and stop it`
+    const message = `Cannot replay ${path}: found version ${decoded.version}, wanted ${JOURNAL_VERSION}. Start the Highwater version that wrote it, and shut that down cleanly`
     throw new LogError('UNREADABLE', message)
   }
   // A power loss while the journal was being created may leave it without a header page. Such a
   // file has no frames, so there is nothing to replay.
   if (!mayHaveFrames(file)) return planReplay([])
-  const message = `Cannot replay ${path}: its first page is damaged. Without the file the log dir opens, and may lack what was acknowledged last`
+  const message = `Cannot replay ${path}: its first page is damaged. If you remove the file, the log dir opens, but the last acknowledged records may be lost`
   throw new LogError('UNREADABLE', message)
 }
 
@@ -132,13 +132,13 @@ async function replaySegment(
     let sizeBytes = file.size()
     for (const { position, bytes } of writes) {
       if (position > sizeBytes) {
-        const message = `${path}: it ends at byte ${sizeBytes}, though all up to ${position} was flushed; the journal's bytes behind that are of no use`
+        const message = `${path}: it ends at byte ${sizeBytes}, but was flushed up to byte ${position}; its remaining journal entries are skipped`
         telemetry.log('error', 'log.journal.gap', message)
         break
       }
       const foreignPosition = findForeignBatch(file, position, bytes)
       if (foreignPosition !== null) {
-        const message = `${path}: at byte ${foreignPosition} it has a batch that another broker wrote since; the journal is not replayed from there on`
+        const message = `${path}: another broker wrote a batch at byte ${foreignPosition} after the crash; the segment's remaining journal entries are skipped`
         telemetry.log('error', 'log.journal.foreign', message)
         break
       }

@@ -98,7 +98,7 @@ export class Move {
       throw error
     }
     const { partition, from, to } = this.#logFields
-    const message = `${partition} moves from ${from} to ${to}, with ${sizeBytes} bytes`
+    const message = `Moving ${partition} (${sizeBytes} bytes) from ${from} to ${to}`
     target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
   }
 
@@ -225,9 +225,9 @@ export class Move {
   #logAbort({ code, message }: LogError): void {
     const { telemetry } = this.target
     const { partition, from, to } = this.#logFields
-    const until = this.#abortReason === 'stop' ? ' until the next start' : ''
+    const until = this.#abortReason === 'stop' ? ' until the next startup' : ''
     if (code === 'CLOSED') {
-      const text = `${partition} no longer moves from ${from} to ${to}${until}`
+      const text = `Stopped moving ${partition} from ${from} to ${to}${until}`
       telemetry.log('info', 'log.move.cancelled', text, { partition, from, to })
     } else {
       const text = `${partition} cannot move from ${from} to ${to}: ${message}`
@@ -237,7 +237,7 @@ export class Move {
 
   #logSlowSwitch(pauseMs: number): void {
     const { partition, from, to } = this.#logFields
-    const message = `${partition} did not get its last bytes from ${from} to ${to} within ${pauseMs} ms. It serves on, and the move tries again`
+    const message = `The final copy of ${partition} from ${from} to ${to} did not finish within ${pauseMs} ms. Appends resume, and the switch will be retried`
     this.target.telemetry.log('warn', 'log.move.slow', message, { partition, from, to })
   }
 

@@ -126,7 +126,7 @@ function* scanToOffset(
       position - from > ENTRY_DISTANCE_BYTES_MAX &&
       !segment.indexes.isOffsetIndexVerified
     ) {
-      problem = 'the index has no entry near'
+      problem = 'the index has no entry near the offset'
     } else {
       previousEnd = lastOffset + 1
       return true

@@ -128,7 +128,8 @@ function* readSteps(
 function isRecentlyWritten(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
   // The kernel may have evicted even a recently written page. On a stalled device, a synchronous
-  // read of that page would block the event loop.
+  // read of that page would block the event loop. (`writer` holds the log dir's shared I/O state,
+  // which reads use too.)
   return (
     log.pageCacheRange?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
   )
