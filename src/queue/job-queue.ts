@@ -101,7 +101,7 @@ export class JobQueue<T> implements Queue<T> {
       const layout = layoutOf(name)
       if (options.topic !== undefined && topicsOf(layout).includes(options.topic)) {
         throw invalidArgumentError(
-          `Cannot give queue '${name}' the topic '${options.topic}': that is the name of one of its own. Give the queue another name`,
+          `Cannot give queue '${name}' the topic '${options.topic}': the queue needs that name for an internal topic. Give the queue another name`,
         )
       }
       const limits = await setUpQueue(client, layout, options, CONNECT_MS)
@@ -180,8 +180,8 @@ export class JobQueue<T> implements Queue<T> {
 
   async counts(): Promise<JobCounts> {
     const status = await this.#call('count the jobs of', () => this.#admin.status())
-    // `status()` has thrown if a count was unavailable, so none is null here.
-    const count = (key: keyof JobCounts) => present(status[key], 'A missing count was thrown')
+    const count = (key: keyof JobCounts) =>
+      present(status[key], 'status() throws if a count is unavailable')
     return { waiting: count('waiting'), delayed: count('delayed'), dead: count('dead') }
   }
 
@@ -361,6 +361,6 @@ function closedError(action: string): QueueError {
 
 /** Uses a process warning, because an application may treat a call of `onError` as a failure. */
 function warnOfJsonConversion(type: string, name: string): void {
-  const message = `A job of queue '${name}' holds a ${type}, which its handler gets in the form that JSON gives it. To keep the type, open the queue with the codec richJson`
+  const message = `A job of queue '${name}' holds a ${type}, which its handler receives converted by JSON.stringify. To keep the type, open the queue with the codec richJson`
   process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })
 }

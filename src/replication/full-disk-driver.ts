@@ -95,7 +95,7 @@ export class FullDiskHandler {
     this.#progressAtLastExit.set(partitionKey(topicId, index), progress)
     this.#owner.reportDiskFull(topicId, index)
     const partition = partitionName(this.#env.image().topics.byId(topicId)?.name ?? '', index)
-    const message = `Leaves the in-sync replicas of ${partition}: the disk is full`
+    const message = `This broker is leaving the ISR of ${partition}: the disk is full`
     this.#env.telemetry.log('info', 'replica.disk.full', message, { partition })
   }
 
@@ -105,10 +105,10 @@ export class FullDiskHandler {
    */
   #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
-    // Without `detectsFollowerFailures` (fast failure detection of followers), a leader lets a removed
-    // follower rejoin the ISR without any delay, so its high watermark would keep waiting for the
-    // replica that has left. Without a reachable controller, the report would take effect later,
-    // when the ISR may have changed.
+    // Without `detectsFollowerFailures` (fast failure detection of followers), a leader lets a
+    // removed follower rejoin the ISR without any delay, so its high watermark would keep waiting
+    // for the replica that has left. Without a reachable controller, the report would take effect
+    // later, when the ISR may have changed.
     if (!env.detector.timing.detectsFollowerFailures || !this.#owner.hasControllerLease())
       return null
     const topic = env.image().topics.byId(topicId)

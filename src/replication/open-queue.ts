@@ -43,7 +43,7 @@ export class OpenQueue {
 
   #startUpTo(runningMax: number): void {
     while (this.#runningCount < runningMax && this.#queued.size > 0) {
-      const [key, replica] = present(this.#iterator.next().value, 'a replica waits')
+      const [key, replica] = present(this.#iterator.next().value, 'the queue is not empty')
       this.#queued.delete(key)
       const opening = this.#open(...replica)
       if (opening === null) continue

@@ -14,7 +14,7 @@ import type { Api, ProduceRequest } from '../protocol/index.ts'
 import { STRING_BYTES_MAX, WireError } from '../wire/index.ts'
 import type { Decoded, Reader } from '../wire/index.ts'
 
-const STRING_TOO_LONG = `Cannot take a string that is not UTF-8, and has more than ${STRING_BYTES_MAX} bytes once its bad bytes are replaced`
+const STRING_TOO_LONG = `Cannot accept a string that is not UTF-8, and has more than ${STRING_BYTES_MAX} bytes once its invalid bytes are replaced`
 
 /**
  * Returns the error response for an invalid request, or null for a valid one. Throws WireError if

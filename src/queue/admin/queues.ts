@@ -83,7 +83,7 @@ async function findEmptyGroupsOrThrow(
   )
   const hosts = new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))
   if (hosts.size === 0) return groups.map(({ group }) => group)
-  const message = `Cannot delete queue '${name}': it has workers, at ${[...hosts].join(', ')}. Close them first. One that was killed can count for 45 s`
+  const message = `Cannot delete queue '${name}': it has workers, at ${[...hosts].join(', ')}. Close them first. A killed worker stays a group member for up to 45 s`
   throw new QueueError('REFUSED', message)
 }
 

@@ -216,8 +216,8 @@ export class Fetcher implements FollowerListener {
   }
 
   /**
-   * Returns the fetch parameters (the target) of each dirty partition, or null for a partition that
-   * must leave the session. Returns null instead of a map if no partition can be fetched now.
+   * Returns the fetch parameters of each dirty partition, or null for a partition that must leave
+   * the session. Returns null instead of a map if no partition can be fetched now.
    */
   #drainDirtyPartitions(): Map<string, PartitionFetchParams | null> | null {
     this.#wakeup.clear()
@@ -233,9 +233,9 @@ export class Fetcher implements FollowerListener {
       const isThrottled = follower?.isReady === true && follower.isThrottled
       const isFetchable =
         follower?.isReady === true && notBeforeMs <= nowMs && !(isQuotaExceeded && isThrottled)
-      const target = isFetchable ? this.#buildTarget(follower, partitionBytesMax) : null
-      changes.set(key, target)
-      if (target === null && this.#partitionStates.has(key)) delayed.push(key)
+      const params = isFetchable ? this.#buildFetchParams(follower, partitionBytesMax) : null
+      changes.set(key, params)
+      if (params === null && this.#partitionStates.has(key)) delayed.push(key)
       else if (isThrottled) throttled.push(key)
     }
     if (delayed.length === this.#partitionStates.size) return null
@@ -245,7 +245,7 @@ export class Fetcher implements FollowerListener {
     return changes
   }
 
-  #buildTarget(follower: Follower, partitionMaxBytes: number): PartitionFetchParams | null {
+  #buildFetchParams(follower: Follower, partitionMaxBytes: number): PartitionFetchParams | null {
     try {
       const { fetchOffset, lastFetchedEpoch, logStart } = follower.fetchPosition()
       const { topicId, index } = follower.replica
@@ -312,7 +312,7 @@ export class Fetcher implements FollowerListener {
       maxBytes: responseBytesMax,
       sessionId,
       sessionEpoch,
-      topics: groupByTopic(toSend, (target) => target),
+      topics: groupByTopic(toSend, (params) => params),
       forgottenTopicsData: groupByTopic(forgotten, ({ partition }) => partition),
       rackId: '',
     }
@@ -332,11 +332,11 @@ export class Fetcher implements FollowerListener {
     for (const { topicId, partitions } of response.responses) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
-        const target = this.#session.lastSentParams(key)
+        const params = this.#session.lastSentParams(key)
         const state = this.#partitionStates.get(key)
-        if (target !== undefined && state !== undefined) {
+        if (params !== undefined && state !== undefined) {
           this.#dirty.add(key)
-          this.#applyPartition(state, target, partition)
+          this.#applyPartition(state, params, partition)
         }
       }
     }
@@ -344,15 +344,15 @@ export class Fetcher implements FollowerListener {
 
   #applyPartition(
     state: PartitionFetchState,
-    target: PartitionFetchParams,
+    params: PartitionFetchParams,
     response: PartitionResponse,
   ): void {
     const { follower } = state
-    if (follower.leaderEpoch !== target.currentLeaderEpoch) return
+    if (follower.leaderEpoch !== params.currentLeaderEpoch) return
     if (follower.isThrottled) {
       this.#env.throttle.record(response.records?.length ?? 0, this.#env.clock.monotonicMs())
     }
-    const result = follower.applyResponse(response, target.fetchOffset)
+    const result = follower.applyResponse(response, params.fetchOffset)
     switch (result) {
       case 'ok':
       case 'busy':
@@ -444,17 +444,17 @@ function keyOf({ replica }: Follower): string {
 
 function groupByTopic<T>(
   toSend: readonly PartitionFetchParams[],
-  partitionOf: (target: PartitionFetchParams) => T,
+  partitionOf: (params: PartitionFetchParams) => T,
 ): Array<{ topicId: string; topic: string; partitions: T[] }> {
   const topics = new Map<string, { topicId: string; topic: string; partitions: T[] }>()
-  for (const target of toSend) {
-    const { topicId } = target
+  for (const params of toSend) {
+    const { topicId } = params
     let topic = topics.get(topicId)
     if (topic === undefined) {
       topic = { topicId, topic: '', partitions: [] }
       topics.set(topicId, topic)
     }
-    topic.partitions.push(partitionOf(target))
+    topic.partitions.push(partitionOf(params))
   }
   return [...topics.values()]
 }

@@ -28,13 +28,13 @@ export function fetchingReplica(request: Request, apiVersion: number): FetchingR
   return { nodeId, brokerEpoch }
 }
 
-/** The partitions that the request names. */
+/** The fetch parameters of each partition that the request names. */
 export function fetchTargetsOf(request: Request): PartitionFetchParams[] {
-  const targets: PartitionFetchParams[] = []
+  const fetchParams: PartitionFetchParams[] = []
   for (const { topic, topicId, partitions } of request.topics) {
     for (const requested of partitions) {
       // Copy field by field: a spread costs a microsecond, and there may be tens of thousands.
-      targets.push({
+      fetchParams.push({
         topic,
         topicId,
         partition: requested.partition,
@@ -46,10 +46,10 @@ export function fetchTargetsOf(request: Request): PartitionFetchParams[] {
       })
     }
   }
-  return targets
+  return fetchParams
 }
 
-/** Identifies the target's topic by id or by name, depending on the API version. */
+/** Identifies the partition's topic by id or by name, depending on the API version. */
 export function topicRefOf({ topic, topicId }: PartitionFetchParams, apiVersion: number): TopicRef {
   return apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name: topic }
 }

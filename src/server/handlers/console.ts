@@ -1,6 +1,7 @@
 /**
  * Two private APIs of the web console. ActAsUser makes a connection impersonate the console's user,
- * and HttpCall tunnels an HTTP request to this node's routes. See `../connections/impersonation.ts`.
+ * and HttpCall tunnels an HTTP request to this node's HTTP routes. See
+ * `../connections/impersonation.ts`.
  */
 import { callNodeRoute, httpCallerOf } from '../../http/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -22,7 +23,7 @@ export const httpCall = defineHandler(HttpCallApi, {
   authorize: requireClusterAcl('DESCRIBE'),
   async handle({ authorizer }, request, { httpHandler, session }) {
     if (httpHandler === undefined) {
-      const message = 'Cannot call a route: this connection acts for no user'
+      const message = 'Cannot tunnel an HTTP request: this connection does not impersonate a user'
       return HttpCallApi.refuse(request, errorCodes.ILLEGAL_SASL_STATE, message)
     }
     const response = await callNodeRoute(httpHandler, request, httpCallerOf(session, authorizer))

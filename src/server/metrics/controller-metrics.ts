@@ -55,7 +55,7 @@ function registerControllerOnlyMetrics(
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_preferredreplicaimbalancecount',
-    help: 'Partitions that their first replica does not lead',
+    help: 'Partitions whose leader is not the preferred replica',
     kind: 'gauge',
     collect: () =>
       ifActive((currentImage) =>
@@ -70,14 +70,14 @@ function registerControllerOnlyMetrics(
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_fencedbrokercount',
-    help: 'Registered brokers that are fenced: stopped, cut off, or still starting',
+    help: 'Registered brokers that are fenced: stopped, unreachable, or still starting',
     kind: 'gauge',
     collect: () =>
       ifActive(({ cluster }) => singleSample(cluster.brokers.size - cluster.aliveBrokers().length)),
   })
   metrics.register({
     name: 'kafka_controller_controllerstats_uncleanleaderelections_total',
-    help: 'Leaders that this node has elected although they may lack committed records',
+    help: 'Unclean leader elections by this node: the new leader may lack committed records',
     kind: 'counter',
     collect: () => singleSample(controller.uncleanElectionCount),
   })

@@ -84,19 +84,19 @@ function registerRebalancesAndCommits({ io, groups }: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_consumer_group_rebalance_count',
-    help: 'New epochs of consumer groups',
+    help: 'Rebalances (group epoch bumps) of consumer groups',
     kind: 'counter',
     collect: () => singleSample(groups.totalOf('consumer rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_share_group_rebalance_count',
-    help: 'New epochs of share groups',
+    help: 'Rebalances (group epoch bumps) of share groups',
     kind: 'counter',
     collect: () => singleSample(groups.totalOf('share rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_offset_commit_count',
-    help: 'Committed offsets, one for each partition, also those in transactions',
+    help: 'Offset commits, counted per partition, including transactional ones',
     kind: 'counter',
     collect: () => singleSample(groups.totalOf('offset commits')),
   })

@@ -55,7 +55,7 @@ export function registerDiskSpaceMetrics(
     )
   metrics.register({
     name: 'highwater_log_dir_free_bytes',
-    help: 'Bytes that the node may still write on the file system of a log directory',
+    help: 'Free space available to the node on the file system of a log directory',
     kind: 'gauge',
     labels: ['logdirectory'],
     refresh,

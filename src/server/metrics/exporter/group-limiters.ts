@@ -51,7 +51,7 @@ export function createGroupLimiters(broker: Broker, lagOf: LagOf): GroupLimiters
   return {
     offsets: createOffsetLimiter(broker, lagOf),
     members,
-    backlogs: createBacklogLimiter(broker, lagOf),
+    backlogs: createShareLagLimiter(broker, lagOf),
   }
 }
 
@@ -75,7 +75,7 @@ function createOffsetLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['offse
   })
 }
 
-function createBacklogLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['backlogs'] {
+function createShareLagLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['backlogs'] {
   return new CardinalityLimiter<StoredShareState>(broker, 'backlogs', {
     all: () => storedShareStates(broker),
     refresh({ key }) {

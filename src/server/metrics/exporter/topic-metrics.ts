@@ -43,14 +43,14 @@ function registerReplicas(broker: Broker): void {
     ifReporter(broker, (image) => byPartition(image, valueOf))
   metrics.register({
     name: 'kafka_topic_partition_leader',
-    help: 'Id of the leader; no sample without one',
+    help: 'Broker id of the leader; absent if the partition has no leader',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => byPartitionIfReporter(({ leader }) => (leader < 0 ? null : leader)),
   })
   metrics.register({
     name: 'kafka_topic_partition_leader_is_preferred',
-    help: '1 if the first replica leads',
+    help: '1 if the leader is the preferred replica',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => byPartitionIfReporter(({ leader, replicas }) => Number(leader === replicas[0])),
@@ -71,7 +71,7 @@ function registerReplicas(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_topic_partition_under_replicated_partition',
-    help: '1 if a replica is out of sync, also one that a reassignment is adding',
+    help: '1 if a replica is out of sync, including one that a reassignment is adding',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
