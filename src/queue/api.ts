@@ -178,7 +178,7 @@ export interface ListedJob<T = unknown> {
   readonly bytes: Buffer | null
   /** How often its handler has failed. */
   readonly attempts: number
-  /** When a delayed job is due, in milliseconds since 1970; null for one that waits for a worker. */
+  /** When a delayed job is due, in milliseconds since 1970; null for a waiting job. */
   readonly dueMs: number | null
 }
 

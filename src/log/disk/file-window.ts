@@ -67,7 +67,7 @@ export class RewritingWindow extends FileWindow {
     return super.load(position, minBytes)
   }
 
-  /** Writes the window's bytes before `position`. Call it with the position where the scan ended. */
+  /** Writes the window's bytes before `position`. Call it with the final scan position. */
   rewriteUpTo(position: number): void {
     const scanned = this.bytes.subarray(0, position - this.start)
     if (scanned.length > 0) this.#file.rewrite(scanned, this.start)
