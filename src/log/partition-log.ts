@@ -50,8 +50,8 @@ import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 type ConfigOf = (topic: string) => LogConfig
 
 /**
- * The open log of one partition. It is recovered before anybody gets it, so reading its offsets
- * never touches the disk.
+ * The open log of one partition. Recovery completes before it is constructed, so reading its
+ * offsets never touches the disk.
  *
  * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
  * LogError FAILED or CLOSED.
@@ -395,7 +395,7 @@ export class PartitionLog {
   }
 
   /**
-   * Like {@link deleteRecordsForClient}, for a DeleteRecords request. It also records that retention
+   * Like {@link deleteRecordsBefore}, for a DeleteRecords request. It also records that retention
    * was not the cause: see {@link retentionDeletedEnd}.
    */
   deleteRecordsForClient(offset: number): Promise<number> {
@@ -526,7 +526,7 @@ export class PartitionLog {
     if (this.#movePause === null) return this.#usableState
     throw new LogError(
       'BUSY',
-      `Cannot append to ${this.#usableState.name} now: it changes its log dir`,
+      `Cannot append to ${this.#usableState.name} now: it is moving to another log dir`,
     )
   }
 

@@ -52,6 +52,7 @@ export function compact(log: LogState, options: RoundOptions): Promise<RoundResu
       log,
       Math.min(options.firstUncleanableOffset, firstUncleanableOffsetOf(log)),
     )
+    // A segment's `damage` lists its known ranges of corrupt batches.
     const [corruptRange] = segments.flatMap((segment) => segment.damage)
     if (corruptRange !== undefined)
       throw new CorruptLogError(corruptRange.offset, corruptRange.position, corruptRange.problem)

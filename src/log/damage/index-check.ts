@@ -51,7 +51,7 @@ export class IndexCheck {
       const { timestampMs, offset } = unmatchedTimeEntry
       this.#addProblem(
         'timeIndex',
-        `no batch that ends at ${offset} has the time ${timestampMs} first`,
+        `the entry for timestamp ${timestampMs} and offset ${offset} matches no batch`,
       )
     }
     const lastIndexedMs = this.#timeEntries.at(-1)?.timestampMs ?? -1
@@ -60,7 +60,7 @@ export class IndexCheck {
     if (isSealed && Math.max(lastIndexedMs, 0) < this.#maxTimestampMs) {
       this.#addProblem(
         'timeIndex',
-        `its times end at ${lastIndexedMs}, those of the log at ${this.#maxTimestampMs}`,
+        `its last timestamp is ${lastIndexedMs}, but the segment's max timestamp is ${this.#maxTimestampMs}`,
       )
     }
     return this.#problems
@@ -108,5 +108,5 @@ export class IndexCheck {
 }
 
 function describeMismatch({ offset, position }: OffsetPosition): string {
-  return `no append that ends at offset ${offset} begins at byte ${position}`
+  return `the entry for offset ${offset} and position ${position} does not match the log`
 }

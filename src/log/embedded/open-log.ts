@@ -28,7 +28,10 @@ const PARTITION = 0
  */
 const POOL_BYTES = 1024 * 1024
 
-/** The default for the `io` option: the host's real file system, clock and random source. */
+/**
+ * The default for the `io` option: the real file system, clock and random source of the host
+ * machine.
+ */
 export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nodeEntropy }
 
 /**
@@ -68,7 +71,7 @@ export function validateOpenArguments(
   if (typeof path !== 'string' || path === '') {
     throw new LogError(
       'INVALID',
-      `Cannot open a log: its path is ${typeof path === 'string' ? 'empty' : typeof path}, need text`,
+      `Cannot open a log: its path is ${typeof path === 'string' ? 'empty' : typeof path}, need a non-empty string`,
     )
   }
   const { readOnly = false } = options
@@ -162,12 +165,12 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // the log and starts it at the snapshot's offset. Complete that installation.
   const { pending } = snapshots
   const notes = [...warnings]
-  if (pending !== null) notes.push(`finished beginning anew at ${pending}`)
+  if (pending !== null) notes.push(`finished installing the snapshot at ${pending}`)
   await finishSnapshotInstall(partition, snapshots)
   // Remove the snapshots beyond the log end. They may reflect records that this log does not have,
   // and would look valid once the log has grown past their offsets.
   const dropped = await snapshots.dropAbove(partition.logEnd)
-  for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the end`)
+  for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the log end`)
   return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
 }
 

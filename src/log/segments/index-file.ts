@@ -5,8 +5,8 @@
  * New entries are buffered in memory until {@link IndexFile.writePending}, so that an append to the
  * log costs one write and not three. Losing buffered entries is harmless: recovery rebuilds the
  * entries above the recovery point, and the recovery point advances only after they are written and
- * fsynced. The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop
- * if `inPageCache` is true.
+ * fsynced. The generator methods yield file reads (disk/read-steps.ts), which may run on the event
+ * loop if `inPageCache` is true.
  */
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'

@@ -57,7 +57,7 @@ export async function* verifyPartition(
   const epochs = readEpochs(disk, dir)
   if (epochs === null) {
     const file = `${dir}/${LEADER_EPOCH_CHECKPOINT_FILE}`
-    yield { severity: 'derived', file, message: 'it is no checkpoint of epochs' }
+    yield { severity: 'derived', file, message: 'it is not a valid leader epoch checkpoint' }
   }
   const snapshots = new Map<number, readonly ProducerEntry[]>()
   for (const offset of offsetsOfFileNames(names, SNAPSHOT_SUFFIX)) {
@@ -108,7 +108,7 @@ function* reportCompactionLeftovers(dir: string, names: readonly string[]): Gene
     if (![CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) => name.endsWith(LOG_SUFFIX + suffix)))
       continue
     const message =
-      'it is not verified: a compaction is running, or was interrupted and ends at the next start'
+      'it is not verified: a compaction is running, or was interrupted and is cleaned up at the next startup'
     yield { severity: 'note', file: `${dir}/${name}`, message }
   }
 }
@@ -120,7 +120,7 @@ function* verifyCheckpointedOffsets(
   logEnd: number,
 ): Generator<Finding> {
   if (recoveryPoint !== null && recoveryPoint > logEnd) {
-    const message = `flushed records are missing at the end: the log ends at ${logEnd}, it was flushed to ${recoveryPoint}`
+    const message = `flushed records are missing at the end: the log ends at ${logEnd}, but was flushed to ${recoveryPoint}`
     yield { severity: 'damage', file: dir, message, offset: logEnd, offsetEnd: recoveryPoint }
   }
   if (firstDirtyOffset !== null && firstDirtyOffset > logEnd) {
@@ -132,7 +132,7 @@ function* verifyCheckpointedOffsets(
     yield { severity: 'note', file: dir, message }
   }
   if (logStart !== null && (logStart > logEnd || logStart < firstBaseOffset)) {
-    const message = `the log has the offsets ${firstBaseOffset} to ${logEnd} (exclusive), its checkpointed start is ${logStart}`
+    const message = `the log has the offsets ${firstBaseOffset} to ${logEnd} (exclusive), but its checkpointed log start offset is ${logStart}`
     yield { severity: 'note', file: dir, message }
   }
 }

@@ -66,7 +66,7 @@ function warnOfFutureTimestamp(
   segmentsWarnedAbout.add(firstRetained)
   const date = new Date(timestampMs)
   const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
-  const message = `${name}: retention.ms keeps the segment at offset ${firstRetained.baseOffset}, and all behind it: it holds a record from the future (${time})`
+  const message = `${name}: retention.ms cannot delete the segment at offset ${firstRetained.baseOffset} or any later one: it has a timestamp in the future (${time})`
   env.telemetry.log('warn', 'log.retention.future', message)
 }
 
