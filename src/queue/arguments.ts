@@ -62,7 +62,7 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   pauseMs: integerBetween(0, YEAR_MS),
   timeoutMs: integerBetween(1, YEAR_MS),
   rateLimit: {
-    expected: 'an object with the whole numbers jobs, from 1 to 1000000, and perMs, from 1',
+    expected: 'an object with the integer fields jobs (1 to 1000000) and perMs (at least 1)',
     allows: (value) => {
       const { jobs, perMs, ...unknownOptions } = Object(value) as Record<string, unknown>
       const isValid =
@@ -108,7 +108,7 @@ export function checkArgument(action: string, name: string, value: unknown, rule
  */
 function textRule(lengthMax: number): Rule {
   return {
-    expected: `a text of 1 to ${lengthMax} characters`,
+    expected: `a string of 1 to ${lengthMax} characters`,
     allows: (value) =>
       isText(value) && String(value).length <= lengthMax && !/\p{Surrogate}/u.test(String(value)),
   }

@@ -66,8 +66,8 @@ export async function backlogLag(
  * Returns the backlog of each partition. It reads the group's offsets first and the log end offsets
  * second, so that a job which is requeued meanwhile is still inside the range.
  *
- * @param isExact also skips every finished job beyond the share group's start offset, if ACLs allow
- * reading them. That takes more requests.
+ * @param isExact also skips every finished (acknowledged or archived) record beyond the share
+ * group's start offset, if ACLs allow reading the share group's state. That takes more requests.
  */
 export async function findBacklogs(
   client: ClusterClient,
@@ -124,14 +124,14 @@ export async function* readJobs(
 
 /**
  * Estimates the offset below which workers have acquired all records. A share group delivers in
- * order. So if its lag shows that n records beyond its start offset are done, workers have acquired
- * at least those and the one at the start offset.
+ * order. So if its lag shows that n records beyond its start offset are finished, workers have
+ * acquired at least those and the one at the start offset.
  *
  * @param end the log end offset, read before the lag was
  */
 function estimateAcquiredEnd({ offset, lag }: Committed, end: number | undefined): number {
-  const doneCount = lag === undefined || end === undefined ? 0 : end - offset - lag
-  return doneCount > 0 ? offset + doneCount + 1 : offset
+  const finishedCount = lag === undefined || end === undefined ? 0 : end - offset - lag
+  return finishedCount > 0 ? offset + finishedCount + 1 : offset
 }
 
 function groupOf({ name, delayed }: QueueLayout, state: JobState): GroupRef {

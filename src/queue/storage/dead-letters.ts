@@ -177,7 +177,7 @@ function deadLetterOf(
   const letter = { ...failureOf(record), job, origin, offset, timestampMs, isForeign: false }
   const group = record.headers.findLast(({ key }) => key === GROUP_HEADER)
   if (group === undefined || group.value?.toString() === queue) return letter
-  const error = `This is no job of the queue, and cannot be retried. The group '${group.value?.toString()}' has named the topic for its own dead letters`
+  const error = `This record is not a job of this queue, and cannot be retried. Share group '${group.value?.toString()}' uses this topic as its dead-letter topic`
   // Keep the group header, so that a copy of this dead letter is recognized as foreign too.
   return { ...letter, error, job: { ...job, headers: [...job.headers, group] }, isForeign: true }
 }

@@ -69,7 +69,7 @@ export class JobStore {
       if (!isTooLarge(error)) throw error
       const withoutValue = {
         ...failure,
-        error: `${failure.error}. Its value is left out: ${error.message}`,
+        error: `${failure.error}. The job's value is omitted: ${error.message}`,
       }
       await this.#deadLetterWriter.write({
         ...encodeJob(newJob(job.id, null), withoutValue),

@@ -23,13 +23,13 @@ const JUMP_MS = 100
 
 export class LeaderClocks {
   readonly #store: JobStore
-  readonly #initialOriginMs: number
+  readonly #initialMonotonicOriginMs: number
   /** By leader id: how far its clock is ahead, and when that was measured. */
   readonly #cachedSkews = new Map<number, { aheadMs: number | null; readMs: number }>()
 
   constructor(store: JobStore) {
     this.#store = store
-    this.#initialOriginMs = this.#originMs()
+    this.#initialMonotonicOriginMs = this.#monotonicOriginMs()
   }
 
   /**
@@ -37,7 +37,7 @@ export class LeaderClocks {
    * then wrong.
    */
   get hasLocalClockJumped(): boolean {
-    return Math.abs(this.#originMs() - this.#initialOriginMs) > JUMP_MS
+    return Math.abs(this.#monotonicOriginMs() - this.#initialMonotonicOriginMs) > JUMP_MS
   }
 
   /**
@@ -73,7 +73,7 @@ export class LeaderClocks {
   }
 
   /** The wall time at which the monotonic clock was 0. It changes when the wall clock jumps. */
-  #originMs(): number {
+  #monotonicOriginMs(): number {
     const { clock } = this.#store.client.io
     return clock.wallMs() - clock.monotonicMs()
   }

@@ -32,8 +32,11 @@ export class WriteCheck {
     this.#context = context
     this.#setup = setup
     this.#onChange = onChange
-    this.#checkRetries = new RetryTracker(context, `take jobs of queue '${name}'`)
-    this.#writeRetries = new RetryTracker(context, `write a job of queue '${name}' back`)
+    this.#checkRetries = new RetryTracker(context, `fetch jobs of queue '${name}'`)
+    this.#writeRetries = new RetryTracker(
+      context,
+      `requeue or dead-letter a job of queue '${name}'`,
+    )
   }
 
   get isWritable(): boolean {
