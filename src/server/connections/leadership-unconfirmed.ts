@@ -9,6 +9,8 @@
  */
 export class LeadershipUnconfirmedError extends Error {
   constructor() {
-    super('A write has timed out, and this node hears neither its followers nor the controller')
+    super(
+      'A write has timed out, and this node has lost contact with its followers and the controller',
+    )
   }
 }

@@ -96,7 +96,8 @@ async function deleteOnLeader(
   })
   if (isInternalTopic(name))
     return refuse(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
-  // A newly elected leader first gets a short time to recover its high watermark.
+  // On a newly elected leader, this waits briefly for the high watermark to reach the start offset
+  // of the leader epoch.
   const partitionOrError = await findLeaderAfterRecovery(
     broker,
     { name },

@@ -20,7 +20,7 @@ import type { Handler } from '../handler.ts'
 import { requireAcl, authorizeGroupRead, serveAuthorizedItems } from '../authorization.ts'
 
 export const groupHandlers: readonly Handler[] = [
-  // A member joins. The response is delayed until the join phase of the rebalance completes.
+  // Adds a member. The response is delayed until the join phase of the rebalance completes.
   defineHandler(JoinGroupApi, {
     longPollMaxWaitMs: () => Infinity,
     estimateResponseElements: skipMemoryReservation,
@@ -45,7 +45,7 @@ export const groupHandlers: readonly Handler[] = [
       broker.groups.submit(groupRequests.heartbeat, request, context),
   }),
 
-  // Members leave.
+  // Removes members from a group.
   defineHandler(LeaveGroupApi, {
     authorize: requireAcl(authorizeGroupRead),
     handle: (broker, request, context) =>

@@ -1,7 +1,7 @@
 /**
  * Backward compatibility with Highwater 0.1, which tunnels Highwater's private APIs through
  * standard Kafka APIs. A standard API that is used in this way is called a carrier.
- * `protocol/own/` defines the private APIs, and its `older-forms.ts` their legacy encodings.
+ * The private APIs and their legacy encodings are defined in `protocol/own/`.
  */
 import { legacyEncodings } from '../../protocol/own/index.ts'
 import type { LegacyEncoding } from '../../protocol/own/index.ts'

@@ -21,13 +21,13 @@ function registerBacklog(io: Broker['io'], stats: CleanerStats): void {
   const { metrics } = io.telemetry
   metrics.register({
     name: 'kafka_log_logcleanermanager_max_dirty_percent',
-    help: 'Dirty share of the dirtiest log',
+    help: 'Dirty ratio of the dirtiest log, in percent',
     kind: 'gauge',
     collect: () => [{ value: 100 * stats.lastScan.dirtyRatio }],
   })
   metrics.register({
     name: 'kafka_log_logcleanermanager_time_since_last_run_ms',
-    help: 'Time since the cleaner last looked for work',
+    help: 'Time since the cleaner last checked for logs to compact',
     kind: 'gauge',
     collect: () => [{ value: io.clock.monotonicMs() - stats.lastScan.atMs }],
   })
@@ -43,19 +43,19 @@ function registerBacklog(io: Broker['io'], stats: CleanerStats): void {
 function registerCleaningRounds(metrics: Metrics, stats: CleanerStats): void {
   metrics.register({
     name: 'kafka_log_logcleaner_max_clean_time_secs',
-    help: 'Duration of the last round',
+    help: 'Duration of the last compaction',
     kind: 'gauge',
     collect: () => [{ value: (stats.lastRound?.tookMs ?? 0) / 1000 }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_max_buffer_utilization_percent',
-    help: 'Share of its key map that the last round used',
+    help: 'Percentage of the dedupe buffer that the last compaction used',
     kind: 'gauge',
     collect: () => [{ value: 100 * (stats.lastRound?.mapUtilization ?? 0) }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_cleaner_recopy_percent',
-    help: 'Share of the bytes that the last round kept',
+    help: 'Percentage of its input bytes that the last compaction retained',
     kind: 'gauge',
     collect: () => {
       const { bytesBefore = 0, bytesAfter = 0 } = stats.lastRound ?? {}
@@ -64,19 +64,19 @@ function registerCleaningRounds(metrics: Metrics, stats: CleanerStats): void {
   })
   metrics.register({
     name: 'highwater_log_cleaner_rounds_total',
-    help: 'Completed rounds',
+    help: 'Completed compactions, each of one log',
     kind: 'counter',
     collect: () => [{ value: stats.rounds }],
   })
   metrics.register({
     name: 'highwater_log_cleaner_input_bytes_total',
-    help: 'Size of the segments that the cleaner has compacted',
+    help: 'Size of the compacted segments before their compaction',
     kind: 'counter',
     collect: () => [{ value: stats.bytesBefore }],
   })
   metrics.register({
     name: 'highwater_log_cleaner_output_bytes_total',
-    help: 'Size of those segments after their compaction',
+    help: 'Size of the compacted segments after their compaction',
     kind: 'counter',
     collect: () => [{ value: stats.bytesAfter }],
   })

@@ -37,7 +37,7 @@ function registerReplicas(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_replicamanager_reassigningpartitions',
-    help: 'Led partitions that get other replicas',
+    help: 'Partitions led by this node that are being reassigned',
     kind: 'gauge',
     collect: () => countLeaderPartitions(broker, isReassigning),
   })
@@ -53,37 +53,37 @@ function registerIsr(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_replicamanager_underreplicatedpartitions',
-    help: 'Led partitions with replicas out of sync',
+    help: 'Partitions led by this node that have replicas outside the ISR',
     kind: 'gauge',
     collect: () => countLeaderPartitions(broker, isUnderReplicated),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_underminisrpartitioncount',
-    help: 'Led partitions with fewer replicas in sync than min.insync.replicas',
+    help: 'Partitions led by this node with fewer in-sync replicas than min.insync.replicas',
     kind: 'gauge',
     collect: () => countLeaderPartitions(broker, isUnderMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_atminisrpartitioncount',
-    help: 'Led partitions with just as many replicas in sync as min.insync.replicas',
+    help: 'Partitions led by this node with exactly min.insync.replicas in-sync replicas',
     kind: 'gauge',
     collect: () => countLeaderPartitions(broker, isAtMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_isrexpands_total',
-    help: 'Replicas that came in sync again',
+    help: 'ISR expansions',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.isrCounts.expands }],
   })
   metrics.register({
     name: 'kafka_server_replicamanager_isrshrinks_total',
-    help: 'Replicas that fell out of sync',
+    help: 'ISR shrinks',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.isrCounts.shrinks }],
   })
   metrics.register({
     name: 'kafka_server_replicamanager_failedisrupdates_total',
-    help: 'Changes of in-sync sets that the controller refused',
+    help: 'ISR updates that the controller rejected',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.isrCounts.failed }],
   })
@@ -107,14 +107,14 @@ function registerPartitions(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_cluster_partition_underminisr',
-    help: '1 on the leader of a partition with fewer replicas in sync than min.insync.replicas',
+    help: '1 on the leader of a partition with fewer in-sync replicas than min.insync.replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => leaderGauge(isUnderMinIsr),
   })
   metrics.register({
     name: 'kafka_cluster_partition_atminisr',
-    help: '1 on the leader of a partition with just as many replicas in sync as min.insync.replicas',
+    help: '1 on the leader of a partition with exactly min.insync.replicas in-sync replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => leaderGauge(isAtMinIsr),
@@ -125,7 +125,7 @@ function registerLags(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_replicafetchermanager_maxlag',
-    help: 'Committed records that the most backward replica of this node has not fetched',
+    help: 'Maximum lag of the follower replicas on this node, in committed records not yet fetched',
     kind: 'gauge',
     labels: ['clientid'],
     collect: () => maxFollowerLag(broker),
@@ -147,14 +147,14 @@ function registerRecordsAtRisk(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_exposure_records',
-    help: 'Committed records of led partitions that are on fewer disks than the label says, as far as their leader knows',
+    help: 'Committed records of partitions led by this node that are fsynced on fewer replicas than the label fewer_than_disks specifies, as far as the leader knows',
     kind: 'gauge',
     labels: ['topic', 'partition', 'fewer_than_disks'],
     collect: () => atRiskByPartition(broker),
   })
   metrics.register({
     name: 'highwater_exposure_rack_records',
-    help: 'Committed records of led partitions that would be lost if the rack lost power now',
+    help: 'Committed records of partitions led by this node that would be lost if the rack lost power now',
     kind: 'gauge',
     labels: ['rack'],
     collect: () => atRiskByRack(broker),

@@ -3,7 +3,8 @@
  * frame (a size-prefixed request) before the request dispatcher does. "Login" in this file means a
  * client's authentication or re-authentication.
  *
- *     new --SaslHandshake--> exchanging --last message--> open --SaslHandshake (KIP-368)--> exchanging
+ *     new --SaslHandshake--> exchanging --last message--> open
+ *     open --SaslHandshake (KIP-368)--> exchanging
  *
  * Only `open` lets requests pass, apart from one ApiVersions request in `new`. Every failure closes
  * the connection, so a client gets one authentication attempt per connection.
