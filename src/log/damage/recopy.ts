@@ -7,6 +7,8 @@
  *
  * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
  * supply usable batches.
+ *
+ * `log.ends` holds the log's offsets: the log start, the log end and the recovery point.
  */
 import { sleep } from '../../io/index.ts'
 import {

@@ -293,6 +293,7 @@ export class Catalog {
       await this.#runSerialized(topicPartition, async (name) => {
         const parentDir = this.#logDirOf(name)
         if (directoryId !== null && parentDir?.directoryId !== directoryId) return
+        // If no log dir has the log, a leftover may be its last copy, and is kept as a stray.
         await this.moveLeftovers.invalidateMoveDirs(name, parentDir ?? 'unknown')
       })
     } catch (error) {
@@ -362,7 +363,7 @@ export class Catalog {
     const { parentDir, name } = stored
     const duplicate = this.#logs.get(name)
     if (duplicate !== undefined) {
-      const message = `Cannot use log dir ${parentDir.path}: it has a copy of ${name}, as has ${duplicate.logDir}. Move the one that is out of date out of the log dir`
+      const message = `Cannot use log dir ${parentDir.path}: it has a copy of ${name}, and so does ${duplicate.logDir}. Move the outdated copy out of its log dir`
       throw new LogError('UNREADABLE', message)
     }
     this.#logs.set(name, stored)
@@ -386,8 +387,8 @@ export class Catalog {
       await this.#forgetMissing(name)
     }
     await this.#renameConflictingDirs(name)
-    // The old log's location is `unknown`, so a directory left by a move may be its last copy, and
-    // is kept as a stray.
+    // We do not know where the previous log with this name is. A directory left by a move between
+    // log dirs may be its last copy, so `'unknown'` keeps that directory as a stray.
     if (this.moveLeftovers.has(name)) await this.moveLeftovers.invalidateMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
@@ -479,7 +480,7 @@ export class Catalog {
         throw new LogError('INVALID', message)
       }
       const newName = await this.#renameToStray(dir, topicPartition, found)
-      const message = `Renamed ${dir.path}/${found} to ${newName}: it was in the way of a new partition, and is no replica of this node`
+      const message = `Renamed ${dir.path}/${found} to ${newName}: it has the name of a new partition, but is not a replica of this node`
       dir.telemetry.log('warn', 'log.stray', message)
     }
     // An operator may have removed the stray. The new partition must not inherit its checkpoint

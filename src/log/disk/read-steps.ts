@@ -110,6 +110,9 @@ export async function runReadsThrottled<T>(
  * Runs the generator that `createSteps` returns. If the log is truncated during one of its reads,
  * abandons it and starts a new generator: the positions and index entries found so far may be
  * stale.
+ *
+ * The first argument is the log. Its `ends` holds its start and end offsets, and counts its
+ * truncations.
  */
 export function* restartOnTruncation<T>(
   { ends }: { readonly ends: { readonly truncationCount: number } },

@@ -157,7 +157,7 @@ export class AppendedRecords implements Appended {
   }
 
   get durable(): Promise<void> {
-    // `tookBelow` is true if the log was truncated to below `offsetEnd` since the append.
+    // `tookBelow` means "was truncated to below `offsetEnd`", here since the append.
     if (this.#truncations.tookBelow(this.offsetEnd, this.#truncationCountAtAppend)) {
       const message = `Cannot wait for offset ${this.offset}: it was truncated`
       return Promise.reject(new LogError('TRUNCATED', message))

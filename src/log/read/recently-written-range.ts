@@ -12,7 +12,7 @@ const WINDOW_MS = 1000
  */
 export class RecentlyWrittenRange {
   #startOffset: number
-  /** The first offset of the current window, which becomes `#startOffset` when the next window begins. */
+  /** The current window's first offset. It becomes `#startOffset` when the next window begins. */
   #windowStartOffset: number
   #windowStartMs = 0
   #windowBytes = 0

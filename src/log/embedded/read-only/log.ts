@@ -152,7 +152,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         // Start over if the writer has added or removed snapshots in the meantime.
         if (files.snapshotOffsets().join() !== offsets.join()) continue
         if (this.start === 0) return null
-        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no whole snapshot covers what was before`
+        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no intact snapshot covers the earlier records`
         throw new LogError('CORRUPT', message)
       }
     })
@@ -246,7 +246,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   #failAsTruncated(): LogError {
-    const message = `Cannot read on in ${this.path}: the writer has removed records below offset ${this.end}. Open it again`
+    const message = `Cannot continue reading ${this.path}: the writer has truncated it to below offset ${this.end}. Open it again`
     return (this.#failure ??= new LogError('OUT_OF_RANGE', message))
   }
 
