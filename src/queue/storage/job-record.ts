@@ -170,9 +170,9 @@ export function failureOf(record: ConsumedRecord): Failure {
   const [topic, partition, offset, message] = ['topic', 'partition', 'offset', 'message'].map(
     (name) => headerText(record, BROKER_PREFIX + name),
   )
-  if (topic === null) return { error: 'The record names no error', stack: null }
+  if (topic === null) return { error: 'The record has no error header', stack: null }
   return {
-    error: `The broker has given up offset ${offset} of ${topic}-${partition}: ${message}`,
+    error: `The broker has dead-lettered offset ${offset} of ${topic}-${partition}: ${message}`,
     stack: null,
   }
 }

@@ -1,11 +1,11 @@
 /**
  * Creates and configures a queue's topics and groups, and verifies that no setting can lose a job.
  * Kafka's defaults would: a new share group starts at the end of a topic, and retention deletes
- * jobs that still wait. Opening a queue that is already set up needs no CREATE or ALTER_CONFIGS
+ * unprocessed jobs. Opening a queue that is already set up needs no CREATE or ALTER_CONFIGS
  * ACL.
  *
- * A {@link QueueLayout} holds the names of the queue's topics and groups: `name` for the jobs that are
- * due, `delayed` (`NAME.delayed`) for the delayed jobs, and `dead` for the dead letters.
+ * A {@link QueueLayout} holds the names of the queue's topics and groups: `name` for the jobs that
+ * are due, `delayed` (`NAME.delayed`) for the delayed jobs, and `dead` for the dead letters.
  */
 import {
   alterConfigs,
@@ -128,7 +128,7 @@ export async function setUpQueue(
     const error = asQueueError(cause, `open queue '${layout.name}'`, layout)
     if (!wasClosedByBroker(cause)) throw error
     const advice =
-      'Is it a Kafka listener? Does it want the option tls or sasl, or another client certificate?'
+      'Is it a Kafka listener? Does it require the option tls or sasl, or another client certificate?'
     throw new QueueError(error.code, `${error.message}. ${advice}`, { cause })
   }
 }
@@ -143,7 +143,7 @@ async function checkVersions(client: ClusterClient, layout: QueueLayout): Promis
   if (((await client.any()).versionOf(ShareFetchRequest) ?? 0) < 2) {
     throw unsuitableClusterError(
       layout,
-      'the broker cannot renew locks; needed is Highwater or Apache Kafka 4.4',
+      'the broker cannot renew locks; Highwater or Apache Kafka 4.4 is required',
     )
   }
   const featureLevels = new Map(
@@ -231,7 +231,7 @@ async function setUpTopics(
         topic === externalTopic ? ', or accept that with the option allowRetention' : ''
       throw unsuitableClusterError(
         layout,
-        `topic '${topic}' has ${key}=${valueOf(topic, key)}, which can delete jobs that wait. Set ${key}=${expected}${alternative}`,
+        `topic '${topic}' has ${key}=${valueOf(topic, key)}, which can delete waiting jobs. Set ${key}=${expected}${alternative}`,
       )
     }
   }
@@ -358,7 +358,7 @@ function checkTopics(
   const { name, delayed, dead } = layout
   const partitionCount = topics.get(delayed)?.partitions.length ?? 0
   if (partitionCount < DELAY_LEVEL_COUNT) {
-    const reason = `topic '${delayed}' has ${partitionCount} partitions, needed are ${DELAY_LEVEL_COUNT}`
+    const reason = `topic '${delayed}' has ${partitionCount} partitions, but ${DELAY_LEVEL_COUNT} are required`
     throw unsuitableClusterError(layout, reason)
   }
   const isAllowed = (operation: number, topic: string): boolean =>

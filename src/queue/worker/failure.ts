@@ -21,7 +21,7 @@ const DELAY_MS_MAX = 366 * 86_400_000
 export function describeFailure(thrown: unknown): Failure {
   const seen: unknown[] = []
   const describe = (error: unknown): string => {
-    if (Object(error) === error && seen.includes(error)) return 'an error named before'
+    if (Object(error) === error && seen.includes(error)) return 'an error already listed'
     seen.push(error)
     const innerErrors = errorsOf(error)
     const parts: string[] = []
@@ -29,7 +29,7 @@ export function describeFailure(thrown: unknown): Failure {
       parts.push(describe(innerErrors[parts.length]))
     }
     if (parts.length < innerErrors.length) parts.push(`${innerErrors.length - parts.length} more`)
-    const text = textOf(error).slice(0, TEXT_LENGTH_MAX) || 'An empty text was thrown'
+    const text = textOf(error).slice(0, TEXT_LENGTH_MAX) || 'An empty string was thrown'
     const description = parts.length === 0 ? text : `${text} [${parts.join('; ')}]`
     const cause = propertyOf(error, 'cause')
     if (cause === undefined) return description
