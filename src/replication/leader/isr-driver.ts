@@ -103,7 +103,7 @@ export class AlterPartitionManager {
         canSkipBackoff = this.#handlePartitionResponse(queued, result) && canSkipBackoff
       }
     }
-    this.#requeueAll(unanswered, 'the answer does not name them')
+    this.#requeueAll(unanswered, 'they are missing from the response')
     return canSkipBackoff && unanswered.size === 0
   }
 
@@ -142,7 +142,9 @@ export class AlterPartitionManager {
       proposal.kind === 'handover' && result.errorCode === errorCodes.NEW_LEADER_ELECTED
     if (outcome === 'committed' || isHandedOver) {
       this.counts[proposal.kind === 'expand' ? 'expands' : 'shrinks'] += 1
-      const reason = isHandedOver ? ': this node cannot write its log, or cannot reach them' : ''
+      const reason = isHandedOver
+        ? ': this node cannot write its log, or cannot reach these replicas'
+        : ''
       const message = `In-sync replicas of ${name} are now ${proposal.isr.join(', ')}${reason}`
       this.#env.telemetry.log('info', `isr.${proposal.kind}`, message, fields)
       return true

@@ -1,8 +1,9 @@
 /**
- * The leader's side of restoring a topic from a backup. The batches arrive in steps, one per
- * RestoreAppend request. The final content of a partition depends only on the point in time to
- * which it is restored, so each replica always holds a prefix of the same bytes. That makes a step
- * idempotent, on any leader: it appends only the batches that the log lacks.
+ * The leader's side of restoring a topic from a backup. The batches arrive in a series of
+ * RestoreAppend requests. A "step" is one partition's part of one such request. The final content
+ * of a partition depends only on the point in time to which it is restored, so each replica always
+ * holds a prefix of the same bytes. That makes a step idempotent, on any leader: it appends only
+ * the batches that the log lacks.
  */
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -27,7 +28,7 @@ import type { Leader } from './leader.ts'
  *   in time. `committing` lists the producer ids whose open transactions must be committed.
  */
 export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
-type RestoreEnding = NonNullable<RestoreStep['ending']>
+type FinalizeParams = NonNullable<RestoreStep['ending']>
 
 /**
  * Appends the step's batches that the log lacks, with acks=all semantics. The outcome's `offsetEnd`
@@ -36,11 +37,11 @@ type RestoreEnding = NonNullable<RestoreStep['ending']>
 export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcome {
   const { log } = leader.replica
   if (log.logEnd < step.after) {
-    const reason = `it ends at offset ${log.logEnd}, and these batches follow ${step.after}`
+    const reason = `its log end offset is ${log.logEnd}, but these batches require at least ${step.after}`
     return restoreError(leader, errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER, reason)
   }
-  if (step.ending !== null && !isValidEnding(step.ending, step.batches)) {
-    return restoreError(leader, errorCodes.INVALID_REQUEST, 'the last step is malformed')
+  if (step.ending !== null && !isValidFinalStep(step.ending, step.batches)) {
+    return restoreError(leader, errorCodes.INVALID_REQUEST, 'the final request is malformed')
   }
   const batches = step.ending === null ? step.batches : buildFinalBatches(log, step.ending)
   const skipBytesOrError = bytesAlreadyInLog(batches, log.logEnd)
@@ -87,14 +88,14 @@ function validateEpochs(batches: Buffer, latestEpoch: number, currentEpoch: numb
     // Batches from before Kafka had leader epochs carry -1.
     if (leaderEpoch === -1) continue
     if (leaderEpoch < latestEpoch || leaderEpoch >= currentEpoch) {
-      return `the batch at offset ${baseOffset} has leader epoch ${leaderEpoch}, wanted ${Math.max(0, latestEpoch)} to ${currentEpoch - 1}`
+      return `the batch at offset ${baseOffset} has leader epoch ${leaderEpoch}, expected ${Math.max(0, latestEpoch)} to ${currentEpoch - 1}`
     }
     latestEpoch = leaderEpoch
   }
   return null
 }
 
-function isValidEnding({ start, end, timestampMs }: RestoreEnding, batches: Buffer): boolean {
+function isValidFinalStep({ start, end, timestampMs }: FinalizeParams, batches: Buffer): boolean {
   const isInRange = [start, end, timestampMs].every((value) => value >= 0 && value < 2 ** 52)
   return isInRange && start <= end && batches.length === 0
 }
@@ -121,8 +122,8 @@ function bytesAlreadyInLog(batches: Buffer, logEnd: number): number | string {
  * A commit or abort marker for each open transaction follows. The markers are ordered by producer
  * id, so a new leader that already has some of them appends exactly the remaining ones.
  */
-function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
-  const { end, committing: producerIdsToCommit, timestampMs, leaderEpoch } = ending
+function buildFinalBatches(log: PartitionLog, params: FinalizeParams): Buffer {
+  const { end, committing: producerIdsToCommit, timestampMs, leaderEpoch } = params
   const batches: Buffer[] = []
   if (log.logEnd < end) {
     batches.push(buildEmptyBatch({ baseOffset: end - 1, timestampMs, leaderEpoch }))

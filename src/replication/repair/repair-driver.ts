@@ -161,7 +161,8 @@ export class RepairScheduler {
   }
 
   async #fetch(connection: NodeConnection, range: FetchRange): ReturnType<FetchBatches> {
-    if (!(await this.#throttler.acquire(range.maxBytes))) return { problem: 'the node stops' }
+    if (!(await this.#throttler.acquire(range.maxBytes)))
+      return { problem: 'the node is shutting down' }
     try {
       const timeoutMs = this.#env.settings().get('replica.socket.timeout.ms')
       return await fetchCommitted(connection, range, timeoutMs)

@@ -43,7 +43,7 @@ export async function fetchCommitted(
   timeoutMs: number,
 ): Promise<Buffer> {
   if ((connection.versionOf(FetchRequest) ?? 0) < FETCH_VERSION_MIN) {
-    throw new RpcError('UNSUPPORTED_VERSION', 'it serves no Fetch with topic ids')
+    throw new RpcError('UNSUPPORTED_VERSION', 'it does not support Fetch with topic ids')
   }
   const fetchPartition = { partition, fetchOffset: offset, partitionMaxBytes: maxBytes }
   const response = await connection.send(
@@ -61,8 +61,8 @@ export async function fetchCommitted(
   const partitionResponse = response.responses[0]?.partitions[0]
   const errorCode = response.errorCode === 0 ? partitionResponse?.errorCode : response.errorCode
   if (errorCode !== 0) {
-    const name = errorCode === undefined ? 'nothing' : errorName(errorCode)
-    throw new RpcError('BAD_RESPONSE', `it answers ${name} at offset ${offset}`)
+    const name = errorCode === undefined ? 'no partition data' : errorName(errorCode)
+    throw new RpcError('BAD_RESPONSE', `it returned ${name} for offset ${offset}`)
   }
   return partitionResponse?.records ?? Buffer.alloc(0)
 }
