@@ -36,11 +36,11 @@ export function describeLoggers(
   names: readonly string[] | null,
 ): ConfigRow[] {
   return LOGGERS.filter((name) => names?.includes(name) ?? true).map((name) => {
-    const scope = name === ROOT_LOGGER ? 'unless a logger has its own' : `for the events ${name}.*`
+    const scope = name === ROOT_LOGGER ? 'unless a logger overrides it' : `for the events ${name}.*`
     return describeLogger(
       name,
       levelsOf(io).get(name),
-      `The least level that this node logs, ${scope}.`,
+      `The minimum level that this node logs, ${scope}.`,
     )
   })
 }

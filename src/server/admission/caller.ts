@@ -11,8 +11,8 @@ import type { CallerKind } from './admission.ts'
 /**
  * The client ids of brokers. Some of their requests, such as fetches that repair a corrupt replica
  * and automatic topic creation, differ from a client's only in the client id. The suffix names the
- * component that sends the request: `histories` looks up leader epochs for the coordinators, and
- * `reminders` tells partition leaders of a share group's pending dead letters.
+ * component that sends the request. `histories` marks the coordinators' leader epoch lookups.
+ * `reminders` marks notifications to partition leaders that a share group has dead letters pending.
  */
 const BROKER_CLIENT_ID =
   /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/

@@ -55,12 +55,14 @@ export class ResponseMemory {
   /** Covers the encoded bytes of a large response other than its records. */
   #encodedReservation: Reservation | null = null
   /**
-   * Covers a response with many array elements: first its estimated size, then its encoded size.
+   * Covers a large response, one with many array elements: first its estimated size, then its
+   * encoded size. It comes from the `lists` pool, which is dedicated to such responses.
    */
-  #listReservation: Reservation | null = null
+  #largeResponseReservation: Reservation | null = null
   /**
-   * True from {@link reserveForLargeResponse} until {@link endResponseBuild}. A handler keeps running
-   * after its client disconnects, so a granted list reservation must outlive the connection.
+   * True from {@link reserveForLargeResponse} until {@link endResponseBuild}. A handler keeps
+   * running after its client disconnects, so that reservation, once granted, must outlive the
+   * connection.
    */
   #isBuilding = false
   #heldRecordBytes = 0
@@ -73,7 +75,7 @@ export class ResponseMemory {
 
   /** The pool for which {@link reserveFirstBatch} or {@link reserveForLargeResponse} waits. */
   get awaitedPool(): PoolName | null {
-    const reservation = this.#listReservation ?? this.#recordsReservation
+    const reservation = this.#largeResponseReservation ?? this.#recordsReservation
     return reservation?.isWaiting === true ? reservation.pool.name : null
   }
 
@@ -90,7 +92,7 @@ export class ResponseMemory {
   get contendedBytes(): number {
     return (
       (this.#recordsReservation?.contendedBytes ?? 0) +
-      ((this.#listReservation ?? this.#encodedReservation)?.contendedBytes ?? 0)
+      ((this.#largeResponseReservation ?? this.#encodedReservation)?.contendedBytes ?? 0)
     )
   }
 
@@ -104,8 +106,8 @@ export class ResponseMemory {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#resolveWait = resolve
     this.#isBuilding = true
-    this.#listReservation = this.#owner.budget.pool('lists').reserve(sizeBytes, resolve)
-    return this.#listReservation.isWaiting ? promise : null
+    this.#largeResponseReservation = this.#owner.budget.pool('lists').reserve(sizeBytes, resolve)
+    return this.#largeResponseReservation.isWaiting ? promise : null
   }
 
   /** Call when the response has been encoded, or its handler has failed. */
@@ -183,8 +185,8 @@ export class ResponseMemory {
    */
   accountEncodedSize(sizeBytes: number): void {
     const neededBytes = sizeBytes - this.#heldRecordBytes - UNRESERVED_RESPONSE_BYTES
-    if (this.#listReservation !== null)
-      return this.#listReservation.resize(Math.max(0, neededBytes))
+    if (this.#largeResponseReservation !== null)
+      return this.#largeResponseReservation.resize(Math.max(0, neededBytes))
     if (neededBytes <= 0 || this.#owner.isInterNode || this.#isConnectionClosed) return
     this.#encodedReservation = this.#owner.budget.pool('responses').emptyReservation()
     this.#encodedReservation.resize(neededBytes)
@@ -217,9 +219,9 @@ export class ResponseMemory {
     this.#recordsReservation?.release()
     this.#encodedReservation?.release()
     this.#recordsReservation = this.#encodedReservation = null
-    if (this.#isBuilding && this.#listReservation?.isWaiting === false) return
-    this.#listReservation?.release()
-    this.#listReservation = null
+    if (this.#isBuilding && this.#largeResponseReservation?.isWaiting === false) return
+    this.#largeResponseReservation?.release()
+    this.#largeResponseReservation = null
   }
 }
 

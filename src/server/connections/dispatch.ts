@@ -292,6 +292,7 @@ class RequestExecution<Services extends NodeServices> {
     const response = this.#quotaMeter === null ? result : this.#quotaMeter.finish(result)
     const elapsedMs = services.io.clock.monotonicMs() - this.#startedMs
     const hasError = metrics.observe(api, version, response, elapsedMs)
+    // Track rejected writes, so that the node can report clients whose writes keep failing.
     if (hasError)
       this.#context.refusedWrites.recordErrors(this.#context, api, this.#decoded, response)
     if (this.#handler.canRecycleFrame === true)

@@ -21,21 +21,21 @@ export class RequestMetrics {
   constructor(metrics: Metrics) {
     metrics.register({
       name: 'kafka_network_requestmetrics_requests_total',
-      help: 'Requests answered, by API',
+      help: 'Completed requests, by API',
       kind: 'counter',
       labels: ['request'],
       collect: () => this.#collect(({ labels, times }) => [{ labels, value: times.count }]),
     })
     metrics.register({
       name: 'kafka_network_requestmetrics_totaltimems_sum',
-      help: 'Milliseconds from the last byte of a request to its answer, added up by API',
+      help: 'Total milliseconds from the last byte of a request to its response, by API',
       kind: 'counter',
       labels: ['request'],
       collect: () => this.#collect(({ labels, times }) => [{ labels, value: times.sumMs }]),
     })
     metrics.register({
       name: 'highwater_request_seconds',
-      help: 'Time from the last byte of a request to its answer, by API',
+      help: 'Time from the last byte of a request to its response, by API',
       kind: 'histogram',
       labels: ['request', 'le'],
       collect: () =>

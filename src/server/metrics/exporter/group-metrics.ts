@@ -41,14 +41,14 @@ export function registerGroupMetrics(
   })
   metrics.register({
     name: 'kafka_consumergroup_current_offset_sum',
-    help: 'Committed offsets, added up by topic',
+    help: 'Sum of the committed offsets, by topic',
     kind: 'gauge',
     labels: ['consumergroup', 'topic'],
     collect: () => sumByTopic(broker, limiters, ({ committed }) => committed),
   })
   metrics.register({
     name: 'kafka_consumergroup_lag',
-    help: 'High watermark minus committed offset; no sample while that is not known',
+    help: 'High watermark minus committed offset; no sample while the lag is unknown',
     kind: 'gauge',
     labels: ['consumergroup', 'topic', 'partition'],
     collect() {
@@ -58,14 +58,14 @@ export function registerGroupMetrics(
   })
   metrics.register({
     name: 'kafka_consumergroup_lag_sum',
-    help: 'Lag, added up by topic; no sample while a part is not known',
+    help: 'Sum of the lag, by topic; no sample while the lag of any partition is unknown',
     kind: 'gauge',
     labels: ['consumergroup', 'topic'],
     collect: () => sumByTopic(broker, limiters, (position) => lagMeter.lagOf(position)),
   })
   metrics.register({
     name: 'highwater_share_backlog',
-    help: 'Records that a share group has neither accepted nor given up; no sample while that is not known',
+    help: 'Lag of a share group: records that are neither acknowledged nor archived; no sample while the lag is unknown',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () => backlogSamples(broker, limiters, lagMeter),
