@@ -1,6 +1,6 @@
 /**
- * The read cursor behind `Log.iterate` and `Log.tail`, and the means for `tail` to wait for new
- * records.
+ * The read cursor behind `Log.iterate` and `Log.tail`, and the waiters with which `tail` blocks
+ * until there are new records.
  */
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -43,9 +43,9 @@ export class Reader {
    */
   throwIfTruncated(): void {
     const { truncations, path } = this.#options
-    // Check whether a truncation since the last call has removed records below the cursor.
+    // `tookBelow` is true if the log was truncated to below the cursor since the last call.
     if (truncations.tookBelow(this.nextOffset, this.#truncationsSeen)) {
-      const message = `Cannot read on at offset ${this.nextOffset} of ${path}: the log was truncated below it`
+      const message = `Cannot continue reading at offset ${this.nextOffset} of ${path}: the log was truncated below it`
       throw new LogError('OUT_OF_RANGE', message)
     }
     this.#truncationsSeen = truncations.count

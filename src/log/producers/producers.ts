@@ -204,16 +204,16 @@ export class Producers {
    * Like {@link apply}, for a batch that may have been written long ago: one that a replica copies
    * to catch up, or reads from its own disk. See stale-producers.ts.
    */
-  replay(header: BatchHeader, buffer: Buffer, now: ProducerExpiryContext): AbortedTxn | null {
+  replay(header: BatchHeader, buffer: Buffer, expiry: ProducerExpiryContext): AbortedTxn | null {
     const { producerId, baseOffset, maxTimestamp } = header
-    const aborted = this.apply(header, baseOffset, buffer, now.monotonicMs)
+    const aborted = this.apply(header, baseOffset, buffer, expiry.monotonicMs)
     this.#writeTimeLowerBoundMs = Math.max(
       this.#writeTimeLowerBoundMs,
-      earliestWriteMs(maxTimestamp, now),
+      earliestWriteMs(maxTimestamp, expiry),
     )
     const offset = baseOffset + header.lastOffsetDelta
     if (this.#entries.has(producerId))
-      this.#markIfStale(producerId, offset, this.#writeTimeLowerBoundMs, now)
+      this.#markIfStale(producerId, offset, this.#writeTimeLowerBoundMs, expiry)
     return aborted
   }
 
@@ -225,12 +225,12 @@ export class Producers {
     producerId: number,
     offset: number,
     writtenMs: number,
-    now: ProducerExpiryContext,
+    expiry: ProducerExpiryContext,
   ): void {
-    if (now.wallMs - writtenMs <= now.expirationMs) return
+    if (expiry.wallMs - writtenMs <= expiry.expirationMs) return
     this.#staleProducers ??= new StaleProducers()
     this.#staleProducers.add(producerId, offset)
-    this.evictExcess(now.staleProducersMax)
+    this.evictExcess(expiry.staleProducersMax)
   }
 
   /**
@@ -372,17 +372,17 @@ export class Producers {
 
   /**
    * Replaces the whole state with that of a snapshot. The `lastSeenMs` of its entries must be
-   * `now.monotonicMs`.
+   * `expiry.monotonicMs`.
    */
   load(
     stored: Iterable<StoredProducer>,
-    now: ProducerExpiryContext,
+    expiry: ProducerExpiryContext,
     snapshot?: { readonly offset: number; readonly evictedRanges: readonly StoredEvictedRange[] },
   ): void {
     this.clear()
     this.#snapshotOffset = snapshot?.offset ?? 0
     for (const { lastSeenWallMs, ...range } of snapshot?.evictedRanges ?? []) {
-      const lastSeenMs = now.monotonicMs - Math.max(0, now.wallMs - lastSeenWallMs)
+      const lastSeenMs = expiry.monotonicMs - Math.max(0, expiry.wallMs - lastSeenWallMs)
       this.#addEvictedRange({ ...range, lastSeenMs })
     }
     for (const { entry, lastSeenWallMs } of stored) {
@@ -391,16 +391,16 @@ export class Producers {
         continue
       }
       this.#add(entry)
-      const writtenMs = earliestWriteMs(entry.lastTimestampMs, now)
+      const writtenMs = earliestWriteMs(entry.lastTimestampMs, expiry)
       this.#writeTimeLowerBoundMs = Math.max(this.#writeTimeLowerBoundMs, writtenMs)
-      if (lastSeenWallMs !== null) entry.lastSeenMs -= Math.max(0, now.wallMs - lastSeenWallMs)
-      this.#markIfStale(entry.producerId, lastOffset(entry), lastSeenWallMs ?? writtenMs, now)
+      if (lastSeenWallMs !== null) entry.lastSeenMs -= Math.max(0, expiry.wallMs - lastSeenWallMs)
+      this.#markIfStale(entry.producerId, lastOffset(entry), lastSeenWallMs ?? writtenMs, expiry)
     }
     if (this.isEmpty && this.#evicted === null) return
-    this.evictExcess(now.staleProducersMax)
+    this.evictExcess(expiry.staleProducersMax)
     this.#indexOpenTxns()
-    const graceMs = Math.min(now.expirationMs / 10, GRACE_MS_MAX)
-    this.#graceEndMs = now.monotonicMs - now.expirationMs + graceMs
+    const graceMs = Math.min(expiry.expirationMs / 10, GRACE_MS_MAX)
+    this.#graceEndMs = expiry.monotonicMs - expiry.expirationMs + graceMs
   }
 
   #indexOpenTxns(): void {

@@ -159,7 +159,7 @@ export class LogBuilder {
       }
       if (!this.#hasValidOffsets(header)) {
         throw this.#unreadableError(
-          `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, wanted one between ${this.#offsetEnd} and ${this.spec.end}`,
+          `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, expected one between ${this.#offsetEnd} and ${this.spec.end}`,
         )
       }
       if (this.#segment === null || !this.#fitsInSegment(this.#segment, header)) {
@@ -170,7 +170,7 @@ export class LogBuilder {
       this.#applyBatch(this.#segment, header, bytes)
     }
     if (to < bytes.length)
-      throw this.#unreadableError(`${bytes.length - to} bytes that are no batch`)
+      throw this.#unreadableError(`${bytes.length - to} trailing bytes that are not a batch`)
     this.#writeBatches(bytes.subarray(from))
   }
 

@@ -96,6 +96,7 @@ function rollIfAllDeleted(log: LogState): void {
   if (!isDataLog || log.phase !== 'open' || logStart < logEnd || flushState.isTruncationIncomplete)
     return
   try {
+    // `reserve` manages the disk space that the log dir sets aside for deletions on a full disk.
     if (activeSegment(log).sizeBytes > 0 && env.reserve?.isDiskNearlyFull) rollTo(log, logEnd)
   } catch (error) {
     // Ignore ENOSPC: the older segments can be deleted without a roll.

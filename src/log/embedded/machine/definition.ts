@@ -34,7 +34,7 @@ export class MachineDefinition<State extends object, Change, Result> {
    * serializer fails now and not at the first snapshot.
    */
   initial(): State {
-    const state = this.#callUserCode('INVALID', 'make the initial state', () =>
+    const state = this.#callUserCode('INVALID', 'create the initial state', () =>
       requireObject(this.#options.initial()),
     )
     const bytes = this.encodeState(state)
@@ -102,7 +102,8 @@ function validateOptions(options: object): string | null {
   for (const name of ['initial', 'apply']) {
     const value = optionsByName[name]
     if (typeof value !== 'function') return `${name} is ${typeof value}, need a function`
-    if (value.constructor.name === 'AsyncFunction') return `${name} is async, need it synchronous`
+    if (value.constructor.name === 'AsyncFunction')
+      return `${name} is async, need a synchronous function`
   }
   for (const name of ['changeFormat', 'stateFormat']) {
     const format = optionsByName[name] as Partial<Serializer<unknown>> | null | undefined
@@ -116,7 +117,7 @@ function validateOptions(options: object): string | null {
   }
   const forbiddenOption = RECORD_DELETING_OPTIONS.find((name) => optionsByName[name] !== undefined)
   if (forbiddenOption === undefined) return null
-  return `${forbiddenOption} would remove changes that it needs. It takes its own snapshots: see snapshotBytes`
+  return `${forbiddenOption} would remove changes that a replay needs. Snapshots are automatic: see snapshotBytes`
 }
 
 function requireObject<State>(state: State): State {

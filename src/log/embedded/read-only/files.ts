@@ -131,7 +131,10 @@ export class LogFiles {
     return offsets.filter((offset) => offset !== null).sort((a, b) => b - a)
   }
 
-  /** Returns the snapshot's offset and data, or null if it is corrupt or has just been removed. */
+  /**
+   * Returns the snapshot (`StateAt`: serialized state, and the offset that it reflects), or null if
+   * it is corrupt or has just been removed.
+   */
   readSnapshot(offset: number): StateAt | null {
     const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
     return bytes && decodeSnapshot(bytes, offset)
@@ -155,7 +158,7 @@ export class LogFiles {
       ((await this.#segmentsMatchJournal()) || (await this.#segmentsMatchJournal()))
     )
       return
-    const message = `Cannot read ${this.#path} yet: a writer must first finish what a crash has interrupted. Open it once without readOnly, or try again`
+    const message = `Cannot read ${this.#path} yet: a writer must first complete crash recovery. Open it once without readOnly, or try again`
     throw new LogError('BUSY', message)
   }
 
