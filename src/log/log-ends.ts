@@ -110,7 +110,7 @@ export class LogOffsets {
   advanceDurableEnd({ logEnd, truncationCount }: FlushTarget): void {
     if (truncationCount !== this.#truncationCount || logEnd > this.#logEnd) {
       throw this.failAssertion(
-        `count a flush up to ${logEnd} that began after ${truncationCount} truncations`,
+        `complete a flush up to offset ${logEnd} (started at truncation count ${truncationCount})`,
       )
     }
     this.#durableEnd = Math.max(this.#durableEnd, logEnd)
@@ -186,7 +186,7 @@ export class LogOffsets {
    */
   failAssertion(action: string): Error {
     return this.#health.failAssertion(
-      `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, ${this.#truncationCount} truncations`,
+      `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, truncation count ${this.#truncationCount}`,
     )
   }
 }

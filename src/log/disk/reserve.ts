@@ -107,7 +107,7 @@ export class DiskReserve {
    */
   checkFreeSpace(sizeBytes: number, path: string): void {
     if (this.#hasFreeSpace(sizeBytes)) return
-    const reason = `the disk is full, except for the reserve for deleting data. Delete or trim a topic, lower its retention, or add space`
+    const reason = `the disk is full, except for the space reserved for deleting data. Delete or trim a topic, lower its retention, or add space`
     throw noSpaceError(path, reason)
   }
 
@@ -186,12 +186,12 @@ export class DiskReserve {
     return true
   }
 
-  /** Records that reserved space is in use, and warns once (`log.reserve.drawn`). */
+  /** Records that a write has drawn on the reserved space, and warns once. */
   #markNeedsRefill(): void {
     if (this.#needsRefill) return
     this.#needsRefill = true
     const { path, telemetry } = this.#options
-    const message = `The disk of ${path} is full. The node refuses records, and uses its reserve so that you can delete or trim a topic, or lower its retention`
+    const message = `The disk of ${path} is full. The node refuses records, and uses its reserved space so that you can delete or trim a topic, or lower its retention`
     telemetry.log('warn', 'log.reserve.drawn', message, { dir: path })
     this.#scheduleResize(RESIZE_INTERVAL_MS)
   }
@@ -213,7 +213,7 @@ export class DiskReserve {
     )
     if (this.#needsRefill && hasChanged && this.reservedBytes === this.#targetBytes) {
       this.#needsRefill = false
-      const message = `The reserve of ${path} is whole again`
+      const message = `The reserve file of ${path} is back at its full size`
       telemetry.log('info', 'log.reserve.restored', message, { dir: path })
     }
     if (this.reservedBytes === this.#targetBytes) this.#filler = null

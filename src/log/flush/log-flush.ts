@@ -1,14 +1,14 @@
 /**
  * Makes a log durable, in one of three ways. All functions reject with LogError.
  *
- * - A commit (`whenDurable`; as in "group commit", unrelated to the high watermark) makes only the
- *   records durable, and advances the "durable end": the offset below which records survive a power
- *   loss.
+ * - A group commit (`whenDurable`) fsyncs only the records, and advances the "durable end": the
+ *   offset below which records survive a power loss. It does not affect the high watermark.
  * - A full flush (`flushFully`) also fsyncs the indexes, leader epochs and producer snapshots, and
  *   advances the recovery point.
  * - `flushForClose` also leaves the files as Apache Kafka does at a clean shutdown.
  *
- * A "sealed" segment is any segment but the active one.
+ * A "sealed" segment is any segment but the active one. `log.ends` holds the log's offsets: start,
+ * end, high watermark, durable end and recovery point.
  */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -32,7 +32,7 @@ export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
 
 /**
  * Fsyncs the records and what is derived from them (indexes, epochs, producer snapshots). Then
- * moves the recovery point, which keeps recovery short. Commits continue meanwhile.
+ * moves the recovery point, which keeps recovery short. Group commits continue meanwhile.
  */
 export function flushFully(log: LogState): Promise<void> {
   return log.lock.run('fullFlush', () => log.env.health.withErrorHandling(() => runFullFlush(log)))
@@ -48,9 +48,9 @@ export async function persistRecoveryPoint(log: LogState, offset: number): Promi
 }
 
 /**
- * Runs a full flush under the log's exclusive lock, and then invalidates the log's
- * entries in the commit journal (the log dir's shared write-ahead file), so that a replay of the
- * journal after a crash does not write to this log.
+ * Runs a full flush under the log's exclusive lock, and then invalidates the log's entries in the
+ * commit journal (the log dir's shared write-ahead file), so that a replay of the journal after a
+ * crash does not write to this log.
  */
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
@@ -167,7 +167,9 @@ export async function syncRecords(log: LogState): Promise<void> {
   // update `syncedBytes`.
   const { isLengthSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isLengthSynced && syncedBytes < sizeBytes) {
-    throw ends.failAssertion(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
+    throw ends.failAssertion(
+      `mark ${sizeBytes} bytes as durable after an fsync of only ${syncedBytes} bytes`,
+    )
   }
   if (target.logEnd > ends.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
   ends.advanceDurableEnd(target)

@@ -109,7 +109,7 @@ export class MoveDirRegistry {
         await dir.syncLogDirEntries().catch((error: unknown) => {
           throw dir.health.takeOffline(dir.health.handleError(error))
         })
-        const message = `${name} has moved from ${marker.dir.path} to ${dir.path}: the start has finished the switch`
+        const message = `${name} has moved from ${marker.dir.path} to ${dir.path}: startup has completed the interrupted move`
         dir.telemetry.log('info', 'log.move.finished', message, { partition: name })
       })
     }

@@ -173,7 +173,7 @@ export class SwitchOver {
  */
 export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
   if (!disk.exists(`${path}/${name}`)) return
-  throw new LogError('INVALID', `${path}/${name} exists already. Move it away first`)
+  throw new LogError('INVALID', `${path}/${name} already exists. Move it elsewhere first`)
 }
 
 /**

@@ -73,7 +73,8 @@ export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<vo
 }
 
 /**
- * Visits the segment's valid batches that begin in the range, and returns the corrupt ranges there.
+ * Visits the segment's valid batches that begin in the range. Returns one `Damage` for each range
+ * of corrupt or missing bytes there.
  */
 export function* visitBatchesInRange(
   log: LogState,
@@ -89,10 +90,10 @@ export function* visitBatchesInRange(
     offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
     mayHaveGaps: mayHaveGapsIn(log),
   }
-  const { damage } = yield* scanFlushedBatches(range, (header, position, buffer) => {
+  const { damage: corruptRanges } = yield* scanFlushedBatches(range, (header, position, buffer) => {
     if (header.baseOffset >= offset) visit(header, position, buffer)
   })
-  return damage.filter((corruptRange) => corruptRange.offsetEnd > offset)
+  return corruptRanges.filter((corruptRange) => corruptRange.offsetEnd > offset)
 }
 
 /**

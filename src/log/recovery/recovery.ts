@@ -126,7 +126,7 @@ class Recovery {
   /** Messages for the operator about rebuilt indexes, trimmed bytes and damage. */
   readonly #warnings: string[] = []
   #verifiedBytes = 0
-  /** The invalid tail that is truncated from the log; null if there is none. */
+  /** The invalid tail that is truncated from the log (`cut` in the outcome); null if none is. */
   #truncation: CutTail | null = null
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
@@ -160,11 +160,11 @@ class Recovery {
         (this.#truncation !== null || !this.#continuesPrevious(segment, offsetEnd))
       ) {
         if (segment.baseOffset > log.ends.logStart) {
-          const problem = `it does not begin at ${offsetEnd}, where the one before ends`
+          const problem = `the segment does not begin at ${offsetEnd}, where the previous one ends`
           this.#removeSegmentsFrom(
             index,
             offsetEnd,
-            this.#truncation === null ? problem : 'the one before was cut',
+            this.#truncation === null ? problem : 'the previous segment was truncated',
           )
           break
         }
@@ -196,9 +196,9 @@ class Recovery {
     if (this.tornSegment === null) return
     assert(
       this.tornSegment === segments.at(-1),
-      'recovery cuts only the last segment, and leaves no hole',
+      'recovery truncates only the last segment, and leaves no hole',
     )
-    assert(this.#truncation !== null, 'recovery reports its cut, so that it is synced')
+    assert(this.#truncation !== null, 'recovery reports a truncation, so that it is fsynced')
   }
 
   /**
@@ -345,7 +345,7 @@ class Recovery {
       const problem = walker.peek(bytes, 0, end - position)
       if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
     }
-    this.#warnings.push(`the index of segment ${segment.baseOffset} did not fit its log`)
+    this.#warnings.push(`the index of segment ${segment.baseOffset} did not match its log file`)
     segment.indexes.offsets.file.reset()
     segment.indexes.times.reset()
     return yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
@@ -402,7 +402,7 @@ class Recovery {
     this.damagedSegments.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
     this.endsInDamage = true
-    const problem = tailPosition === null ? null : 'the batches before it are damaged'
+    const problem = tailPosition === null ? null : 'the preceding batches are damaged'
     return { position: segment.sizeBytes, offsetEnd: recoveryPoint, problem }
   }
 
@@ -452,7 +452,7 @@ class Recovery {
     rewritingWindow?.rewriteUpTo(scan.position)
     const isRewritten =
       rewritingWindow === undefined || rewritingWindow.rewrittenBytes === scan.position - from
-    assert(isRewritten, 'recovery writes all batches again that a failed sync may have lost')
+    assert(isRewritten, 'recovery rewrites all batches that a failed fsync may have lost')
     const isIndexed = scan.position === from || segment.sizeBytes === scan.position
     assert(isIndexed, 'a recovered segment ends with its last verified batch')
     this.#verifiedBytes += scan.position - from
@@ -478,7 +478,7 @@ class Recovery {
       epochStartsAtRecoveryPoint ? epochs.epochAt(recoveryPoint) : -1,
     )
     if (leaderEpoch >= 0 && leaderEpoch < epochMin) {
-      return `leader epoch ${leaderEpoch} at offset ${baseOffset}, behind epoch ${epochMin}`
+      return `leader epoch ${leaderEpoch} at offset ${baseOffset}, lower than the earlier epoch ${epochMin}`
     }
     this.#epochMin = leaderEpoch
     return null
@@ -498,7 +498,7 @@ class Recovery {
 
   /** Records that the segment ends in an incomplete write, which the caller must truncate. */
   #recordTornTail(segment: Segment, end: number, scan: ScanResult): void {
-    const reason = scan.problem ?? 'bytes behind the last batch'
+    const reason = scan.problem ?? 'trailing bytes follow the last batch'
     this.#input.beforeTruncate(scan.offsetEnd, reason)
     this.#truncation = {
       offset: scan.offsetEnd,

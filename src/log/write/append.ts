@@ -48,7 +48,7 @@ export function appendLeader(
   options: AppendOptions,
 ): AppendResult {
   const { buffer, header } = batch
-  assert(buffer.length === header.sizeBytes, 'a checked batch is exactly one batch')
+  assert(buffer.length === header.sizeBytes, 'a validated buffer holds exactly one batch')
   if (header.producerId >= 0) {
     const result = checkProducer(log, batch, options.origin ?? 'client')
     if (result !== null) return result
@@ -150,7 +150,7 @@ export function appendLeaderBatches(
   for (let position = 0; position < buffer.length;) {
     stampBatch(buffer, position, offset, leaderEpoch)
     const header = readBatchHeader(buffer, position)
-    assert(header.producerId === -1, 'an idempotent producer is checked batch by batch')
+    assert(header.producerId === -1, 'a multi-batch append has no producer ids')
     headers.push(header)
     offset += header.lastOffsetDelta + 1
     position += header.sizeBytes
