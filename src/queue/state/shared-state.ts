@@ -43,7 +43,7 @@ export class SharedState {
   readonly #finder: TopicFinder
   readonly #machine: LazyHandle<Machine>
   readonly #log: LazyHandle<ReplicatedLog>
-  /** Batches the commits of jobs' deduplication keys and windows ("claims"). */
+  /** Batches `claim` changes, each of which reserves jobs' deduplication keys for a time window. */
   readonly #dedupBatcher: Batcher<JobRef, unknown>
   #isClosed = false
 
@@ -123,13 +123,15 @@ export class SharedState {
     )
   }
 
-  /** Creates the topics that {@link recordDedupClaim} needs, and checks the ACLs. Throws QueueError. */
+  /**
+   * Creates the topics that {@link recordDedupClaim} needs, and checks the ACLs. Throws QueueError.
+   */
   async prepareDeduplication(): Promise<void> {
     if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
   }
 
   /**
-   * Records the deduplication key and time window (the claim) of a job that has been written.
+   * Records the deduplication key and time window of a job that has been written to the queue.
    * Throws QueueError.
    */
   recordDedupClaim(job: JobRef): Promise<unknown> {

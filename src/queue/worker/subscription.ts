@@ -51,7 +51,7 @@ export class Subscription {
     this.#topic = topic
     this.#callbacks = callbacks
     this.#wakeup = new Wakeup(client.io.clock)
-    this.#retries = new RetryTracker(context, `take jobs from topic '${topic}'`)
+    this.#retries = new RetryTracker(context, `fetch jobs from topic '${topic}'`)
     // A member that has all partitions can heartbeat rarely: learning of a reassignment late cannot
     // make it miss any jobs.
     const intervalMsMin = (count: number): number =>
@@ -90,7 +90,7 @@ export class Subscription {
     if (partitions.length === 0) this.#callbacks.onFailure()
     const timer = clock.after(UNASSIGNED_MS, () => {
       if (partitions.length > 0) return
-      const message = `Group '${store.layout.name}' has given this worker no partition of topic '${this.#topic}' for ${UNASSIGNED_MS / 1000} s. Is the cluster down, or has it too few brokers for __share_group_state?`
+      const message = `Group '${store.layout.name}' has assigned this worker no partition of topic '${this.#topic}' for ${UNASSIGNED_MS / 1000} s. Is the cluster down, or are there too few brokers for __share_group_state?`
       report(new QueueError('UNAVAILABLE', message))
     })
     while (!outdated.aborted && !stopping.aborted) {
