@@ -50,7 +50,7 @@ export class DeadLetterLock {
    */
   async renewOrThrow(): Promise<void> {
     if (await this.#shared.commitIfMachineOpen('renewLetterLock', { owner: this.#owner })) return
-    const message = `Cannot go on with the dead letters of queue '${this.#shared.layout.name}': this call has lost its turn to another`
+    const message = `Cannot continue with the dead letters of queue '${this.#shared.layout.name}': this call has lost the dead-letter lock`
     throw new QueueError('UNAVAILABLE', message)
   }
 

@@ -6,12 +6,16 @@
  * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
  * change their meaning. Some of these stored names need explaining:
  *
- * - `claim`: a job's deduplication key, with a time window and a token that identifies the job.
+ * - `claim`: a job's deduplication key, with a time window and a token that identifies the job. It
+ *   is unrelated to the lock that a worker holds on a running job.
  * - `winners`: the deduplication table, which holds the first job for each key.
  * - `take`: the command with which a worker requests permission to start jobs.
- * - `asksForAll`: the mode in which every job needs that permission.
+ * - `takenEnds`: for each partition, the end offset of the jobs that workers have acquired to run.
+ * - `asksForAll`: the mode in which every job needs permission. The command `askForAll` sets it.
  * - `enrol`: the command with which a worker acknowledges that mode.
  * - `forgetMs`: the expiry time of an entry.
+ * - `passDueTime`: the command that advances a schedule to its next run.
+ * - `letterLock`, `lockLetters` and the like: the dead-letter lock and its commands.
  */
 import { crc32c, present } from '../../base/index.ts'
 import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
@@ -151,8 +155,8 @@ const COMMANDS = {
     { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: AcquiredEndOffsets; nowMs: number },
   ): Verdict[] {
     if (state.isPaused) return jobs.map(() => 'return')
-    advanceTakenEnds(state, ends)
-    const verdicts = jobs.map((job) => take(state, job, nowMs))
+    advanceAcquiredEndOffsets(state, ends)
+    const verdicts = jobs.map((job) => decideVerdict(state, job, nowMs))
     removeExpiredEntries(state, nowMs)
     return verdicts
   },
@@ -180,7 +184,7 @@ const COMMANDS = {
     state: QueueState,
     { members, ends }: { members: readonly string[]; ends: AcquiredEndOffsets },
   ) {
-    advanceTakenEnds(state, ends)
+    advanceAcquiredEndOffsets(state, ends)
     for (const member of members) state.members.add(member)
     for (const member of state.members) {
       if (state.members.size <= MEMBERS_MAX) break
@@ -326,7 +330,7 @@ export type Change = { readonly type: ChangeType }
 
 export function apply(state: QueueState, change: Change, offset: number): unknown {
   if (!Object.hasOwn(COMMANDS, change.type)) {
-    throw new Error(`the change '${change.type}' needs a later version of Highwater`)
+    throw new Error(`the command '${change.type}' needs a later version of Highwater`)
   }
   return COMMANDS[change.type](state, change as never, offset)
 }
@@ -387,7 +391,7 @@ function claim(state: QueueState, job: JobRef): void {
 }
 
 /** Decides whether a worker may start the job, and records the outcome. */
-function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
+function decideVerdict(state: QueueState, job: JobRef, nowMs: number): Verdict {
   claim(state, job)
   if (state.discards.has(discardKey(job))) {
     // Complete the cancellation, because the client may have died before it committed `endCancel`.
@@ -409,7 +413,8 @@ function cancel(state: QueueState, job: JobRef): void {
   if (entry === null) return
   // A job id that the caller chose may be reused after a cancellation. The deduplication key of a
   // scheduled run or a retried dead letter stays in use.
-  if (present(job.claim, 'A winner has a claim').key === job.id) state.winners.delete(job.id)
+  if (present(job.claim, 'A deduplicated job has a deduplication key').key === job.id)
+    state.winners.delete(job.id)
   else entry.forgetMs ??= entry.untilMs + DISCARD_RETENTION_MS
 }
 
@@ -419,7 +424,7 @@ function dedupEntryOf({ winners }: QueueState, { claim }: JobRef): DedupEntry | 
   return entry !== undefined && entry.token === claim?.token ? entry : null
 }
 
-function advanceTakenEnds({ takenEnds }: QueueState, ends: AcquiredEndOffsets): void {
+function advanceAcquiredEndOffsets({ takenEnds }: QueueState, ends: AcquiredEndOffsets): void {
   for (const [partition, end] of ends) {
     takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
   }

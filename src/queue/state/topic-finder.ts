@@ -12,10 +12,10 @@ import type { Decoded } from '../../wire/index.ts'
 import { Batcher } from './batcher.ts'
 
 /**
- * `hidden` means that ACLs hide the topic: a broker returns TOPIC_AUTHORIZATION_FAILED whether or
- * not the topic exists.
+ * With `unauthorized`, the topic may or may not exist: a broker returns TOPIC_AUTHORIZATION_FAILED
+ * in both cases.
  */
-export type TopicPresence = { readonly topicId: Uuid } | 'absent' | 'hidden'
+export type TopicPresence = { readonly topicId: Uuid } | 'absent' | 'unauthorized'
 
 /** How long to wait for the other brokers after the first has reported the topic as absent. */
 const OTHER_RESPONSES_MS = 500
@@ -72,7 +72,7 @@ export class TopicFinder {
     if (topic === undefined || topic.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
       return 'absent'
     }
-    if (topic.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return 'hidden'
+    if (topic.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return 'unauthorized'
     checkError(topic.errorCode, `describe topic '${this.#topic}'`)
     return { topicId: topic.topicId }
   }

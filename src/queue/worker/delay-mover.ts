@@ -218,9 +218,9 @@ class DelayMover {
     const commits = await committedOffsets(client, layout.delayed, partitions)
     // Skip leaderless levels, so that they do not block the others. An election restarts the mover.
     const withLeader = partitions.filter(({ partition }) => leaders.get(partition)?.leaderId !== -1)
-    const ends = await logEnds(client, withLeader)
+    const startAndEndOffsets = await logEnds(client, withLeader)
     return partitions.map(({ topic, partition }) => {
-      const { start = 0, end = 0 } = ends.get(partitionName(topic, partition)) ?? {}
+      const { start = 0, end = 0 } = startAndEndOffsets.get(partitionName(topic, partition)) ?? {}
       const offset = commits.find((it) => it.partition === partition)?.offset ?? start
       // A committed offset beyond the log end means that the log has since lost records.
       const position = offset > end ? start : Math.max(offset, start)
