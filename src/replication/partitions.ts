@@ -106,9 +106,10 @@ export class Partitions {
   /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
   readonly #unsupportedTopics: UnsupportedTopics
   /**
-   * Prevents an elected replica that may have lost records (a suspect) from leading until it has
-   * compared its log with those of the other replicas. That comparison is called vetting. If a peer
-   * is unreachable, the replica may withdraw: it asks the controller not to elect it for now.
+   * The log completeness check ("vetting"), like Raft's election restriction. An elected replica
+   * that may have lost records (a "suspect") does not lead until it has compared its log with those
+   * of the other replicas. If a peer is unreachable, the replica may withdraw from elections: it
+   * asks the controller not to elect it for now.
    */
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv

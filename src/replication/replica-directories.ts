@@ -57,9 +57,9 @@ export class ReplicaDirectories {
   }
 
   /**
-   * Reports that the replica's log has lost records, by assigning it to `MISSING_RECORDS`, the reserved
-   * directory id for a log with missing records. No broker has that id, so the controller does not
-   * elect the replica until its real log dir is reported again.
+   * Reports that the replica's log has lost records, by assigning it to the reserved directory id
+   * MISSING_RECORDS. No broker has that id, so the controller does not elect the replica until its
+   * real log dir is reported again.
    */
   reportMissingRecords(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return

@@ -1,7 +1,7 @@
 /**
  * The follower's side of an incremental fetch session (KIP-227; FetchSessionHandler in Apache
- * Kafka). Tracks each partition's fetch parameters (its `PartitionFetchParams`) as last sent to the leader,
- * so that requests carry only changes. Pure.
+ * Kafka). Tracks each partition's fetch parameters as last sent to the leader, so that requests
+ * carry only changes. Does no I/O.
  */
 import { errorCodes } from '../../protocol/index.ts'
 import type { PartitionFetchParams } from '../requests/session-partitions.ts'
@@ -18,7 +18,7 @@ export class FetcherSession {
   #id = 0
   /** Session epoch of the next request; 0 starts a new session. */
   #epoch = 0
-  readonly #sentTargets = new Map<string, PartitionFetchParams>()
+  readonly #sentParams = new Map<string, PartitionFetchParams>()
 
   /** True if the next request is a full fetch, so `buildRequest` must be given all partitions. */
   get needsFullFetch(): boolean {
@@ -27,7 +27,7 @@ export class FetcherSession {
 
   /** The fetch parameters that were last sent for this partition. */
   lastSentParams(key: string): PartitionFetchParams | undefined {
-    return this.#sentTargets.get(key)
+    return this.#sentParams.get(key)
   }
 
   /**
@@ -35,17 +35,17 @@ export class FetcherSession {
    *   caller chooses. A null value removes the partition from the session.
    */
   buildRequest(changes: ReadonlyMap<string, PartitionFetchParams | null>): SessionRequest {
-    if (this.needsFullFetch) this.#sentTargets.clear()
+    if (this.needsFullFetch) this.#sentParams.clear()
     const toSend: PartitionFetchParams[] = []
     const forgotten: PartitionFetchParams[] = []
-    for (const [key, target] of changes) {
-      const lastSent = this.#sentTargets.get(key)
-      if (target === null) {
+    for (const [key, params] of changes) {
+      const lastSent = this.#sentParams.get(key)
+      if (params === null) {
         if (lastSent !== undefined) forgotten.push(lastSent)
-        this.#sentTargets.delete(key)
-      } else if (lastSent === undefined || !isSameTarget(lastSent, target)) {
-        toSend.push(target)
-        this.#sentTargets.set(key, target)
+        this.#sentParams.delete(key)
+      } else if (lastSent === undefined || !areParamsEqual(lastSent, params)) {
+        toSend.push(params)
+        this.#sentParams.set(key, params)
       }
     }
     return { sessionId: this.#id, sessionEpoch: this.#epoch, toSend, forgotten }
@@ -77,7 +77,7 @@ export class FetcherSession {
   }
 }
 
-function isSameTarget(a: PartitionFetchParams, b: PartitionFetchParams): boolean {
+function areParamsEqual(a: PartitionFetchParams, b: PartitionFetchParams): boolean {
   return (
     a.fetchOffset === b.fetchOffset &&
     a.currentLeaderEpoch === b.currentLeaderEpoch &&

@@ -55,16 +55,16 @@ export function appendAsLeader(
 ): AppendOutcome {
   const { replica, state } = leader
   const { header } = batch
-  assert(!leader.hasResigned, 'Cannot append in a leader epoch that is over')
+  assert(!leader.hasResigned, 'Cannot append after the leader has resigned')
   if (acks === -1 && state.isUnderMinIsr) return notEnoughReplicas(leader)
   if (acks === -1 && origin === 'client' && leader.followerMonitor.isLeaderIsolated()) {
-    const message = `Cannot append to ${replica.name}: this node is cut off from its followers and the controller`
+    const message = `Cannot append to ${replica.name}: this node cannot reach its followers or the controller`
     return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
   }
   let result: AppendResult
   try {
     if (header.producerId >= 0 && mustWaitForRepair(leader)) {
-      const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
+      const message = `Cannot append to ${replica.name} yet: a corrupt range of its log is being repaired`
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
     // Coalescing merges several appends into one write at the end of the event loop iteration. A
@@ -141,7 +141,7 @@ function handleLogRefusal(leader: Leader, producerId: number, refusal: LogRefusa
         state.leadershipConfirmedMs,
       )
     ) {
-      const message = `Cannot append to ${replica.name}, unless this node leads it still: ${refusal.message}`
+      const message = `Cannot append to ${replica.name} until this node has confirmed that it is still the leader: ${refusal.message}`
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }
   }

@@ -35,7 +35,7 @@ export type Subscribe = (listener: DataListener) => DataSubscription | null
 
 /** One partition of a session. */
 class CachedPartition implements DataListener {
-  target: PartitionFetchParams
+  params: PartitionFetchParams
   /** This field and the next two hold what the last response sent to the fetcher. */
   highWatermark = -1
   logStartOffset = -1
@@ -44,8 +44,8 @@ class CachedPartition implements DataListener {
   subscription: DataSubscription | null = null
   readonly #onReplicaChange: OnReplicaChange
 
-  constructor(target: PartitionFetchParams, onReplicaChange: OnReplicaChange) {
-    this.target = target
+  constructor(params: PartitionFetchParams, onReplicaChange: OnReplicaChange) {
+    this.params = params
     this.#onReplicaChange = onReplicaChange
   }
 
@@ -97,20 +97,20 @@ export class SessionPartitions {
   }
 
   /** Adds a partition or updates its fetch parameters, and marks it as dirty. */
-  addOrUpdate(target: PartitionFetchParams): void {
-    const key = keyOf(target)
+  addOrUpdate(params: PartitionFetchParams): void {
+    const key = keyOf(params)
     let cached = this.#byKey.get(key)
     if (cached === undefined) {
-      cached = new CachedPartition(target, this.#onReplicaChange)
+      cached = new CachedPartition(params, this.#onReplicaChange)
       this.#byKey.set(key, cached)
     }
     // A fetcher that lowers its fetch offset or changes its leader epoch may have missed the last
     // response, so send the high watermark and log start offset again.
-    const { currentLeaderEpoch, fetchOffset } = cached.target
-    if (target.currentLeaderEpoch !== currentLeaderEpoch || target.fetchOffset < fetchOffset) {
+    const { currentLeaderEpoch, fetchOffset } = cached.params
+    if (params.currentLeaderEpoch !== currentLeaderEpoch || params.fetchOffset < fetchOffset) {
       Object.assign(cached, UNSENT_OFFSETS)
     }
-    cached.target = target
+    cached.params = params
     this.#markDirty(cached)
   }
 
@@ -161,12 +161,12 @@ export class SessionPartitions {
    */
   takeDirtyPartitions(): PartitionFetchParams[] {
     this.#hasChanged = false
-    const targets: PartitionFetchParams[] = []
+    const dirtyPartitions: PartitionFetchParams[] = []
     for (const cached of this.#dirty) {
       cached.unsubscribe()
-      targets.push(cached.target)
+      dirtyPartitions.push(cached.params)
     }
-    return targets
+    return dirtyPartitions
   }
 
   /**
@@ -175,11 +175,11 @@ export class SessionPartitions {
    * @param isRedirected true if the response names a preferred read replica
    */
   mustIncludeInResponse(
-    target: PartitionFetchParams,
+    params: PartitionFetchParams,
     outcome: FetchOutcome,
     isRedirected = false,
   ): boolean {
-    const cached = this.#byKey.get(keyOf(target))
+    const cached = this.#byKey.get(keyOf(params))
     if (cached === undefined) return true
     const { records, errorCode, highWatermark, logStart } = outcome
     const mustInclude =
@@ -201,9 +201,9 @@ export class SessionPartitions {
   /**
    * Makes the partition idle. Call it when the fetcher has received all its records and offsets.
    */
-  beginIdle(target: PartitionFetchParams, subscribe: Subscribe): void {
-    const cached = this.#byKey.get(keyOf(target))
-    if (cached?.target !== target || cached.subscription !== null) return
+  beginIdle(params: PartitionFetchParams, subscribe: Subscribe): void {
+    const cached = this.#byKey.get(keyOf(params))
+    if (cached?.params !== params || cached.subscription !== null) return
     cached.subscription = subscribe(cached)
     if (cached.subscription !== null) this.#dirty.delete(cached)
   }

@@ -73,7 +73,7 @@ const BACKOFF_MS = [5, 250] as const
 const PARTITIONS_PER_ROUND_MAX = 2_000
 
 const OPERATOR_HINT =
-  "To go on with the longest log that is here, run 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
+  "To continue with the longest available log, run 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
 
 export class Vetting {
   readonly #env: VettingEnv
@@ -131,8 +131,8 @@ export class Vetting {
         // Records may be missing although no checkpoint shows it, as after a power failure.
         suspect.mayHaveSilentLoss = true
         // A replica that withdraws because its log is incomplete reports the sentinel directory id
-        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one whose log dir
-        // is lost.
+        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one
+        // whose log dir is lost.
         const wasWithdrawnBeforeRestart =
           image.directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS
         if (
@@ -423,8 +423,8 @@ export class Vetting {
     const name = partitionName(topic.name, entry.index)
     const reason =
       decision.kind === 'handOver'
-        ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over`
-        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaited.join(' or ')}, which may have the rest. ${OPERATOR_HINT}`
+        ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over as leader`
+        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaited.join(' or ')}, which may have the missing records. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
@@ -432,6 +432,7 @@ export class Vetting {
     const { telemetry } = this.#env
     if (decision.kind === 'withdraw')
       return telemetry.log('error', 'partition.waiting', message, fields)
+    // `partition.yielded` is the event for a leadership handover.
     telemetry.log('warn', 'partition.yielded', message, fields)
     const { logEnd } = decision.to
     const { highestKnownEnd } = entry.suspect
@@ -439,8 +440,9 @@ export class Vetting {
       this.#logDataLoss(name, logEnd, entry.suspect)
   }
 
+  /** Logs `partition.shortened`, the event for records lost from the end of a partition. */
   #logDataLoss(partition: string, logEnd: number, suspect: SuspectReplica): void {
-    const message = `${partition} has lost records: the longest log that is here ends at offset ${logEnd}, but ${describeKnownEnd(suspect)}. New records get the offsets from ${logEnd} on again`
+    const message = `${partition} has lost records: the longest available log ends at offset ${logEnd}, but ${describeKnownEnd(suspect)}. New records will reuse the offsets from ${logEnd} onward`
     this.#env.telemetry.log('error', 'partition.shortened', message, { partition, logEnd })
   }
 
@@ -456,6 +458,6 @@ export class Vetting {
 
 function describeKnownEnd({ highestKnownEnd }: SuspectReplica): string {
   return highestKnownEnd === Infinity
-    ? 'the partition has had more'
+    ? 'the partition had reached a higher offset'
     : `the partition had reached ${highestKnownEnd}`
 }
