@@ -154,13 +154,13 @@ export class KafkaServer {
     })
     io.telemetry.metrics.register({
       name: 'kafka_server_socketservermetrics_connection_count',
-      help: 'Open connections of clients',
+      help: 'Open client connections',
       kind: 'gauge',
       collect: () => [{ value: connectionCountOf(this.#listeners) }],
     })
     io.telemetry.metrics.register({
       name: 'kafka_server_socket_server_metrics_connection_count',
-      help: "The same by listener, in the spelling of Strimzi's dashboards",
+      help: "Open client connections by listener, under the name that Strimzi's dashboards use",
       kind: 'gauge',
       labels: ['listener'],
       collect: () =>

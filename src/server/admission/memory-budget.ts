@@ -135,7 +135,7 @@ export class MemoryPool {
   adjustUsage(sizeBytes: number): void {
     const borrowedBefore = this.#borrowedBytes
     this.#usedBytes += sizeBytes
-    assert(this.#usedBytes >= 0, 'A pool cannot get back more memory than it has granted')
+    assert(this.#usedBytes >= 0, 'No more memory is released to a pool than it has granted')
     const returnedBytes = borrowedBefore - this.#borrowedBytes
     this.#sharedPool.freeBytes += returnedBytes
     if (sizeBytes < 0) this.#grantWaiters()

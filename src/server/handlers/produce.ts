@@ -386,7 +386,7 @@ class ProduceCall {
     // no longer count against the request memory limit, so limit how many of them may be
     // unreplicated.
     if (acks === -1 && replica.abandonedAppends?.isOverLimit(replica.highWatermark) === true) {
-      const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
+      const message = `Cannot append to ${replica.name}: too much data from timed-out acks=all requests is still unreplicated`
       return this.#setError(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
     const summary = this.#summaries?.byRecords.get(data.records)

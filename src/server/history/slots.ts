@@ -12,7 +12,10 @@ export const SLOTS_PER_HOUR = 240
  */
 export const RING_SLOTS = SLOTS_PER_HOUR + 2
 
-/** Returns `[slot, value]` for the first slot and for each slot in which the value changes. */
+/**
+ * Encodes a series as a step function: returns `[slot, value]` for the first slot and for each slot
+ * in which the value changes.
+ */
 export function runLengthEncode<Value>(
   slots: readonly number[],
   valueAt: (slot: number) => Value,

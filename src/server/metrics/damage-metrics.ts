@@ -14,7 +14,7 @@ export function registerDamageMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_log_damaged_ranges',
-    help: 'Ranges of a log that are damaged and not served; no sample for a log without any',
+    help: 'Corrupt (damaged) ranges of a log, which are not served; no sample for a log without any',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () => byDamagedLog(broker, (damage) => damage.length),
@@ -59,7 +59,7 @@ function registerRepair(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_log_repair_failures_total',
-    help: 'Attempts after which a damaged range was still there',
+    help: 'Attempts to repair a damaged range that failed',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.repairCounts.failed }],
   })
@@ -69,19 +69,19 @@ function registerScrub(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_log_scrub_bytes_total',
-    help: 'Bytes that the scrub has read',
+    help: 'Bytes read by the scrub, the background check for corruption',
     kind: 'counter',
     collect: () => [{ value: broker.logs.scrubStatus.bytes }],
   })
   metrics.register({
     name: 'highwater_log_scrub_passes_total',
-    help: 'Times that the scrub has read all logs',
+    help: 'Completed passes of the scrub over all logs',
     kind: 'counter',
     collect: () => [{ value: broker.logs.scrubStatus.passes }],
   })
   metrics.register({
     name: 'highwater_log_scrub_indexes_rebuilt_total',
-    help: 'Indexes that the scrub found wrong and rebuilt',
+    help: 'Corrupt indexes that the scrub found and rebuilt',
     kind: 'counter',
     collect: () => [{ value: broker.logs.scrubStatus.indexesRebuilt }],
   })
