@@ -48,7 +48,7 @@ export interface BuiltResponse {
  * all other bytes are shared.
  */
 export function withCorrelationId(frame: readonly Buffer[], correlationId: number): Buffer[] {
-  const first = present(frame[0], 'A frame has bytes')
+  const first = present(frame[0], 'A response frame has at least one buffer')
   const prefix = Buffer.from(first.subarray(0, PREFIX_BYTES))
   prefix.writeInt32BE(correlationId, LENGTH_BYTES)
   return [prefix, first.subarray(PREFIX_BYTES), ...frame.slice(1)]

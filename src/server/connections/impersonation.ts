@@ -29,7 +29,7 @@ type ActAsUser = Decoded<typeof ActAsUserRequest>
 export interface ImpersonationOptions {
   readonly authorizer: Authorizer | null
   readonly interBrokerName: string
-  /** The handler of the HTTP routes that HttpCall serves. A "visitor" is the requesting user. */
+  /** The handler of the HTTP routes that HttpCall serves. */
   readonly httpHandler?: AuthenticatedHttpHandler
   /**
    * Set for a private port that only this node's web console or backup archiver uses. Such a port
@@ -54,8 +54,8 @@ export function withImpersonation(next: Dispatch, options: ImpersonationOptions)
   return {
     start(frame, origin) {
       if (user !== null) {
-        // `authMethod` says how the principal was authenticated. Here a node vouches for it, as for a
-        // request that is forwarded in an Envelope (KIP-590).
+        // `authMethod` says how the principal was authenticated. Here a node vouches for it, as for
+        // a request that is forwarded in an Envelope (KIP-590).
         const session: Session = canTrustCaller
           ? { ...origin.session, ...user, authMethod: 'envelope' }
           : origin.session

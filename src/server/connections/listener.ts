@@ -93,6 +93,7 @@ export interface ListenerOptions {
   readonly isControllerListener: boolean
   readonly buffers: BufferPool
   readonly unsupportedLog: UnsupportedRequestLog
+  /** Creates, for one connection, the function that dispatches its requests. */
   readonly createRequestStarter: ClientConnectionOptions['createRequestStarter']
 }
 
@@ -243,7 +244,7 @@ export class Listener {
     if (exceededLimit !== null) {
       this.#refuse(host, exceededLimit)
     } else if (hostCount >= limits.connectionsPerHostMax(host)) {
-      this.#logRefusal(host, `${hostCount} from there, see max.connections.per.ip`)
+      this.#logRefusal(host, `${hostCount} from that address, see max.connections.per.ip`)
     } else {
       this.#countByHost.set(host, hostCount + 1)
       return true
@@ -259,7 +260,7 @@ export class Listener {
   #exceededLimit({ usesReservedFd }: Connection | TlsPeer, count: number): string | null {
     const { limits, isControllerListener } = this.#options
     if (usesReservedFd === true && !isControllerListener) {
-      return 'the remaining descriptors are kept for nodes, health checks and files, see ulimit -n'
+      return 'the remaining file descriptors are reserved for nodes, health checks and files, see ulimit -n'
     }
     const regularCount = count - this.#overflow.count
     return regularCount >= limits.connectionsMax ? `${regularCount}, see max.connections` : null
@@ -318,7 +319,7 @@ export class Listener {
     if (problem instanceof TooManyConnections)
       return this.#refuse(
         client.remoteHost,
-        'the rest is kept for brokers; see max.connections and ulimit -n',
+        'the remaining connections are reserved for brokers; see max.connections and ulimit -n',
       )
     if (problem instanceof UnsupportedRequest) {
       return this.#options.unsupportedLog.warn(client.session, problem.header, problem.message)
@@ -385,15 +386,15 @@ export class Listener {
       const elapsedMs = now - frameStartedMs
       const expectedBytes = (elapsedMs / 1000) * FRAME_BYTES_PER_SECOND_MIN
       if (elapsedMs > FRAME_MS_MAX && reader.frameBytes < expectedBytes) {
-        return 'its frame takes too long'
+        return 'its request is arriving too slowly'
       }
     }
     if (stall !== null && stall.sweeps >= STALL_SWEEPS_MAX) {
-      return `it stands still while others wait for the ${client.contendedBytesHeldByClient} bytes that it holds`
+      return `it is stalled, and holds ${client.contendedBytesHeldByClient} bytes of memory that other connections wait for`
     }
     if (client.throttle.isDelayingRequest) {
       const isAbandoned = now - client.lastActiveMs > THROTTLED_MS_MAX
-      return isAbandoned ? `a quota has held its request for ${THROTTLED_MS_MAX} ms` : null
+      return isAbandoned ? `a quota has throttled its request for ${THROTTLED_MS_MAX} ms` : null
     }
     if (client.throttle.hasActiveDelay) client.lastActiveMs = now
     return now - client.lastActiveMs > limits.idleMsMax ? '' : null

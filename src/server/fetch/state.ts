@@ -40,7 +40,7 @@ export interface FetchState {
 export interface FetchStrategy {
   findPartition(
     fetch: FetchState,
-    target: PartitionFetchParams,
+    params: PartitionFetchParams,
   ): PartitionOrError | Promise<PartitionOrError>
   /** Sets every field of `read` except its outcome, which it returns. Usually synchronous. */
   read(
@@ -90,8 +90,8 @@ export class PartitionRead {
   wasLimitedByMemory = false
   #notificationsAtRead = -1
 
-  constructor(target: PartitionFetchParams) {
-    this.target = target
+  constructor(params: PartitionFetchParams) {
+    this.target = params
   }
 
   /**

@@ -25,7 +25,7 @@ export function registerJournalMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_journal_flush_seconds',
-    help: 'Flushes of the commit journal',
+    help: 'Duration of commit journal flushes',
     kind: 'summary',
     labels: ['logdirectory'],
     collect: () =>
@@ -36,7 +36,7 @@ export function registerJournalMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_journal_commits_total',
-    help: 'Commits of single partitions that the flushes of the journal covered',
+    help: 'Partition flushes served by the commit journal. One journal flush can serve many',
     kind: 'counter',
     labels: ['logdirectory'],
     collect: () => byDir(broker, (stats) => [{ value: stats.commits }]),

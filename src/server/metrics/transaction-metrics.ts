@@ -14,13 +14,13 @@ export function registerTransactionMetrics(broker: Broker): void {
   registerCoordinator(broker)
   metrics.register({
     name: 'kafka_server_addpartitionstotxnmanager_verificationfailurerate_total',
-    help: 'Transactional writes that the coordinator did not confirm',
+    help: 'Transactional writes that failed verification with the coordinator',
     kind: 'counter',
     collect: () => [{ value: broker.transactionVerifier.failureCount }],
   })
   metrics.register({
     name: 'kafka_server_replicamanager_partitionswithlatetransactionscount',
-    help: 'Led partitions with a transaction that should have timed out',
+    help: 'Partitions led by this node with a transaction that should have timed out',
     kind: 'gauge',
     collect: () =>
       countPartitions(
@@ -59,7 +59,7 @@ function registerCoordinator({ io, transactions }: Broker): void {
   })
   metrics.register({
     name: 'highwater_transaction_markers_pending',
-    help: 'Markers of decided transactions that are not committed yet',
+    help: 'Commit and abort markers of prepared transactions that are not yet replicated',
     kind: 'gauge',
     collect: () => {
       // The map has, for each prepared transaction, the partitions that still lack its marker.
