@@ -11,19 +11,19 @@ import type { Partition } from './partition.ts'
 export function checkPartition(partition: Partition): void {
   const { leader, follower, replica, leaderEpoch } = partition
   const { log, highWatermark } = replica
-  check(partition, leader === null || follower === null, 'this node leads and follows')
+  check(partition, leader === null || follower === null, 'this node is both leader and follower')
   const roleEpoch = leader?.epoch ?? follower?.leaderEpoch ?? leaderEpoch
   check(partition, roleEpoch === leaderEpoch, 'the role belongs to another leader epoch')
   // Skipped during a truncation, which updates the log's offsets first, and the replica's high
   // watermark only when it has finished.
   if (leader !== null || follower?.isReady === true) {
-    check(partition, highWatermark === log.highWatermark, 'its log has another high watermark')
+    check(partition, highWatermark === log.highWatermark, "the log's high watermark differs")
     check(partition, highWatermark <= log.logEnd, 'the high watermark is beyond the log end')
   }
   if (leader !== null) return checkLeader(partition, leader)
   // Produce requests that wait for replication (acks=all), or for the local write (acks=1).
   const waitingCount = replica.commitWaiters.count + replica.localWriteWaiters.count
-  check(partition, waitingCount === 0, 'an append waits on a node that does not lead')
+  check(partition, waitingCount === 0, 'a produce is pending on a non-leader')
 }
 
 function checkLeader(partition: Partition, { state, replica, initialHighWatermark }: Leader): void {
@@ -31,7 +31,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   const { isr } = state
   check(partition, state.epochStartOffset <= logEnd, 'the leader has lost records')
   const hasNoCommittedWaiter = replica.commitWaiters.lowestAwaitedOffset > replica.highWatermark
-  check(partition, hasNoCommittedWaiter, 'an append still waits although it is committed')
+  check(partition, hasNoCommittedWaiter, 'a produce is still pending although it is committed')
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
   // `ackedEnd` is the follower's log end offset as of its last fetch, or -1 before its first fetch.
@@ -43,7 +43,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
     check(
       partition,
       !(isMemberWithoutFetch && hasAdvancedHighWatermark),
-      'it has committed without a member of the ISR',
+      'the high watermark advanced before an ISR member had fetched',
     )
     // An idle follower (one whose fetch session skips this partition) counts as caught up with
     // every fetch of the session. That is only correct if the follower is at the log end.
@@ -53,7 +53,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
       'a follower is idle but lacks records',
     )
   }
-  check(partition, memberCount === isr.maximalCount, 'a member of the ISR is no replica')
+  check(partition, memberCount === isr.maximalCount, 'an ISR member is not an assigned replica')
 }
 
 /**
@@ -63,12 +63,16 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
 export function checkRole(partition: Partition, topics: TopicsImage, nodeId: number): void {
   const { leader, follower } = partition
   const image = topics.partition(partition.topicId, partition.index)
-  check(partition, image?.replicas.includes(nodeId) === true, 'this node is no replica')
-  check(partition, partition.leaderEpoch === image.leaderEpoch, 'it has missed a leader epoch')
+  check(
+    partition,
+    image?.replicas.includes(nodeId) === true,
+    'this node is not an assigned replica',
+  )
+  check(partition, partition.leaderEpoch === image.leaderEpoch, 'its leader epoch is stale')
   const leaderId = leader === null ? (follower?.leaderId ?? image.leader) : nodeId
   check(partition, leaderId === image.leader, 'the metadata names another leader')
   const partitionEpoch = leader?.state.isr.partitionEpoch ?? Infinity
-  check(partition, partitionEpoch >= image.partitionEpoch, 'the leader has missed a change')
+  check(partition, partitionEpoch >= image.partitionEpoch, "the leader's partition epoch is stale")
 }
 
 /**

@@ -218,7 +218,10 @@ export class Partition {
       // After an unfinished truncation, the high watermark and the producer state may refer to
       // removed records.
       if (log.isTruncationIncomplete)
-        throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
+        throw new LogError(
+          'NO_SPACE',
+          `Cannot lead ${name}: the truncation of its log is incomplete`,
+        )
       this.replica.resetHighWatermark()
       this.replica.initialSyncLeaderId = null
       this.#highWatermarkDeadlineMs = env.clock.monotonicMs() + HIGH_WATERMARK_WAIT_MS
@@ -363,10 +366,10 @@ export class Partition {
 
   /** Asserts that this node's acks=all appends below `offsetEnd` may be acknowledged. */
   assertCommitted(offsetEnd: number): void {
-    assert(offsetEnd <= this.highWatermark, 'Cannot answer acks=all above the high watermark')
+    assert(offsetEnd <= this.highWatermark, 'Cannot complete acks=all above the high watermark')
     assert(
       this.#follower === null,
-      'Cannot answer acks=all: the offsets may hold other records now',
+      'Cannot complete acks=all on a follower: the records may have been truncated',
     )
   }
 

@@ -75,9 +75,9 @@ export async function verifyProduce(
       if (verificationError === 0)
         return addsPartitions ? checkFirstSequence(partition, header) : null
       const verb = RETRIABLE_VERIFICATION_ERRORS.has(verificationError)
-        ? 'has not confirmed yet'
-        : 'denies'
-      const message = `Cannot append to ${partition.replica.name}: the coordinator ${verb} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verificationError)})`
+        ? 'has not yet verified'
+        : 'refused to verify'
+      const message = `Cannot append to ${partition.replica.name}: the coordinator ${verb} that the partition is in the transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verificationError)})`
       return { errorCode: toProduceError(verificationError, apiVersion), message }
     }),
   )

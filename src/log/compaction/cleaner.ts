@@ -166,7 +166,10 @@ export class Cleaner {
       chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBufferBytes / threads / 2)),
       throttle: async (sizeBytes) => {
         if ((await throttler.acquire(sizeBytes)) && log.config.cleanupCompact) return
-        throw new LogError('CLOSED', 'The node stops, or the topic is no longer compacted')
+        throw new LogError(
+          'CLOSED',
+          'The node is shutting down, or the topic is no longer compacted',
+        )
       },
     })
     this.#recordSuccess(log, result, clock.monotonicMs() - startedMs)
@@ -208,7 +211,7 @@ export class Cleaner {
     log.state.compaction.failure = { message: error.message, atMs: clock.monotonicMs() }
     if (!isFirstFailure) return
     const partition = partitionName(log)
-    const message = `${partition} cannot be compacted, and grows until it can: ${error.message}`
+    const message = `${partition} cannot be compacted, so its log keeps growing: ${error.message}`
     const code =
       error instanceof LogError || error instanceof RecordsError ? error.code : error.name
     telemetry.log('warn', 'log.uncleanable', message, { partition, code })

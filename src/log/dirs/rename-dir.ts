@@ -47,7 +47,7 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
       throw error
     // On Windows, any process that uses the directory causes this, even a shell that has it as its
     // working directory. The log dir itself is healthy.
-    const message = `${error.message}. A program seems to use the directory, so it stays for now`
+    const message = `${error.message}. The directory seems to be in use, so it is left in place for now`
     dir.telemetry.log('warn', 'log.remove.failed', message)
     throw new LogError('BUSY', message, error)
   })

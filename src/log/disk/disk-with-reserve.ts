@@ -14,19 +14,19 @@ const FIRST_RELEASE_BYTES = 8 * 1024
  * failure means that data was lost.
  */
 export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
-  function withRetry<T>(change: () => T): T {
+  function withRetry<T>(operation: () => T): T {
     for (let sizeBytes = FIRST_RELEASE_BYTES; ; sizeBytes *= 2) {
       try {
-        return change()
+        return operation()
       } catch (error) {
         if (!isNoSpaceError(error) || !reserve.releaseSpace(sizeBytes)) throw error
       }
     }
   }
-  async function withRetryAsync<T>(change: () => Promise<T>): Promise<T> {
+  async function withRetryAsync<T>(operation: () => Promise<T>): Promise<T> {
     for (let sizeBytes = FIRST_RELEASE_BYTES; ; sizeBytes *= 2) {
       try {
-        return await change()
+        return await operation()
       } catch (error) {
         if (!isNoSpaceError(error) || !(await reserve.releaseSpaceAsync(sizeBytes))) throw error
       }

@@ -53,7 +53,7 @@ export class WriteAdmission {
   admit(sizeBytes: number, path: string, needsSpace = true): void {
     if (this.#queuedBytes + sizeBytes > QUEUED_BYTES_MAX) {
       const reason = new SlowDeviceError(
-        `the device is slow, and ${this.#queuedBytes} bytes wait for it`,
+        `the device is slow, and ${this.#queuedBytes} bytes are queued for writing`,
       )
       throw new DiskError('NO_SPACE', 'write to', path, reason)
     }
@@ -61,10 +61,7 @@ export class WriteAdmission {
       const neededBytes = this.#pendingDiskBytes + sizeBytes
       const freeBytes = this.#freeSpace.bytes() + (this.#reserve?.reservedBytes ?? 0)
       if (freeBytes < neededBytes + SPARE_BYTES) {
-        throw noSpaceError(
-          path,
-          `${freeBytes} bytes are free, and ${neededBytes} are to be written`,
-        )
+        throw noSpaceError(path, `${freeBytes} bytes are free, and ${neededBytes} are needed`)
       }
       this.#pendingDiskBytes = neededBytes
     }

@@ -23,8 +23,9 @@ export class Truncations {
   }
 
   /**
-   * True if a truncation has removed records below `offsetEnd` since {@link count} had the value
-   * `sinceCount`. The backup library calls this across bundles, so its name must not change.
+   * True if the log was truncated to below `offsetEnd` since {@link count} had the value
+   * `sinceCount` ("took" means removed records). The backup library, which is bundled separately,
+   * calls this method, so its name must not change.
    */
   tookBelow(offsetEnd: number, sinceCount: number): boolean {
     return (

@@ -38,7 +38,7 @@ export class CommitQueue implements DurabilityWaiters {
   }
 
   add(log: LogState, waiter: DurabilityWaiter): void {
-    assert(waiter.offsetEnd <= log.ends.logEnd, 'nobody waits for an offset beyond the log end')
+    assert(waiter.offsetEnd <= log.ends.logEnd, 'Cannot wait for a flush beyond the log end')
     // `durableEnd` is the offset below which all records are fsynced.
     if (waiter.offsetEnd <= log.ends.durableEnd) return waiter.resolve()
     const waiters = this.#waiters.get(log)

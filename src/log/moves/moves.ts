@@ -108,7 +108,7 @@ export class Moves {
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
         if (error.code === 'CLOSED') return
-        const message = `${futureDir.name} cannot go on moving to ${futureDir.dir.path}: ${error.message}`
+        const message = `Cannot resume moving ${futureDir.name} to ${futureDir.dir.path}: ${error.message}`
         futureDir.dir.telemetry.log('warn', 'log.move.failed', message, {
           partition: futureDir.name,
         })
@@ -192,6 +192,7 @@ export class Moves {
     entry.start()
   }
 
+  /** The log dir at `path`, unless it holds only the metadata log. Throws LogError NOT_FOUND. */
   #dirAt(path: string): LogDir {
     const dir = this.#dirs.find((candidate) => candidate.path === path && candidate.holdsPartitions)
     if (dir !== undefined) return dir

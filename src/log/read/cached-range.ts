@@ -61,6 +61,7 @@ export class CachedRange {
   /** This field and the next two hold the log's values at the time of caching: see `isValid`. */
   readonly #truncationCount: number
   readonly #swapCount: number
+  /** The segment's `damage`: its list of known corrupt ranges. */
   readonly #corruptRanges: readonly Damage[]
   /**
    * The position of each batch in the block. Filled lazily, when a reader wants only part of the

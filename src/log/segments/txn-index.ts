@@ -56,8 +56,8 @@ export class TxnIndex {
   }
 
   /**
-   * Adds to `abortedTxns` the transactions that overlap `[offset, offsetEnd)`. Returns true if an entry's
-   * last stable offset has reached `offsetEnd`, so that later segments need no search.
+   * Adds to `abortedTxns` the transactions that overlap `[offset, offsetEnd)`. Returns true if an
+   * entry's last stable offset has reached `offsetEnd`, so that later segments need no search.
    */
   *collectAbortedTxns(
     offset: number,

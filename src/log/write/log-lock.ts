@@ -40,7 +40,7 @@ export class LogLock {
    * available: see {@link isAvailable}.
    */
   acquireNow(mode: LockMode): () => void {
-    assert(this.isAvailable(mode), 'only a free lock is held without waiting')
+    assert(this.isAvailable(mode), 'acquireNow requires an available lock')
     return this.#enqueue(mode)
   }
 

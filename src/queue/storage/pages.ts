@@ -26,7 +26,8 @@ export async function* fetchRecordPages(
   for (let { from } = range; from < range.to;) {
     const page: ConsumedRecord[] = []
     let sizeBytes = 0
-    // Resolves with the offset at which the fetch loop must stop, or with null to continue.
+    // The fetch loop's callback for each batch. Resolves with the offset at which the loop must
+    // stop, or with null to continue.
     const addToPage = ({ records, offsetEnd }: FetchedBatch): Promise<number | null> => {
       for (const record of records) {
         page.push(record)

@@ -71,8 +71,8 @@ export class FinishedJobs {
     // For a failed job require the same record: a retried dead letter has the same id, value and
     // attempt count, and must run.
     if (!finished.isDone) return isRedelivered && isSameRecord(finished.task.delivery, delivery)
-    // A higher `interruptions` means that another worker got the redelivery, and requeued the job
-    // as a new record.
+    // `interruptions` counts the deliveries that were never acknowledged. A higher count means that
+    // another worker got the redelivery, and requeued the job as a new record.
     return isRedelivered || job.interruptions > finished.task.job.interruptions
   }
 

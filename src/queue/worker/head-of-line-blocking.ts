@@ -20,12 +20,13 @@ export async function reportHeadOfLineBlocking(
   { job, delivery: { partition, record } }: Task,
 ): Promise<boolean> {
   const { end = 0 } = (await logEnds(client, [partition])).get(partitionName(partition)) ?? {}
+  // The queue's name is also the id of its share group.
   const settings = await describeConfigsAt(await client.any(), { kind: 'group', name: layout.name })
   const recordLocksMax = Number(
     settings.find(({ name }) => name === RECORD_LOCKS_MAX_KEY)?.value ?? Infinity,
   )
   if (end <= record.offset + recordLocksMax) return false
-  const message = `Job ${job.id} of queue '${layout.name}' holds up other jobs while it runs: the broker delivers only ${recordLocksMax} records from the oldest unfinished one (${RECORD_LOCKS_MAX_KEY}). Give long jobs a queue of their own, or a shorter timeoutMs`
+  const message = `Job ${job.id} of queue '${layout.name}' blocks later jobs while it runs: the broker delivers only ${recordLocksMax} records from the oldest unfinished one (${RECORD_LOCKS_MAX_KEY}). Give long jobs a queue of their own, or a shorter timeoutMs`
   report(new QueueError('HELD_UP', message, { jobId: job.id }))
   return true
 }

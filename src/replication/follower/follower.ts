@@ -229,7 +229,7 @@ export class Follower {
       const action = actionForOutOfRange({ logStart, logEnd }, leaderRange)
       if (action.kind === 'none') return 'ok'
       const { kind, offset } = action
-      const message = `${name} ${kind === 'truncateTo' ? 'is cut' : 'begins anew'} at offset ${offset}: its leader has ${leaderRange.logStart} to ${leaderRange.logEnd}, it had ${logStart} to ${logEnd}`
+      const message = `${name} ${kind === 'truncateTo' ? 'is truncated to' : 'is emptied and restarts at'} offset ${offset}: the leader has offsets ${leaderRange.logStart} to ${leaderRange.logEnd}, this replica had ${logStart} to ${logEnd}`
       this.#runTruncation(message, offset, () =>
         kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
       )
@@ -374,10 +374,10 @@ export class Follower {
   #resetLogToFirstBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
-    const message = `${name} begins anew at offset ${offset}: the log of its leader begins within the batch there`
+    const message = `${name} restarts its empty log at offset ${offset}: the leader's log start offset is inside the batch at that offset`
     this.#runTruncation(message, offset, async () => {
       await log.truncateFully(offset)
-      assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
+      assert(log.appendFollower(records).kind === 'appended', 'Cannot append validated batches')
       this.#recordCompactionGaps(records, offset, highWatermark)
       const isInitialSyncUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
       this.replica.initialSyncLeaderId = isInitialSyncUnfinished ? this.leaderId : null
@@ -395,7 +395,7 @@ export class Follower {
     for (let position = 0; position + LEADER_EPOCH_POSITION + 4 <= records.length;) {
       const epoch = records.readInt32BE(position + LEADER_EPOCH_POSITION)
       if (epoch > this.leaderEpoch) {
-        return `Cannot append a batch at offset ${readInt64(records, position)}: it is of epoch ${epoch}, the leader of ${this.leaderEpoch}`
+        return `Cannot append a batch at offset ${readInt64(records, position)}: its leader epoch ${epoch} is above the current leader epoch ${this.leaderEpoch}`
       }
       const sizeBytes = records.readInt32BE(position + 8) + BATCH_PREFIX_SIZE
       if (sizeBytes <= BATCH_PREFIX_SIZE) return null // appendFollower reports the bad size
@@ -408,7 +408,7 @@ export class Follower {
     const { log, name } = this.replica
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
-    const message = `${name} is cut at offset ${offset}: it ended at ${logEnd} (durable ${durableEnd}), its leader's epoch ${diverging.epoch} ends at ${diverging.endOffset}`
+    const message = `${name} is truncated to offset ${offset}: its log ended at ${logEnd} (fsynced up to ${durableEnd}), and epoch ${diverging.epoch} ends at ${diverging.endOffset} on the leader`
     this.#runTruncation(message, offset, () => this.#truncateTo(offset))
     return 'busy'
   }

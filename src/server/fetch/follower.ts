@@ -36,6 +36,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
         brokerEpoch,
         fetchOffset,
         logStart,
+        // `context.session` is the state of the connection, not the fetch session.
         connection: fetch.context.session,
       }
       return partitionOrError.fetchForFollower(
@@ -52,15 +53,15 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     // leader.
     isUpToDate: () => false,
     onResponse(
-      { plan: { sessionPartitions: session } },
+      { plan: { sessionPartitions: fetchSession } },
       { isEmptyAndUnchanged, target },
       { leader },
     ) {
       // The follower is caught up, so mark the partition idle: the fetch session skips it until it
       // changes.
-      if (session === null || !isEmptyAndUnchanged || leader === null) return
-      session.beginIdle(target, (listener) =>
-        markFollowerIdle(leader, nodeId, session.fetchTimes, listener),
+      if (fetchSession === null || !isEmptyAndUnchanged || leader === null) return
+      fetchSession.beginIdle(target, (listener) =>
+        markFollowerIdle(leader, nodeId, fetchSession.fetchTimes, listener),
       )
     },
     // The delayed fetch expires at a multiple of `maxWaitMs`, so that the timers of an idle broker

@@ -50,7 +50,7 @@ export const fetch = defineHandler(FetchApi, {
     // Clients expect a throttled full fetch to create no session, and a throttled incremental fetch
     // to keep its session.
     if (isThrottled && request.sessionEpoch <= 0) return { responses: [] }
-    const { apiVersion, session } = context
+    const { apiVersion, session: connection } = context
     const { clock, entropy } = broker.io
     const follower = fetchingReplica(request, apiVersion)
     if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
@@ -60,7 +60,7 @@ export const fetch = defineHandler(FetchApi, {
       {
         sessionId: request.sessionId,
         sessionEpoch: request.sessionEpoch,
-        principal: session.principal,
+        principal: connection.principal,
         usesTopicIds: apiVersion >= TOPIC_IDS_SINCE,
         followerId: follower?.nodeId ?? null,
         targets: requestedTargets,
@@ -74,7 +74,7 @@ export const fetch = defineHandler(FetchApi, {
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
     plan.sessionPartitions?.beginFetch(
-      session,
+      connection,
       nowMs,
       sessionInvalidationKey(broker, request, apiVersion, follower),
     )

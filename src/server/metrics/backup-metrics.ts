@@ -13,13 +13,13 @@ export function registerBackupMetrics(
 ): void {
   metrics.register({
     name: 'highwater_backup_enabled',
-    help: '1 if a registered broker has backup.url',
+    help: '1 if a registered broker has backup.url set',
     kind: 'gauge',
     collect: () => [{ value: Number(archiverCandidates(image().cluster).length > 0) }],
   })
   metrics.register({
     name: 'highwater_backup_archiver',
-    help: '1 on the broker that archives the backup',
+    help: '1 on the broker that copies the logs to the backup storage',
     kind: 'gauge',
     collect: () => [{ value: Number(isArchiver()) }],
   })

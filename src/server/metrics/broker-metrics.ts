@@ -58,7 +58,7 @@ function registerTraffic(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_topic_internal_bytes_out_total',
-    help: "Bytes sent to the cluster's own readers, such as the backup and the console, by topic. Followers are left out",
+    help: 'Bytes sent to internal consumers, such as the backup and the console, by topic. Excludes followers',
     kind: 'counter',
     labels: ['topic'],
     collect: () => byTopic(broker, 'internalBytesOut'),
@@ -76,7 +76,7 @@ function registerRequests(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_brokertopicmetrics_failedproducerequests_total',
-    help: 'Those that were refused, for example for too few in-sync replicas or an invalid record',
+    help: 'Produce requests that were rejected, for example for too few in-sync replicas or an invalid record',
     kind: 'counter',
     labels: ['topic'],
     collect: () => byTopic(broker, 'failedProduces'),
@@ -90,7 +90,7 @@ function registerRequests(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_brokertopicmetrics_failedfetchrequests_total',
-    help: 'Those that met damaged records',
+    help: 'Fetch requests that failed on corrupt records',
     kind: 'counter',
     labels: ['topic'],
     collect: () => byTopic(broker, 'failedFetches'),

@@ -20,14 +20,14 @@ function registerEventLoop({ clock, telemetry: { metrics } }: Io, usage: Usage):
   })
   metrics.register({
     name: 'highwater_event_loop_delay_seconds',
-    help: "How late the node's timers have run",
+    help: "Event loop delay: how late the node's timers fired",
     kind: 'histogram',
     labels: ['le'],
     collect: () => histogramSamples(usage.timerDelays, LATENCY_BUCKETS_MS),
   })
   metrics.register({
     name: 'highwater_event_loop_busy_seconds_total',
-    help: 'Time in which the event loop has worked. A rate near 1 means that the node is overloaded',
+    help: 'Time that the event loop was busy. A rate near 1 means that the node is overloaded',
     kind: 'counter',
     collect: () => inSeconds(usage.loopTimes()?.busyMs),
   })
@@ -35,13 +35,13 @@ function registerEventLoop({ clock, telemetry: { metrics } }: Io, usage: Usage):
   // does both, so both metrics report its idle ratio.
   metrics.register({
     name: 'kafka_network_socketserver_networkprocessoravgidle_percent',
-    help: 'Share of the recent time in which the event loop was idle, from 0 to 1',
+    help: 'Recent idle ratio of the event loop, from 0 to 1',
     kind: 'gauge',
     collect: () => singleSample(idleRatio.value()),
   })
   metrics.register({
     name: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
-    help: 'The same share, because the event loop also handles the requests',
+    help: 'Recent idle ratio of the event loop, which also handles the requests, from 0 to 1',
     kind: 'gauge',
     collect: () => singleSample(idleRatio.value()),
   })
