@@ -112,8 +112,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Empties all three indexes. Unless the segment is new, {@link applyTruncation} must follow, which
-   * resets {@link maxTimestampSoFar} and the last indexed position.
+   * Empties all three indexes. Unless the segment is new, {@link applyTruncation} must follow,
+   * which resets {@link maxTimestampSoFar} and the last indexed position.
    */
   reset(): void {
     this.offsets.file.reset()
