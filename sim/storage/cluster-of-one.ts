@@ -109,7 +109,7 @@ export class ClusterOfOne {
       metrics: telemetry.metrics,
       log: (level, event, message, fields) => {
         if (event.startsWith('log.move.')) {
-          const byStart = message.includes('the start has finished') ? ' by a start' : ''
+          const byStart = message.includes('startup has completed') ? ' by a start' : ''
           const what = `moves ${event.slice('log.move.'.length)}${byStart}`
           this.counts[what] = (this.counts[what] ?? 0) + 1
         }

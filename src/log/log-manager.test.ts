@@ -91,7 +91,7 @@ describe('opening log dirs', () => {
     await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     await manager.close()
     realDisk.makeDirectory(`${two}/t-0`)
-    await expect(open([one, two])).rejects.toThrow(`it has a copy of t-0, as has ${one}`)
+    await expect(open([one, two])).rejects.toThrow(`it has a copy of t-0, and so does ${one}`)
   })
 
   test('leaves the log dirs as they were if startup is refused', async () => {

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes frames. A frame is a length prefix, a header and a body.
  *
- * A request that cannot be served is a value ({@link UndecodableRequest}), not an exception, because the
+ * A request that cannot be served is a value ({@link Refusal}), not an exception, because the
  * reaction depends on the cause. An ApiVersions request of an unknown version gets
  * UNSUPPORTED_VERSION in the body of version 0 (KIP-511); everything else closes the connection.
  */
@@ -39,7 +39,7 @@ export interface RequestFrame {
   readonly body: Reader
 }
 
-export interface UndecodableRequest {
+export interface Refusal {
   readonly ok: false
   /** `malformed`: the header is unreadable. The others: the API key or its version is unknown. */
   readonly reason: 'malformed' | 'unknownApi' | 'unsupportedVersion'
@@ -57,7 +57,7 @@ export interface UndecodableRequest {
  * @param frame the frame without its length prefix. The body and all byte fields in it stay views
  *   on this buffer.
  */
-export function decodeRequest(frame: Buffer): RequestFrame | UndecodableRequest {
+export function decodeRequest(frame: Buffer): RequestFrame | Refusal {
   const body = new Reader(frame)
   body.elementCountMax = REQUEST_ELEMENTS_MAX
   try {

@@ -10,7 +10,7 @@ export {
 } from './frame.ts'
 export type {
   OutgoingRequest,
-  UndecodableRequest,
+  Refusal,
   RequestFrame,
   RequestFrameHeader,
   ResponseFrame,

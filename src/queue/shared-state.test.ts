@@ -206,7 +206,7 @@ describe('cancel', () => {
       const member = new Membership(world.client(), 'share', options)
       await world.until(() => member.epoch > 0)
       const failures = await Promise.all([queue.cancel(id), queue.pause()].map(failureOf))
-      for (const failure of failures) expect(failure?.message).toMatch(/may be of an earlier build/)
+      for (const failure of failures) expect(failure?.message).toMatch(/may run an older version/)
       expect(await idsOf(queue, 'waiting')).toEqual([id])
     }),
   )
@@ -441,7 +441,7 @@ describe('dead letters', () => {
       await bury(world, ['own'], 'q')
       expect([await queue.retryDeadLetters(), await queue.retryDeadLetters()]).toEqual([1, 0])
       expect(await idsOf(queue, 'waiting')).toEqual(['own'])
-      expect((await lettersOf(queue))[0]?.error).toMatch(/no job of the queue.*'other'/)
+      expect((await lettersOf(queue))[0]?.error).toMatch(/not a job of this queue.*'other'/)
       expect(await queue.deleteDeadLetters()).toBe(1)
     }),
   )

@@ -19,7 +19,7 @@ const CASES = {
   HttpCall: {
     request: { method: 'GET', path: '/api/node' },
     needs: 'DESCRIBE CLUSTER',
-    answers: [expect.stringContaining('Not allowed'), expect.stringContaining('acts for no user')],
+    answers: [expect.stringContaining('Not allowed'), expect.stringContaining('does not impersonate a user')],
   },
   // No ACL helps: only a super user may name another.
   ActAsUser: {

@@ -152,7 +152,7 @@ describe.concurrent('jobs', { tags: 'ci' }, () => {
     const queue = await scene.open()
     const [letter] = await whenLetters(queue, 1)
     expect(letter?.value).toBe('rejected')
-    expect(letter?.error).toContain(`The broker has given up offset 0 of ${name}-0`)
+    expect(letter?.error).toContain(`The broker has dead-lettered offset 0 of ${name}-0`)
     expect(await queue.retryDeadLetters([String(letter?.id)])).toBe(1)
     const runs: Array<Job<string>> = []
     queue.work((job) => runs.push(job))

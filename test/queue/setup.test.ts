@@ -181,10 +181,10 @@ describe('a queue does not open', () => {
       await world.sleep(1_000)
       for (const [name, topic, code, message] of [
         ['q', 'missing', 'UNSUITABLE', /there is no topic 'missing'/],
-        ['q', 'dlq.q', 'INVALID_ARGUMENT', /one of its own/],
+        ['q', 'dlq.q', 'INVALID_ARGUMENT', /for an internal topic/],
         ['q', 'orders', 'UNSUITABLE', /retention.ms=-1, or .* allowRetention/],
         ['orders', undefined, 'UNSUITABLE', /belongs to no queue.* topic: 'orders'/],
-        ['narrow', undefined, 'UNSUITABLE', /has 1 partitions, needed are 20/],
+        ['narrow', undefined, 'UNSUITABLE', /has 1 partitions, but 20 are required/],
       ] as const) {
         expect(await failureOf(world.open(name, { topic }))).toMatchObject(refusal(code, message))
       }

@@ -158,7 +158,7 @@ describe('a log dir of an older Apache Kafka', () => {
       writeFileSync(join(node.logDir, 'meta.properties'), text)
       node.launch()
       expect((await node.child.ended).code).not.toBe(0)
-      expect(node.child.stderr).toContain('it is of a broker of Apache Kafka with ZooKeeper')
+      expect(node.child.stderr).toContain('it belongs to an Apache Kafka broker in ZooKeeper mode')
       expect(readFileSync(join(node.logDir, 'meta.properties'), 'utf8')).toBe(text)
     },
   )

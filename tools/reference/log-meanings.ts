@@ -99,7 +99,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'The controller wrote metadata for a request. `name` is the API or the task, and `principal` who asked.',
   ],
   'connection.leader_in_doubt': [
-    "A write has timed out on a node that hears neither its followers nor the controller. The node closes the producer's connection, so that it asks the other nodes who leads.",
+    "A write has timed out on a node that has lost contact with its followers and the controller. The node closes the producer's connection, so that it asks the other nodes who leads.",
   ],
   'coordinator.append.failed': [
     'A coordinator could not write to its partition of an internal topic. Clients get an error. At level info another node leads now.',

@@ -8,7 +8,7 @@ export const oldAcksInANewEpoch: Exhibit = {
   source: 'KAFKA-20634',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
-  complaint: /an append waits on a node that does not lead/,
+  complaint: /a produce is pending on a non-leader/,
   seeds: 100,
   patches: [
     {

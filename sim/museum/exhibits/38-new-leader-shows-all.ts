@@ -8,7 +8,7 @@ export const newLeaderShowsAll: Exhibit = {
   profile: 'transactions',
   needs: (run) =>
     run.nodes.length <= 3 && hasMany(run, 'kill', 'killAll', 'powerCut', 'powerCutAll'),
-  complaint: /it has committed without a member of the ISR/,
+  complaint: /the high watermark advanced before an ISR member had fetched/,
   seeds: 200,
   patches: [
     {

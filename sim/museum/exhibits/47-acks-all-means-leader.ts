@@ -7,7 +7,7 @@ export const acksAllMeansLeader: Exhibit = {
   source: 'KIP-497: acks and min.insync.replicas',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
-  complaint: /Cannot answer acks=all above the high watermark/,
+  complaint: /Cannot complete acks=all above the high watermark/,
   seeds: 20,
   patches: [
     {

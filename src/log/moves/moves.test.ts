@@ -137,7 +137,7 @@ test('reads, searches and changes succeed during the switch to another log dir',
   halfway(async (scene, log) => {
     const before = await readAll(log)
     await scene.until(() => log.movePause !== null)
-    expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
+    expect(() => scene.append(log, 1)).toThrow('it is moving to another log dir')
     const cut = log.truncateTo(18)
     while (log.movePause !== null) {
       const options = { maxBytes: 1, offsetEndMax: 18, minOneBatch: true }
@@ -420,7 +420,7 @@ test('a rename that stalls during a move holds requests for five seconds, and re
     const startedMs = scene.io.clock.monotonicMs()
     await log.movePause
     expect(scene.io.clock.monotonicMs() - startedMs).toBeCloseTo(5000, -1)
-    expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
+    expect(() => scene.append(log, 1)).toThrow('it is moving to another log dir')
     expect(await scene.moveEnd()).toBe('log.move.finished')
   }))
 

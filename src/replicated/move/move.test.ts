@@ -93,7 +93,7 @@ test(
     await moveToDirectory(back)
     await using log = await openLog('/new', { io: back.io })
     expect(JSON.stringify(await all(log.iterate())) === JSON.stringify(records)).toBe(true)
-    expect(() => log.loadSnapshot()).toThrow('no whole snapshot')
+    expect(() => log.loadSnapshot()).toThrow('no valid snapshot')
   }),
 )
 

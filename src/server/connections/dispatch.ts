@@ -9,7 +9,7 @@ import {
   errorCodes,
   ProduceApi,
 } from '../../protocol/index.ts'
-import type { UndecodableRequest, RequestFrame } from '../../protocol/index.ts'
+import type { Refusal, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
 import type { StartedRequest } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
@@ -382,7 +382,7 @@ type EncodedResponse = StartedRequest['response']
  * ApiVersions itself (KIP-511).
  */
 function rejectUndecodable(
-  { header, api, message }: UndecodableRequest,
+  { header, api, message }: Refusal,
   { session, refusedWrites }: RequestOrigin,
 ): StartedRequest {
   if (header === undefined) throw new WireError(message)
