@@ -2,7 +2,7 @@
 import { partitionName } from '../../src/base/index.ts'
 import { groupOffsets } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
-import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
 import type { LogEnds } from '../../src/client/offsets/index.ts'
 import { readDeadLetters } from '../../src/queue/index.ts'
 import type { StoredDeadLetter } from '../../src/queue/index.ts'
@@ -13,7 +13,7 @@ export async function endsOf(
   client: ClusterClient,
   topics: readonly string[],
 ): Promise<Map<string, LogEnds>> {
-  return logEnds(client, await partitionsOf(client, topics, null))
+  return listStartAndEndOffsets(client, await partitionsOf(client, topics, null))
 }
 
 /** Null if no job waits or runs. The ends are read last, so that they include a job that has just moved. */

@@ -1,7 +1,10 @@
 /** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
 import { comparePartitions, PartitionMap } from '../base/index.ts'
 import type { NodeReplicas, ReplicaEnds } from '../client/http/index.ts'
-import { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from '../replication/index.ts'
+import {
+  countRecordsLostOnPowerLoss,
+  countRecordsFsyncedOnFewerReplicas,
+} from '../replication/index.ts'
 import type { Racks } from './facts/topic-facts.ts'
 
 /** Committed records that would be gone. */
@@ -61,7 +64,7 @@ export function exposureOf(
       durableEnd: durableEndOf(id, led),
     }))
     const onFewer = (than: number): number =>
-      countRecordsOnFewerDisks(ends, than, logStart, highWatermark)
+      countRecordsFsyncedOnFewerReplicas(ends, than, logStart, highWatermark)
     const lossIn = (domain: string): Loss => {
       const isDark = (id: number): boolean =>
         domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain

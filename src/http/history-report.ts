@@ -8,7 +8,7 @@ interface Sampled {
 }
 
 /** A value holds from its slot until the next entry. */
-export type Steps<Value> = ReadonlyArray<readonly [slot: number, value: Value]>
+export type RunLengthSeries<Value> = ReadonlyArray<readonly [slot: number, value: Value]>
 
 /** Null: it was not this node's to know. `dropped`: the node had reached its limit of series. */
 export type SampledValue = number | null | 'dropped'
@@ -17,26 +17,26 @@ export type TrafficMetric = 'recordsIn' | 'bytesIn' | 'bytesOut'
 
 /** What passed through this node in the step before each slot. */
 export interface TrafficReport extends Sampled {
-  readonly figures: Readonly<Record<TrafficMetric, Steps<SampledValue>>>
+  readonly figures: Readonly<Record<TrafficMetric, RunLengthSeries<SampledValue>>>
 }
 
 /** Where a group stood while this node was its coordinator. */
-export interface CommitsReport extends Sampled {
+export interface CommittedOffsetsReport extends Sampled {
   readonly topics: ReadonlyArray<{
     readonly topic: string
     /** The partitions with a committed offset. */
-    readonly partitions: Steps<readonly number[]>
+    readonly partitions: RunLengthSeries<readonly number[]>
     /** Their committed offsets, added up. */
-    readonly sums: Steps<SampledValue>
+    readonly sums: RunLengthSeries<SampledValue>
   }>
 }
 
 /** The high watermarks of partitions while this node was their leader. */
-export interface EndsReport extends Sampled {
+export interface HighWatermarksReport extends Sampled {
   readonly partitions: ReadonlyArray<{
     readonly topic: string
     readonly partition: number
-    readonly ends: Steps<SampledValue>
+    readonly ends: RunLengthSeries<SampledValue>
   }>
 }
 
@@ -47,6 +47,6 @@ export type TopicFilter = (topic: string) => boolean
 export interface MetricsHistory {
   /** @param topic null for the sum of all topics */
   traffic(topic: string | null, sees: TopicFilter): Promise<TrafficReport>
-  committedOffsetHistory(groupId: string, sees: TopicFilter): Promise<CommitsReport>
-  highWatermarkHistory(topics: readonly string[]): Promise<EndsReport>
+  committedOffsetHistory(groupId: string, sees: TopicFilter): Promise<CommittedOffsetsReport>
+  highWatermarkHistory(topics: readonly string[]): Promise<HighWatermarksReport>
 }

@@ -10,8 +10,13 @@ export type { HostRules, HttpCaller, AuthenticatedHttpHandler } from './access.t
 export { isPrivate, logIn } from './login.ts'
 export type { Users } from './login.ts'
 export { callNodeRoute } from './node-routes.ts'
-export type { CommitsReport, EndsReport, MetricsHistory, TrafficReport } from './history-report.ts'
-export type { SampledValue, Steps, TopicFilter, TrafficMetric } from './history-report.ts'
+export type {
+  CommittedOffsetsReport,
+  HighWatermarksReport,
+  MetricsHistory,
+  TrafficReport,
+} from './history-report.ts'
+export type { SampledValue, RunLengthSeries, TopicFilter, TrafficMetric } from './history-report.ts'
 export type { LogCopy, LogFacts, LogSize } from './local-logs.ts'
 export type {
   DurabilityReport,

@@ -9,7 +9,7 @@ import { PendingAcks } from '../replication/index.ts'
 import type { Partition } from '../replication/index.ts'
 import { ConnectionCache, RpcError } from '../rpc/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
-import { findLeaderAfterRecovery, findTopic } from './lookup.ts'
+import { findLeaderAwaitingHighWatermark, findTopic } from './lookup.ts'
 import type { LeadingNode } from './lookup.ts'
 import type { ConnectTo } from './peer-calls.ts'
 import { Reservation } from './reservation.ts'
@@ -45,7 +45,12 @@ export async function appendAtEnd(
   request: Request,
 ): Promise<AppendedAtEnd & Draft<typeof AppendAtEndResponse>> {
   const { topicId, partitionIndex, batch, reservingId, wantsRecords, writerEpoch } = request
-  const partition = await findLeaderAfterRecovery(node, { topicId }, partitionIndex, undefined)
+  const partition = await findLeaderAwaitingHighWatermark(
+    node,
+    { topicId },
+    partitionIndex,
+    undefined,
+  )
   if (typeof partition === 'number') return refusal(partition)
   const { leader } = partition
   const isCertain = (): boolean =>

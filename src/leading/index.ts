@@ -5,7 +5,7 @@ export {
   authorizeTopicRef,
   findLeaderEvenIfRestoring,
   findPartition,
-  findLeaderAfterRecovery,
+  findLeaderAwaitingHighWatermark,
   findTopic,
   findWritable,
   findWritableLeader,

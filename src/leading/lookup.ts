@@ -136,7 +136,7 @@ export function withPartition<T>(
  * As {@link findPartition}, for a request whose answer depends on the high watermark. Waits briefly
  * for a new leader to recover it; the caller must still check `isHighWatermarkUnconfirmed`.
  */
-export function findLeaderAfterRecovery(
+export function findLeaderAwaitingHighWatermark(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
@@ -145,7 +145,7 @@ export function findLeaderAfterRecovery(
   return withPartition(node, topic, index, gate, (found) => {
     const recovery =
       typeof found === 'number' ? null : found.awaitHighWatermarkRecovery(node.io.clock)
-    return recovery?.then(() => findLeaderAfterRecovery(node, topic, index, gate)) ?? found
+    return recovery?.then(() => findLeaderAwaitingHighWatermark(node, topic, index, gate)) ?? found
   })
 }
 

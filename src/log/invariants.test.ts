@@ -9,7 +9,7 @@ import { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { Lives } from './flush/processes.fixture.ts'
 import { JournaledSegments } from './journal/journaled-segments.ts'
 import { JournalRing } from './journal/ring.ts'
-import { LogOffsets } from './log-ends.ts'
+import { LogOffsets } from './log-offsets.ts'
 import { batch, EPOCH, numbered } from './logs.fixture.ts'
 import { CLEAN_SHUTDOWN_FILE, RECOVERY_POINT_CHECKPOINT_FILE } from './names.ts'
 import { Producers } from './producers/producers.ts'
@@ -29,47 +29,53 @@ function breakFlushes(): void {
 }
 
 describe('the offsets of a log', () => {
-  function sound(): { ends: LogOffsets; health: DirHealth } {
+  function sound(): { offsets: LogOffsets; health: DirHealth } {
     const health = new DirHealth('/log', () => {})
-    const ends = new LogOffsets('t-0', health, { logStart: 2, checkpointLogStart: 2 })
-    ends.initFromRecovery({ logEnd: 6, recoveryPoint: 4, highWatermark: 5 })
-    ends.advanceLogEnd(8)
-    return { ends, health }
+    const offsets = new LogOffsets('t-0', health, { logStart: 2, checkpointLogStart: 2 })
+    offsets.initFromRecovery({ logEnd: 6, recoveryPoint: 4, highWatermark: 5 })
+    offsets.advanceLogEnd(8)
+    return { offsets, health }
   }
 
-  function offsetsOf(ends: LogOffsets): number[] {
-    return [ends.logStart, ends.highWatermark, ends.recoveryPoint, ends.durableEnd, ends.logEnd]
+  function offsetsOf(offsets: LogOffsets): number[] {
+    return [
+      offsets.logStart,
+      offsets.highWatermark,
+      offsets.recoveryPoint,
+      offsets.durableEnd,
+      offsets.logEnd,
+    ]
   }
 
-  test.each<[string, (ends: LogOffsets) => void]>([
-    ['an append that lowers the log end', (ends) => ends.advanceLogEnd(7)],
+  test.each<[string, (offsets: LogOffsets) => void]>([
+    ['an append that lowers the log end', (offsets) => offsets.advanceLogEnd(7)],
     [
       'a flush beyond the log end',
-      (ends) => ends.advanceDurableEnd({ logEnd: 9, truncationCount: 0 }),
+      (offsets) => offsets.advanceDurableEnd({ logEnd: 9, truncationCount: 0 }),
     ],
     [
       'a flush from another history',
-      (ends) => ends.advanceDurableEnd({ logEnd: 8, truncationCount: 1 }),
+      (offsets) => offsets.advanceDurableEnd({ logEnd: 8, truncationCount: 1 }),
     ],
-    ['a recovery point above the durable end', (ends) => ends.advanceRecoveryPoint(5)],
-    ['a high watermark above the log end', (ends) => ends.setHighWatermark(9)],
-    ['a log start above the high watermark', (ends) => ends.advanceLogStart(6)],
-    ['a log start that falls', (ends) => ends.advanceLogStart(1)],
-    ['a checkpoint above the log start', (ends) => ends.setCheckpointLogStart(3)],
-    ['a truncation below the log start', (ends) => ends.truncateTo(1)],
+    ['a recovery point above the durable end', (offsets) => offsets.advanceRecoveryPoint(5)],
+    ['a high watermark above the log end', (offsets) => offsets.setHighWatermark(9)],
+    ['a log start above the high watermark', (offsets) => offsets.advanceLogStart(6)],
+    ['a log start that falls', (offsets) => offsets.advanceLogStart(1)],
+    ['a checkpoint above the log start', (offsets) => offsets.setCheckpointLogStart(3)],
+    ['a truncation below the log start', (offsets) => offsets.truncateTo(1)],
   ])('%s changes nothing, and takes the log dir offline', (_, move) => {
-    const { ends, health } = sound()
-    expect(() => move(ends)).toThrow(AssertionError)
-    expect(offsetsOf(ends)).toEqual([2, 5, 4, 4, 8])
+    const { offsets, health } = sound()
+    expect(() => move(offsets)).toThrow(AssertionError)
+    expect(offsetsOf(offsets)).toEqual([2, 5, 4, 4, 8])
     expect(health.failure).toMatchObject(FAILED)
   })
 
   test('offsets from a stale checkpoint or from a leader are clamped', () => {
-    const { ends } = sound()
-    ends.initFromRecovery({ logEnd: 6, recoveryPoint: 50, highWatermark: 50 })
-    expect(offsetsOf(ends)).toEqual([2, 6, 6, 6, 6])
-    ends.setHighWatermark(-1)
-    expect(offsetsOf(ends)).toEqual([2, 2, 6, 6, 6])
+    const { offsets } = sound()
+    offsets.initFromRecovery({ logEnd: 6, recoveryPoint: 50, highWatermark: 50 })
+    expect(offsetsOf(offsets)).toEqual([2, 6, 6, 6, 6])
+    offsets.setHighWatermark(-1)
+    expect(offsetsOf(offsets)).toEqual([2, 2, 6, 6, 6])
   })
 })
 

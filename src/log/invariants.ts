@@ -1,7 +1,7 @@
 /**
  * The invariants of an open log that are too costly to check in production. They hold between any
  * two event loop callbacks, and the deterministic simulation tests check them after each event.
- * `log-ends.ts` asserts the order of the log's offsets whenever they move.
+ * `log-offsets.ts` asserts the order of the log's offsets whenever they move.
  */
 import { assert } from '../base/index.ts'
 import { activeSegment, sizeOfSegments } from './log-state.ts'
@@ -29,11 +29,13 @@ export function checkLogInvariants(log: LogState): void {
  * A fingerprint of the log's state. The arrays in it are copy-on-write, so comparing them by
  * identity detects every change.
  */
-function fingerprintOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
-  const { logStart, highWatermark, durableEnd, logEnd, truncationCount } = ends
-  const offsets = [logStart, highWatermark, durableEnd, logEnd]
+function fingerprintOf({ offsets, segments, epochs, producers, flushState }: LogState): unknown[] {
+  const { logStart, highWatermark, durableEnd, logEnd, truncationCount } = offsets
   return [
-    ...offsets,
+    logStart,
+    highWatermark,
+    durableEnd,
+    logEnd,
     truncationCount,
     segments,
     epochs.entries,
@@ -43,11 +45,14 @@ function fingerprintOf({ ends, segments, epochs, producers, flushState }: LogSta
 }
 
 function checkSegments(log: LogState): void {
-  const { name, segments, ends, compaction } = log
+  const { name, segments, offsets, compaction } = log
   const baseOffsets = segments.map(({ baseOffset }) => baseOffset)
   assert(isStrictlyAscending(baseOffsets), `The segments of ${name} are in order`)
-  assert((baseOffsets[0] ?? Infinity) <= ends.logStart, `A segment of ${name} holds the log start`)
-  assert(activeSegment(log).baseOffset <= ends.logEnd, `No segment of ${name} is beyond its end`)
+  assert(
+    (baseOffsets[0] ?? Infinity) <= offsets.logStart,
+    `A segment of ${name} holds the log start`,
+  )
+  assert(activeSegment(log).baseOffset <= offsets.logEnd, `No segment of ${name} is beyond its end`)
   for (const { isRemoved, durability, sizeBytes } of segments) {
     assert(
       !isRemoved || compaction.runningSwap !== null,
@@ -85,7 +90,7 @@ function checkEpochs({ name, epochs: { entries } }: LogState): void {
  * Does not check that sequence numbers are consecutive: compaction removes batches, and the batches
  * that coordinators write have no sequence numbers.
  */
-function checkProducers({ name, producers, ends }: LogState): void {
+function checkProducers({ name, producers, offsets }: LogState): void {
   const firstUnstableOffset = producers.firstUnstableOffset ?? Infinity
   for (const entry of producers.entries()) {
     const { producerId, currentTxnFirstOffset, batches } = entry
@@ -95,7 +100,7 @@ function checkProducers({ name, producers, ends }: LogState): void {
       `The batches of ${subject} are in order`,
     )
     // Otherwise a retry would be acknowledged as a duplicate of records that were truncated.
-    assert(lastOffset(entry) < ends.logEnd, `The last batch of ${subject} is below the log end`)
+    assert(lastOffset(entry) < offsets.logEnd, `The last batch of ${subject} is below the log end`)
     if (currentTxnFirstOffset === -1) continue
     assert(
       firstUnstableOffset <= currentTxnFirstOffset,
@@ -103,7 +108,7 @@ function checkProducers({ name, producers, ends }: LogState): void {
     )
   }
   assert(
-    firstUnstableOffset === Infinity || firstUnstableOffset < ends.logEnd,
+    firstUnstableOffset === Infinity || firstUnstableOffset < offsets.logEnd,
     `The first unstable offset of ${name} is below the log end`,
   )
 }

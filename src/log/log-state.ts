@@ -12,7 +12,7 @@ import type { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
 import type { FlushBacklog } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
-import type { LogOffsets, PageCacheEnd } from './log-ends.ts'
+import type { LogOffsets, PageCacheEnd } from './log-offsets.ts'
 import type { ProducerExpiryContext } from './producers/stale-producers.ts'
 import type { Producers } from './producers/producers.ts'
 import type { ProducerSnapshots } from './producers/snapshots.ts'
@@ -24,7 +24,7 @@ import type { LogLock } from './write/log-lock.ts'
 /**
  * The mutable state of one open log, shared by the functions that append, read, flush and truncate.
  *
- * Like some offsets in `ends`, `compaction.firstDirtyOffset` may be checkpointed at any time. So
+ * Like some of the `offsets`, `compaction.firstDirtyOffset` may be checkpointed at any time. So
  * set it only to a value that is safe to persist immediately.
  */
 export interface LogState {
@@ -48,7 +48,7 @@ export interface LogState {
    */
   segments: readonly Segment[]
   /** The log start and end offsets, the high watermark and the recovery point. */
-  readonly ends: LogOffsets
+  readonly offsets: LogOffsets
   /**
    * Called when the log start offset changes. The change is still in progress, so the callback must
    * not use the log.
@@ -202,10 +202,10 @@ export function checkUsable(log: LogState): void {
  * count as changes.
  */
 export function watchChanges(log: LogState): IsUnchanged {
-  const { truncationCount } = log.ends
+  const { truncationCount } = log.offsets
   return (segments = []) =>
     log.phase === 'open' &&
-    log.ends.truncationCount === truncationCount &&
+    log.offsets.truncationCount === truncationCount &&
     !segments.some((segment) => segment.isRemoved)
 }
 
@@ -257,7 +257,7 @@ export function segmentAfter(log: LogState, segment: Segment): Segment | null {
 
 /** The offset where a segment's records end (exclusive). */
 export function offsetEndOfSegment(log: LogState, segment: Segment): number {
-  return segmentAfter(log, segment)?.baseOffset ?? log.ends.logEnd
+  return segmentAfter(log, segment)?.baseOffset ?? log.offsets.logEnd
 }
 
 export function sizeOfSegments({ segments }: Pick<LogState, 'segments'>): number {

@@ -129,7 +129,7 @@ export class PartitionLog {
   }
 
   get logStart(): number {
-    return this.#usableState.ends.logStart
+    return this.#usableState.offsets.logStart
   }
 
   /**
@@ -141,12 +141,12 @@ export class PartitionLog {
   }
 
   get logEnd(): number {
-    return this.#usableState.ends.logEnd
+    return this.#usableState.offsets.logEnd
   }
 
   /** The records below this offset are fsynced, and survive a power cut of this node. */
   get durableEnd(): number {
-    return this.#usableState.ends.durableEnd
+    return this.#usableState.offsets.durableEnd
   }
 
   /**
@@ -176,13 +176,13 @@ export class PartitionLog {
    * log's range.
    */
   get highWatermark(): number {
-    return this.#usableState.ends.highWatermark
+    return this.#usableState.offsets.highWatermark
   }
 
   set highWatermark(offset: number) {
     const log = this.#usableState
-    if (log.ends.highWatermark === offset) return
-    log.ends.setHighWatermark(offset)
+    if (log.offsets.highWatermark === offset) return
+    log.offsets.setHighWatermark(offset)
     log.producers.onHighWatermark(offset)
     if (log.isDataLog) log.env.checkpoints.scheduleWrite('highWatermark')
   }
@@ -259,8 +259,10 @@ export class PartitionLog {
    * The log may then fail to detect a duplicate.
    */
   get mayMissDuplicates(): boolean {
-    const { producers, ends } = this.#usableState
-    const isIncomplete = producers.missingRanges.some(({ offsetEnd }) => offsetEnd > ends.logStart)
+    const { producers, offsets } = this.#usableState
+    const isIncomplete = producers.missingRanges.some(
+      ({ offsetEnd }) => offsetEnd > offsets.logStart,
+    )
     return isIncomplete && (this.#runningRepairs > 0 || this.damage.length > 0)
   }
 
@@ -318,8 +320,8 @@ export class PartitionLog {
 
   /** Records that a new leader's epoch begins at the log end. */
   assignEpoch(leaderEpoch: number): void {
-    const { epochs, ends } = this.#state
-    if (leaderEpoch > epochs.latest) epochs.assign(leaderEpoch, ends.logEnd)
+    const { epochs, offsets } = this.#state
+    if (leaderEpoch > epochs.latest) epochs.assign(leaderEpoch, offsets.logEnd)
   }
 
   /** For DescribeProducers. */

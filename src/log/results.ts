@@ -33,7 +33,7 @@ export interface RefusedAppend {
 
 /**
  * Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
- * TRANSACTION_COORDINATOR_FENCED. `searchingProducer` is retriable: the producer's state was
+ * TRANSACTION_COORDINATOR_FENCED. `producerStateLoading` is retriable: the producer's state was
  * evicted from memory, and the log is searching its segments for the producer's earlier batches.
  */
 export type AppendRefusal =
@@ -41,7 +41,7 @@ export type AppendRefusal =
   | 'invalidProducerEpoch'
   | 'invalidTxnState'
   | 'transactionCoordinatorFenced'
-  | 'searchingProducer'
+  | 'producerStateLoading'
 
 export type FollowerAppendResult =
   | { readonly kind: 'appended'; readonly baseOffset: number; readonly lastOffset: number }

@@ -24,7 +24,7 @@ import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
 import {
   handlers,
-  openSummaryPool,
+  openBatchScanPool,
   ProducerIds,
   registerBrokerMetrics,
   registerExporterMetrics,
@@ -244,7 +244,7 @@ function makeBroker(
   const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
   core.teardown.push(() => deadLetterProducer.close())
   core.teardown.push(() => shares.close())
-  const batchScanPool = openSummaryPool(io)
+  const batchScanPool = openBatchScanPool(io)
   core.teardown.push(() => batchScanPool?.close())
   const { tls, sasl } = core.security
   return {

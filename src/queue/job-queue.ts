@@ -291,7 +291,7 @@ export class JobQueue<T> implements Queue<T> {
     }
     await this.#sharedState.prepareDeduplication()
     await this.#store.add(jobWithDedupKey, signal)
-    await this.#sharedState.recordDedupClaim(jobWithDedupKey)
+    await this.#sharedState.recordDedupKey(jobWithDedupKey)
   }
 
   #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {

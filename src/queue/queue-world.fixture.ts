@@ -2,7 +2,7 @@
 import { SecuredWorld } from '../../test/harness/rights/secured-world.ts'
 import { ClusterClient } from '../client/index.ts'
 import type { ClientIo } from '../client/index.ts'
-import { logEnds, partitionsOf } from '../client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../client/offsets/index.ts'
 import { Producer } from '../client/producer/index.ts'
 import { readClientSecurity } from '../security/index.ts'
 import type { DeadLetter, Queue } from './api.ts'
@@ -70,7 +70,7 @@ export class QueueWorld extends SecuredWorld {
 
   async countRecords(...topics: string[]): Promise<number> {
     const client = this.client()
-    const ends = await logEnds(client, await partitionsOf(client, topics, null))
+    const ends = await listStartAndEndOffsets(client, await partitionsOf(client, topics, null))
     await client.close()
     return [...ends.values()].reduce((sum, { start, end }) => sum + end - start, 0)
   }

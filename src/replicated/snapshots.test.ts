@@ -1,7 +1,7 @@
 /** Snapshots in the cluster, and copies that disagree or cannot apply a change. */
 import { expect, test } from 'vitest'
 import { deleteRecords } from '../client/admin/index.ts'
-import { logEnds } from '../client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../client/offsets/index.ts'
 import { Producer } from '../client/producer/index.ts'
 import { ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld } from './log-world.fixture.ts'
@@ -14,7 +14,9 @@ import { crc32c } from '../base/index.ts'
 const ci = { tags: 'ci' }
 
 async function endsOf(world: LogWorld, role: keyof typeof META) {
-  const ends = await logEnds(world.client(), [{ topic: 'log.meta', partition: META[role] }])
+  const ends = await listStartAndEndOffsets(world.client(), [
+    { topic: 'log.meta', partition: META[role] },
+  ])
   const [{ start, end } = { start: -1, end: -1 }] = ends.values()
   return { start, end }
 }

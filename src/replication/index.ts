@@ -3,7 +3,7 @@ export { PendingAcks } from './requests/acks.ts'
 export type { PendingAck } from './requests/acks.ts'
 export {
   countRecordsLostOnPowerLoss,
-  countRecordsOnFewerDisks,
+  countRecordsFsyncedOnFewerReplicas,
 } from './leader/unflushed-records.ts'
 export { FetchSessions } from './requests/fetch-session.ts'
 export type { FetchPlan } from './requests/fetch-session.ts'

@@ -552,7 +552,7 @@ export class Partitions {
     log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
     const canLeaveIsr = isr.length > 1 && isr.includes(this.#options.nodeId)
     if (canLeaveIsr) this.#directories.reportLost(topic.id, index)
-    this.#unsupportedTopics.logRefusalOnce(topic.name)
+    this.#unsupportedTopics.logUnsupportedOnce(topic.name)
   }
 
   #addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {

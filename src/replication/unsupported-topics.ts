@@ -34,7 +34,7 @@ export class UnsupportedTopics {
   }
 
   /** Logs the reason once for all partitions of the topic. */
-  logRefusalOnce(topic: string): void {
+  logUnsupportedOnce(topic: string): void {
     const topicConfigs = this.#env.image().configs.ofTopic(topic)
     const reason = this.refusalReason(topic)
     if (reason === null || this.#loggedConfigs.has(topicConfigs)) return

@@ -22,4 +22,4 @@ export type {
   ServerSettings,
 } from './services.ts'
 export { isInternalTopic } from './topic-names.ts'
-export { openSummaryPool } from './summaries/summarizer.ts'
+export { openBatchScanPool } from './summaries/summarizer.ts'

@@ -3,7 +3,7 @@ import type { BufferPool } from '../base/index.ts'
 import type { ClusterController, RequestInfo } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
-import type { ShareCoordinator, ShareStateCalls } from '../coordinators/share-state/index.ts'
+import type { ShareCoordinator, ShareStateRpcs } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io, JobPool } from '../io/index.ts'
 import type { MarkerWriter, ShareLeader, Verifier } from '../leading/index.ts'
@@ -142,7 +142,7 @@ export interface Broker extends NodeServices {
   /** Manages the share-partitions (KIP-932) that this broker leads. */
   readonly shares: ShareLeader
   /** The client of the share coordinator, which may run on any broker. */
-  readonly shareStateClient: ShareStateCalls
+  readonly shareStateClient: ShareStateRpcs
   /**
    * True if our connection to the broker has just broken. Metadata and FindCoordinator responses
    * then do not direct clients to it, even if the metadata still lists it as alive.

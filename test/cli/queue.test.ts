@@ -1,6 +1,6 @@
 /** `highwater queue`, and what `group` and `doctor` say about a job queue. */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
 import {
   countDeadLetters,
   JobStore,
@@ -153,7 +153,7 @@ test('looking changes nothing, and text stays text', async () => {
   const error = 'no\nforged \u001b[2J \u202e'
   await bury('text', ['a\nb'], error)
   const stateEnds = async () =>
-    logEnds(client, await partitionsOf(client, ['text.queue-state'], null))
+    listStartAndEndOffsets(client, await partitionsOf(client, ['text.queue-state'], null))
   await ok('queue pause text')
   const [before, endsBefore] = [kafka.requests().length, await stateEnds()]
   await ok('queue list')

@@ -1,7 +1,7 @@
 /** Every client reads what every client has written, with every codec. */
 import { afterAll, describe, test } from 'vitest'
 
-import { logEnds } from '../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../src/client/offsets/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
 import { once } from '../harness/once.ts'
@@ -83,7 +83,9 @@ async function writeTopic(writer: Writer, codec: Codec): Promise<string> {
     topic,
     partition,
   }))
-  await eventually(`the leaders of ${topic}`, () => logEnds(admin, partitions, 'read_uncommitted'))
+  await eventually(`the leaders of ${topic}`, () =>
+    listStartAndEndOffsets(admin, partitions, 'read_uncommitted'),
+  )
   await writer.write(topic, codec)
   return topic
 }

@@ -24,7 +24,7 @@ function journaledPositions(logDir: string): number[] {
   return frames
     .flatMap(({ isNeeded, entries }) => (isNeeded ? entries : []))
     .flatMap((entry) =>
-      entry.kind === 'written' && entry.name === `${TOPIC}-0` ? [entry.position] : [],
+      entry.kind === 'data' && entry.name === `${TOPIC}-0` ? [entry.position] : [],
     )
 }
 

@@ -8,7 +8,7 @@ import { beforeAll, expect } from 'vitest'
 import type { TestContext } from 'vitest'
 
 import { groupOffsets } from '../../src/client/admin/index.ts'
-import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../src/client/offsets/index.ts'
 import type { LogEnds } from '../../src/client/offsets/index.ts'
 import { openQueue } from '../../src/queue/package/index.ts'
 import type {
@@ -135,7 +135,7 @@ export class Scene {
   /** The first and the next offset of each partition. */
   async logs(topic = this.name): Promise<LogEnds[]> {
     const partitions = await partitionsOf(this.client, [topic], null)
-    return [...(await logEnds(this.client, partitions)).values()]
+    return [...(await listStartAndEndOffsets(this.client, partitions)).values()]
   }
 
   /** The records that the queue's topic has ever had. A job that was delivered in vain adds a copy. */

@@ -14,8 +14,8 @@ export const flushCoversWhatCameLater: Exhibit = {
   patches: [
     {
       file: 'src/log/flush/log-flush.ts',
-      find: 'ends.advanceDurableEnd(target)',
-      replace: 'ends.advanceDurableEnd(ends.flushTarget())',
+      find: 'offsets.advanceDurableEnd(target)',
+      replace: 'offsets.advanceDurableEnd(offsets.flushTarget())',
     },
   ],
 }

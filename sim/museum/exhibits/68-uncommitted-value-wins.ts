@@ -10,7 +10,7 @@ export const uncommittedValueWins: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/plan.ts',
-      find: 'Math.min(\n    log.ends.highWatermark,',
+      find: 'Math.min(\n    log.offsets.highWatermark,',
       replace: 'Math.min(',
     },
   ],

@@ -13,7 +13,7 @@ export const sharedBytesOutliveACut: Exhibit = {
   patches: [
     {
       file: 'src/log/read/cached-range.ts',
-      find: 'log.ends.truncationCount === this.#truncationCount',
+      find: 'log.offsets.truncationCount === this.#truncationCount',
       replace: 'true',
     },
     {

@@ -20,7 +20,7 @@ export function* dumpJournal(path: string): Generator<Item> {
       entries: entries.length,
     }
     for (const entry of entries) {
-      if (entry.kind === 'void') {
+      if (entry.kind === 'invalidation') {
         yield { kind: 'void', dir: entry.name }
         continue
       }

@@ -5,7 +5,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
-import { logEnds } from '../offsets/resolve.ts'
+import { listStartAndEndOffsets } from '../offsets/resolve.ts'
 import { nullOnError } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import {
@@ -265,7 +265,7 @@ async function logsOf(
   const wanted = PartitionMap.of(used)
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const asked = byTopic(missing.filter((it) => wanted.get(it))).map(async ({ items }) => {
-    const answers = await nullOnError(logEnds(client, items), () => {})
+    const answers = await nullOnError(listStartAndEndOffsets(client, items), () => {})
     for (const it of items) {
       const found = answers?.get(partitionName(it))
       if (found !== undefined) ends.set(it, found)

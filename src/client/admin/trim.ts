@@ -5,7 +5,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
-import { logEnds, partitionsOf, resolveOffsets } from '../offsets/resolve.ts'
+import { listStartAndEndOffsets, partitionsOf, resolveOffsets } from '../offsets/resolve.ts'
 import { deleteRecords } from './partitions.ts'
 
 /** The records from `start` to before `newStart` go. */
@@ -30,7 +30,7 @@ export async function planTrim(
   warn: (message: string) => void = () => {},
 ): Promise<Cut[]> {
   const partitions = await partitionsOf(client, [topic], numbers)
-  const ends = await logEnds(client, partitions)
+  const ends = await listStartAndEndOffsets(client, partitions)
   const counting = { isolation: 'read_committed', warn } as const
   const offsets = await resolveOffsets(client, partitions, before, ends, counting)
   return partitions.map((partition) => {

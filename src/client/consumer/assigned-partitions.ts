@@ -6,7 +6,7 @@ import { committedOffsets } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { Commit } from '../offsets/commit.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
-import { logEnds, resolveOffsets } from '../offsets/resolve.ts'
+import { listStartAndEndOffsets, resolveOffsets } from '../offsets/resolve.ts'
 import { FetchLoop } from './fetch-loop.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 
@@ -31,7 +31,7 @@ export async function planAssigned(
   if (assigned.length === 0) return []
   const committed = await committedOffsets(client, groupId, assigned, { requireStable: true })
   const known = new Map(committed.map((item) => [partitionName(item), item.offset]))
-  const ends = await logEnds(client, assigned, isolation)
+  const ends = await listStartAndEndOffsets(client, assigned, isolation)
   const uncommitted = assigned.filter((it) => !known.has(partitionName(it)))
   const starts = await resolveOffsets(client, uncommitted, from, ends, { isolation, warn })
   return assigned.map((partition) => {

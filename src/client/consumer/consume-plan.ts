@@ -6,7 +6,7 @@ import { END, listOffsets } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetRange } from '../offsets/offset-spec.ts'
-import { logEnds, resolveOffsets } from '../offsets/resolve.ts'
+import { listStartAndEndOffsets, resolveOffsets } from '../offsets/resolve.ts'
 import type { PartitionPlan } from './fetch-loop.ts'
 
 export interface PlanOptions {
@@ -26,7 +26,7 @@ export async function planPartitions(
   const { range, stopsAtEnd, isolation, warn } = options
   // Read first: a last stable offset that is lower although it is read later proves an open transaction.
   const highWatermarks = await listOffsets(client, partitions, END)
-  const ends = await logEnds(client, partitions, isolation)
+  const ends = await listStartAndEndOffsets(client, partitions, isolation)
   const froms = await resolveOffsets(client, partitions, range.from, ends, options)
   const tos = range.to && (await resolveOffsets(client, partitions, range.to, ends, options))
   return partitions.map(({ topic, partition }) => {

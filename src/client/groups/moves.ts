@@ -8,7 +8,12 @@ import type { GroupRef } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
-import { logEnds, partitionsOf, resolveOffsets, shiftByRecords } from '../offsets/resolve.ts'
+import {
+  listStartAndEndOffsets,
+  partitionsOf,
+  resolveOffsets,
+  shiftByRecords,
+} from '../offsets/resolve.ts'
 import type { TopicSelection } from '../partitions.ts'
 import type { Place } from './commands.ts'
 import { counted } from './finding.ts'
@@ -47,7 +52,7 @@ export async function planReset(
   const current = new Map(committed.map((it) => [partitionName(it), it.offset]))
   const wholeTopics = byTopic(committed).map(({ topic }) => ({ topic, partitions: null }))
   const partitions = await selected(client, selections ?? wholeTopics)
-  const ends = await logEnds(client, partitions)
+  const ends = await listStartAndEndOffsets(client, partitions)
   const counting = { isolation: 'read_committed', warn } as const
   const origins = committed.flatMap((it) => {
     const log = ends.get(partitionName(it))
@@ -84,7 +89,7 @@ export async function planImport(
     topic,
     partitions: items.map(({ partition }) => partition),
   }))
-  const ends = await logEnds(client, await selected(client, selections))
+  const ends = await listStartAndEndOffsets(client, await selected(client, selections))
   return places.toSorted(comparePartitions).map(({ topic, partition, offset: asked }) => {
     const name = partitionName(topic, partition)
     const { start, end } = ends.get(name) ?? { start: 0, end: 0 }

@@ -11,7 +11,7 @@ import { committedOffsets } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { FetchLoop } from '../consumer/fetch-loop.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
-import { logEnds, partitionsOf } from '../offsets/resolve.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
 import type { ConsumedRecord } from '../record.ts'
 import type { Place } from './commands.ts'
 import { queueDelayedBy } from '../admin/delay-group.ts'
@@ -57,7 +57,7 @@ export async function planSkip(
     throw refusal(`it is a job of queue '${queue}' that waits for its time, and would be lost`)
   await partitionsOf(client, [topic], [partition])
   const current = (await committedOffsets(client, group, [place]))[0]?.offset ?? null
-  const { start = 0, end = 0 } = (await logEnds(client, [place])).get(name) ?? {}
+  const { start = 0, end = 0 } = (await listStartAndEndOffsets(client, [place])).get(name) ?? {}
   const from = current ?? start
   if (from < start)
     throw refusal(`the record at its offset ${from} is deleted; move the offset instead`)

@@ -1,5 +1,9 @@
 /** Asks the nodes of a Highwater cluster for their last hour. `join-history.ts` makes one series of the answers. */
-import type { CommitsReport, EndsReport, TrafficReport } from '../../http/index.ts'
+import type {
+  CommittedOffsetsReport,
+  HighWatermarksReport,
+  TrafficReport,
+} from '../../http/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { UnreachableError } from '../errors.ts'
 import { joinLag, joinTraffic } from './join-history.ts'
@@ -36,14 +40,14 @@ export async function readLagHistory(
   groupId: string,
 ): Promise<LagHistory> {
   const query = `commits?group=${encodeURIComponent(groupId)}`
-  const commits = await askAll<CommitsReport>(client, nodes, query)
+  const commits = await askAll<CommittedOffsetsReport>(client, nodes, query)
   const reports = [...commits.reports.values()]
   const topics = [...new Set(reports.flatMap((it) => it.topics.map(({ topic }) => topic)))]
-  const ends: EndsReport[] = []
+  const ends: HighWatermarksReport[] = []
   const missing = new Map(commits.missing)
   while (topics.length > 0) {
     const some = topics.splice(0, TOPICS_PER_REQUEST).join('&topic=')
-    const answers = await askAll<EndsReport>(client, nodes, `ends?topic=${some}`)
+    const answers = await askAll<HighWatermarksReport>(client, nodes, `ends?topic=${some}`)
     ends.push(...answers.reports.values())
     for (const [id, reason] of answers.missing) missing.set(id, reason)
   }

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import type { CommitsReport, EndsReport, SampledValue, TrafficReport } from '../../http/index.ts'
+import type {
+  CommittedOffsetsReport,
+  HighWatermarksReport,
+  SampledValue,
+  TrafficReport,
+} from '../../http/index.ts'
 import { joinLag, joinTraffic } from './join-history.ts'
 
 /** One value for each slot from 1 on. */
@@ -13,12 +18,12 @@ function traffic(...values: SampledValue[]): TrafficReport {
   return { ...rest, figures: { recordsIn: steps, bytesIn: steps, bytesOut: steps } }
 }
 
-function commits(...values: SampledValue[]): CommitsReport {
+function commits(...values: SampledValue[]): CommittedOffsetsReport {
   const { steps, ...rest } = sampled(values)
   return { ...rest, topics: [{ topic: 't', partitions: [[1, [0]]], sums: steps }] }
 }
 
-function ends(...values: SampledValue[]): EndsReport {
+function ends(...values: SampledValue[]): HighWatermarksReport {
   const { steps, ...rest } = sampled(values)
   return { ...rest, partitions: [{ topic: 't', partition: 0, ends: steps }] }
 }

@@ -4,10 +4,10 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type {
-  CommitsReport,
-  EndsReport,
+  CommittedOffsetsReport,
+  HighWatermarksReport,
   SampledValue,
-  Steps,
+  RunLengthSeries,
   TrafficMetric,
   TrafficReport,
 } from '../../http/index.ts'
@@ -99,7 +99,10 @@ export function joinTraffic(
 }
 
 /** The lag is known only where every partition with a commit has an end. A part of it would look like progress. */
-export function joinLag(commits: Answers<CommitsReport>, ends: readonly EndsReport[]): LagHistory {
+export function joinLag(
+  commits: Answers<CommittedOffsetsReport>,
+  ends: readonly HighWatermarksReport[],
+): LagHistory {
   const reports = [...commits.reports.values()]
   const axis = axisOf([...reports, ...ends])
   const endsByName = endsAlong(axis, ends)
@@ -134,7 +137,10 @@ export function joinLag(commits: Answers<CommitsReport>, ends: readonly EndsRepo
 }
 
 /** By partition name. Of two leaders in one slot, the later has the higher end. */
-function endsAlong(axis: Axis, reports: readonly EndsReport[]): Map<string, SampledValue[]> {
+function endsAlong(
+  axis: Axis,
+  reports: readonly HighWatermarksReport[],
+): Map<string, SampledValue[]> {
   const byName = new Map<string, SampledValue[]>()
   for (const report of reports) {
     for (const partition of report.partitions) {
@@ -180,7 +186,11 @@ function axisOf(reports: readonly Sampled[]): Axis {
 }
 
 /** One value for each slot of the axis; null where the node took no sample. */
-function along<Value>(axis: Axis, { slots }: Sampled, steps: Steps<Value>): Array<Value | null> {
+function along<Value>(
+  axis: Axis,
+  { slots }: Sampled,
+  steps: RunLengthSeries<Value>,
+): Array<Value | null> {
   const values = axis.slots.map((): Value | null => null)
   const [first = 0] = axis.slots
   let step = 0

@@ -3,5 +3,5 @@ export { END, listOffsets, newestTimestamps, offsetsOnNode, START } from './list
 export type { Isolation } from './list-offsets.ts'
 export { within } from './offset-spec.ts'
 export type { LogEnds, OffsetRange, OffsetSpec } from './offset-spec.ts'
-export { logEnds, partitionsOf, resolveOffsets } from './resolve.ts'
+export { listStartAndEndOffsets, partitionsOf, resolveOffsets } from './resolve.ts'
 export type { Commit } from './commit.ts'

@@ -38,7 +38,7 @@ export async function partitionsOf(
 }
 
 /** Start and end of partitions by {@link partitionName}. */
-export async function logEnds(
+export async function listStartAndEndOffsets(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
   isolation: Isolation = 'read_uncommitted',

@@ -14,7 +14,7 @@ import type {
   DeleteAclsResponse,
 } from '../../protocol/index.ts'
 import {
-  candidatesOf,
+  candidateAcls,
   CLUSTER_NAME,
   filterProblem,
   hasAuthorizer,
@@ -101,7 +101,7 @@ export function deleteAcls(
       filterResults.push({ ...invalid(problem), matchingAcls: [] })
       continue
     }
-    const candidates = candidatesOf(acls, filter)
+    const candidates = candidateAcls(acls, filter)
     comparisons += candidates.length
     const matching = candidates.filter((acl) => matchesFilter(acl, filter))
     if (deleted.length + matching.length > ACLS_PER_REQUEST_MAX) return refuse(TOO_MANY)

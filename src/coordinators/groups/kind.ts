@@ -23,7 +23,7 @@ import type {
   RequestId,
   TopicsView,
 } from '../runtime/index.ts'
-import type { ShareStateCalls } from '../share-state/index.ts'
+import type { ShareStateRpcs } from '../share-state/index.ts'
 import type { GroupConfig } from './config.ts'
 import { StoredOffsets } from './offsets/stored.ts'
 import { groupTombstone } from './records.ts'
@@ -264,7 +264,7 @@ export interface GroupOptions extends CoordinatorOptions {
   readonly config: GroupConfig
   readonly histories: Histories
   /** For share groups: the way to the share coordinator. */
-  readonly shareStates: () => ShareStateCalls
+  readonly shareStates: () => ShareStateRpcs
   /** For share groups: a partition's high watermark, or -1 if its leader does not tell. */
   readonly endOffsetOf: (topic: string, partition: number) => Promise<number>
   /** True while the topic is being restored from a backup. Default: none is. */

@@ -4,7 +4,7 @@ export { readStateRecord, shareKeyOf } from './records.ts'
 export type { SharePartitionKey } from './records.ts'
 export { shareStateRequests } from './requests.ts'
 export type {
-  ShareStateCalls,
+  ShareStateRpcs,
   StateAnswer,
   StateCall,
   StateRequest,

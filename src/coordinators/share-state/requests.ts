@@ -257,7 +257,7 @@ export type StateAnswer<Name extends StateRequestName> = Awaited<
  * The same requests, sent to whichever broker coordinates the share-partition. They never reject.
  * Once `isWanted` is false, a call is not sent or repeated, and fails with NOT_COORDINATOR.
  */
-export type ShareStateCalls = {
+export type ShareStateRpcs = {
   readonly [Name in StateRequestName]: (
     call: StateCall<Name>,
     isWanted?: () => boolean,

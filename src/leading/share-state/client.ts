@@ -7,7 +7,7 @@ import { shareKeyOf, shareStateRequests } from '../../coordinators/share-state/i
 import type {
   ShareCoordinator,
   SharePartitionKey,
-  ShareStateCalls,
+  ShareStateRpcs,
   StateRequest,
   StateResult,
 } from '../../coordinators/share-state/index.ts'
@@ -53,12 +53,12 @@ const options = { timeoutMs: PEER_TIMEOUT_MS }
  * Each call is about one share-partition, and starts at once. Calls to another broker share
  * requests. After COORDINATOR_NOT_AVAILABLE a call may have taken effect anyway.
  */
-export class ShareStateClient implements ShareStateCalls {
-  readonly initialize: ShareStateCalls['initialize']
-  readonly read: ShareStateCalls['read']
-  readonly write: ShareStateCalls['write']
-  readonly summary: ShareStateCalls['summary']
-  readonly delete: ShareStateCalls['delete']
+export class ShareStateClient implements ShareStateRpcs {
+  readonly initialize: ShareStateRpcs['initialize']
+  readonly read: ShareStateRpcs['read']
+  readonly write: ShareStateRpcs['write']
+  readonly summary: ShareStateRpcs['summary']
+  readonly delete: ShareStateRpcs['delete']
   readonly #node: LeadingNode
   readonly #coordinator: ShareCoordinator
   readonly #connectTo: ConnectTo

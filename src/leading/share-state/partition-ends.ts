@@ -2,7 +2,7 @@
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'
 import { offsetTimestamps, sendListOffsets } from '../../rpc/index.ts'
-import { findLeaderAfterRecovery } from '../lookup.ts'
+import { findLeaderAwaitingHighWatermark } from '../lookup.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { PeerCalls } from '../peer-calls.ts'
 import type { BatchedApi, ConnectTo } from '../peer-calls.ts'
@@ -41,7 +41,7 @@ export class PartitionEnds {
     const leader = node.image().topics.byName(topic)?.partitions[partition]?.leader ?? -1
     if (leader < 0) return null
     if (leader !== node.nodeId) return this.#peers.ask(leader, { topic, partition })
-    const found = await findLeaderAfterRecovery(node, { name: topic }, partition, undefined)
+    const found = await findLeaderAwaitingHighWatermark(node, { name: topic }, partition, undefined)
     return typeof found === 'number' || found.isHighWatermarkUnconfirmed
       ? UNKNOWN
       : found.highWatermark

@@ -87,10 +87,10 @@ export function* planCompaction(
  */
 export function firstUncleanableOffsetOf(log: LogState): number {
   const lastStableOffset = Math.min(
-    log.ends.highWatermark,
+    log.offsets.highWatermark,
     log.producers.firstUnstableOffset ?? Infinity,
   )
-  return Math.min(lastStableOffset, log.ends.recoveryPoint, activeSegment(log).baseOffset)
+  return Math.min(lastStableOffset, log.offsets.recoveryPoint, activeSegment(log).baseOffset)
 }
 
 /**
@@ -134,7 +134,7 @@ export function compactionUpperBoundOf(log: LogState): number {
   // compacted the log. Any other value may be too low, because it advances only when a compaction
   // completes. So use the base offset of the active segment, which the cleaner never passes.
   const end = firstDirtyOffset === 0 ? Infinity : activeSegment(log).baseOffset
-  return Math.min(end, log.ends.highWatermark)
+  return Math.min(end, log.offsets.highWatermark)
 }
 
 function* isWithinMinCompactionLag(

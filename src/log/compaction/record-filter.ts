@@ -57,9 +57,11 @@ export class RecordFilter {
     this.#producers = log.producers
     this.#newDeleteHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
     const starts = log.epochs.entries.map(({ startOffset }) => startOffset)
-    this.#leaderEpochStartOffsets = new Set(starts.filter((offset) => offset > log.ends.logStart))
+    this.#leaderEpochStartOffsets = new Set(
+      starts.filter((offset) => offset > log.offsets.logStart),
+    )
     for (const { producerId, epoch, batches } of log.producers.entries()) {
-      const last = batches.findLast(({ lastOffset }) => lastOffset < log.ends.highWatermark)
+      const last = batches.findLast(({ lastOffset }) => lastOffset < log.offsets.highWatermark)
       if (last === undefined) this.#markerOnlyProducerEpochs.set(producerId, epoch)
       else this.#producerLastOffsets.add(last.lastOffset)
     }

@@ -7,8 +7,6 @@
  *
  * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
  * supply usable batches.
- *
- * `log.ends` holds the log's offsets: the log start, the log end and the recovery point.
  */
 import { sleep } from '../../io/index.ts'
 import {
@@ -50,7 +48,7 @@ export async function fetchRangeIfSameSize(
 ): Promise<Buffer | null> {
   const parts: Buffer[] = []
   let remainingBytes = damage.positionEnd - damage.position
-  if (remainingBytes > IN_PLACE_BYTES_MAX || damage.offset < log.ends.logStart) return null
+  if (remainingBytes > IN_PLACE_BYTES_MAX || damage.offset < log.offsets.logStart) return null
   for await (const { buffer, headers } of fetchRange(log, damage.offset, damage.offsetEnd, fetch)) {
     remainingBytes -= buffer.length
     if (remainingBytes < 0 || (headers[0]?.baseOffset ?? Infinity) < damage.offset) return null
@@ -66,7 +64,7 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
   // No throttle is needed here, because the caller's `fetch` is rate-limited.
   return SegmentRewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
     const { config } = log
-    const { logStart } = log.ends
+    const { logStart } = log.offsets
     let copiedEndOffset = (oldSegments[0] as Segment).baseOffset
     let output = await rewrite.addSegment(copiedEndOffset)
     let sizeBytes = 0
@@ -107,13 +105,13 @@ async function rollAndFlush(log: LogState): Promise<number> {
     checkUsable(log)
     if (log.flushState.isTruncationIncomplete)
       throw new LogError('CLOSED', `${log.name} is being truncated`)
-    if (activeSegment(log).sizeBytes > 0) rollTo(log, log.ends.logEnd)
-    return log.ends.logEnd
+    if (activeSegment(log).sizeBytes > 0) rollTo(log, log.offsets.logEnd)
+    return log.offsets.logEnd
   })
   const isUnchanged = watchChanges(log)
   for (let polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
-    if (!isUnchanged() || log.ends.logStart >= offsetEnd) break
-    if (log.ends.recoveryPoint >= offsetEnd) return offsetEnd
+    if (!isUnchanged() || log.offsets.logStart >= offsetEnd) break
+    if (log.offsets.recoveryPoint >= offsetEnd) return offsetEnd
     // Only a full flush (records, indexes and producer snapshots) advances the recovery point.
     scheduleFullFlush(log)
     await sleep(clock, FLUSH_POLL_MS)

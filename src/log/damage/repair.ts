@@ -41,7 +41,7 @@ export async function repairDamage(
   const segment = log.segments.find((candidate) => candidate.log.path === requestedDamage.file)
   // Look up the current range: a truncation may have shortened it since the caller saw it.
   const damage = segment?.damage.find(({ position }) => position === requestedDamage.position)
-  if (segment === undefined || damage === undefined || damage.offsetEnd <= log.ends.logStart) {
+  if (segment === undefined || damage === undefined || damage.offsetEnd <= log.offsets.logStart) {
     return { kind: 'obsolete' }
   }
   const repair = new Repair(log, segment, damage)

@@ -167,7 +167,7 @@ class ProducerStateRebuild {
     // If an earlier range is still damaged, keep the stored index: it may list aborts that this
     // replay could not see. The repair of that range starts another replay.
     const isComplete = this.#rebuiltProducers.missingRanges.every(
-      ({ offsetEnd }) => offsetEnd <= log.ends.logStart,
+      ({ offsetEnd }) => offsetEnd <= log.offsets.logStart,
     )
     if (isComplete && segment.baseOffset >= this.#snapshotOffset) {
       invalidateSealedSegmentCache(log)
@@ -175,14 +175,14 @@ class ProducerStateRebuild {
     }
     this.#isInstalled = segmentAfter(log, segment) === null
     if (this.#isInstalled)
-      log.producers.replaceWithReplayed(this.#rebuiltProducers, log.ends.highWatermark)
+      log.producers.replaceWithReplayed(this.#rebuiltProducers, log.offsets.highWatermark)
     return true
   }
 
   /** Returns the aborted transaction if the batch is an abort marker, else null. */
   #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { producerId, baseOffset } = header
-    const { highWatermark } = this.#log.ends
+    const { highWatermark } = this.#log.offsets
     if (producerId < 0 || baseOffset < this.#snapshotOffset) return null
     // `replay` may evict a producer with old timestamps from memory; `apply` never does. Use
     // `apply` for a producer that the live state has, because the rebuild must correct its entry.

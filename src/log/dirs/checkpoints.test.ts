@@ -24,7 +24,7 @@ test('a large checkpoint is collected over several turns of the event loop, and 
   for (let partition = 0; partition < LOGS; partition++) {
     checkpoints.track({
       name: `t-${partition}`,
-      ends: {
+      offsets: {
         get recoveryPoint() {
           visits += 1
           return offset

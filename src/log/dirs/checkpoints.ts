@@ -13,7 +13,7 @@ import { TimeSlice, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 import { decodeOffsets, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
-import type { LogOffsets } from '../log-ends.ts'
+import type { LogOffsets } from '../log-offsets.ts'
 import {
   CLEANER_CHECKPOINT_FILE,
   HIGH_WATERMARK_CHECKPOINT_FILE,
@@ -44,7 +44,7 @@ const REMOVAL_RETRY_MS = 5000
 /** The offsets of an open log that the checkpoints record. */
 export interface CheckpointedLog {
   readonly name: string
-  readonly ends: Pick<LogOffsets, 'recoveryPoint' | 'checkpointLogStart' | 'highWatermark'>
+  readonly offsets: Pick<LogOffsets, 'recoveryPoint' | 'checkpointLogStart' | 'highWatermark'>
   readonly compaction: { readonly firstDirtyOffset: number | null }
 }
 
@@ -131,7 +131,7 @@ export class Checkpoints {
     const log = this.#logs.get(name) ?? null
     if (log === null) return this.#files[kind].loaded?.get(name) ?? null
     if (kind === 'firstDirtyOffset') return log.compaction.firstDirtyOffset
-    return kind === 'logStart' ? log.ends.checkpointLogStart : log.ends[kind]
+    return kind === 'logStart' ? log.offsets.checkpointLogStart : log.offsets[kind]
   }
 
   /** The partitions that had an entry at startup, except those removed since. */

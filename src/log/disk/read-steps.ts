@@ -110,15 +110,12 @@ export async function runReadsThrottled<T>(
  * Runs the generator that `createSteps` returns. If the log is truncated during one of its reads,
  * abandons it and starts a new generator: the positions and index entries found so far may be
  * stale.
- *
- * The first argument is the log. Its `ends` holds its start and end offsets, and counts its
- * truncations.
  */
 export function* restartOnTruncation<T>(
-  { ends }: { readonly ends: { readonly truncationCount: number } },
+  { offsets }: { readonly offsets: { readonly truncationCount: number } },
   createSteps: () => ReadSteps<T>,
 ): ReadSteps<T> {
-  let { truncationCount } = ends
+  let { truncationCount } = offsets
   let steps = createSteps()
   let current = steps.next()
   while (current.done !== true) {
@@ -128,10 +125,10 @@ export function* restartOnTruncation<T>(
     } catch (error) {
       outcome = { error }
     }
-    if (ends.truncationCount === truncationCount) {
+    if (offsets.truncationCount === truncationCount) {
       current = resume(steps, outcome)
     } else {
-      truncationCount = ends.truncationCount
+      truncationCount = offsets.truncationCount
       steps = createSteps()
       current = steps.next()
     }

@@ -98,7 +98,7 @@ export class UnwrittenCommits {
     let nextIndex = 0
     try {
       while (nextIndex < commits.length) {
-        let offsetEnd = log.ends.logEnd
+        let offsetEnd = log.offsets.logEnd
         for (
           let count = this.#target.append(takeBatchesForOneWrite(commits, nextIndex));
           count > 0;

@@ -12,8 +12,8 @@ import { whenDurable } from './log-flush.ts'
  */
 export function ackableOffsetOf(log: LogState): number {
   return mustFlushBeforeAck(log)
-    ? log.ends.durableEnd
-    : log.pageCacheEnd.currentOffset(log.ends.logEnd)
+    ? log.offsets.durableEnd
+    : log.pageCacheEnd.currentOffset(log.offsets.logEnd)
 }
 
 /**
@@ -23,10 +23,10 @@ export function ackableOffsetOf(log: LogState): number {
 export function advanceAckableOffset(log: LogState): Promise<void> {
   const { health, writer } = log.env
   return mustFlushBeforeAck(log)
-    ? whenDurable(log, log.ends.logEnd)
+    ? whenDurable(log, log.offsets.logEnd)
     : health.awaitOrFailDir(writer.whenWritten())
 }
 
-function mustFlushBeforeAck({ config, ends }: LogState): boolean {
-  return config.flushBeforeAck || ends.logEnd - ends.durableEnd >= config.flushMessages
+function mustFlushBeforeAck({ config, offsets }: LogState): boolean {
+  return config.flushBeforeAck || offsets.logEnd - offsets.durableEnd >= config.flushMessages
 }

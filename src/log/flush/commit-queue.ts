@@ -38,9 +38,9 @@ export class CommitQueue implements DurabilityWaiters {
   }
 
   add(log: LogState, waiter: DurabilityWaiter): void {
-    assert(waiter.offsetEnd <= log.ends.logEnd, 'Cannot wait for a flush beyond the log end')
+    assert(waiter.offsetEnd <= log.offsets.logEnd, 'Cannot wait for a flush beyond the log end')
     // `durableEnd` is the offset below which all records are fsynced.
-    if (waiter.offsetEnd <= log.ends.durableEnd) return waiter.resolve()
+    if (waiter.offsetEnd <= log.offsets.durableEnd) return waiter.resolve()
     const waiters = this.#waiters.get(log)
     if (waiters !== undefined) return void waiters.push(waiter)
     this.#waiters.set(log, [waiter])
@@ -84,7 +84,7 @@ export class CommitQueue implements DurabilityWaiters {
       }
       this.#logsToFlush.delete(log)
       // A background flush, or closing the log, may have made all records durable meanwhile.
-      if (isUnlocked && log.ends.durableEnd === log.ends.logEnd) {
+      if (isUnlocked && log.offsets.durableEnd === log.offsets.logEnd) {
         this.#completeWaiters(log, log.env.health.failure)
       } else {
         // The journal counts the commits that bypass it, to decide when to create its file.
@@ -124,7 +124,7 @@ export class CommitQueue implements DurabilityWaiters {
     const completedWaiters = this.#removeWaiters(
       log,
       -1,
-      failure === null ? log.ends.durableEnd : Infinity,
+      failure === null ? log.offsets.durableEnd : Infinity,
     )
     if (this.#waiters.get(log)?.length === 0) this.#waiters.delete(log)
     else this.#enqueueLog(log)

@@ -112,7 +112,7 @@ export class Flusher {
         queuePosition < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (queuePosition < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
       else if (
-        log.ends.durableEnd < log.ends.logEnd &&
+        log.offsets.durableEnd < log.offsets.logEnd &&
         nowMs - unflushedSinceMs >= flushRecordsAfterMs
       ) {
         this.#recordsFlushQueue.add(log)
@@ -136,7 +136,7 @@ export class Flusher {
     this.#dirtyLogs.set(log, this.#clock.monotonicMs())
     this.#recordsFlushWeight += weight
     try {
-      await whenDurable(log, log.ends.logEnd)
+      await whenDurable(log, log.offsets.logEnd)
     } catch (error) {
       // The log was truncated or closed, its log dir has failed, or the disk is full. If the log
       // still needs a flush, a later tick tries again.

@@ -7,8 +7,7 @@
  *   advances the recovery point.
  * - `flushForClose` also leaves the files as Apache Kafka does at a clean shutdown.
  *
- * A "sealed" segment is any segment but the active one. `log.ends` holds the log's offsets: start,
- * end, high watermark, durable end and recovery point.
+ * A "sealed" segment is any segment but the active one.
  */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -43,7 +42,7 @@ export function flushFully(log: LogState): Promise<void> {
  * recovery never truncates below `offset`.
  */
 export async function persistRecoveryPoint(log: LogState, offset: number): Promise<void> {
-  if (log.ends.recoveryPoint < offset) await flushFully(log)
+  if (log.offsets.recoveryPoint < offset) await flushFully(log)
   await log.env.checkpoints.writeIfChanged(log.name, 'recoveryPoint')
 }
 
@@ -71,7 +70,7 @@ export async function flushForClose(log: LogState): Promise<void> {
     // Recovery may have rebuilt the indexes of older segments.
     writePendingIndexEntries(log)
     const isFlushed =
-      flushState.bytesSinceFullFlush === 0 && log.ends.durableEnd === log.ends.logEnd
+      flushState.bytesSinceFullFlush === 0 && log.offsets.durableEnd === log.offsets.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable) await runFullFlush(log)
     const active = activeSegment(log)
     // Trimming the active segment and writing the last snapshot need no fsync: the next startup
@@ -79,9 +78,9 @@ export async function flushForClose(log: LogState): Promise<void> {
     // recovery point.
     active.seal()
     if (active.onDisk && !flushState.isTruncationIncomplete)
-      log.snapshots.write(log.ends.logEnd, log.producers)
+      log.snapshots.write(log.offsets.logEnd, log.producers)
     await syncIndexes(log)
-    log.ends.advanceRecoveryPoint(log.ends.logEnd)
+    log.offsets.advanceRecoveryPoint(log.offsets.logEnd)
   })
 }
 
@@ -151,8 +150,8 @@ export function removeOldSnapshots(log: LogState): void {
  * log's lock. May also reject with DiskError.
  */
 export async function syncRecords(log: LogState): Promise<void> {
-  const { env, directorySync, ends } = log
-  const target = ends.flushTarget()
+  const { env, directorySync, offsets } = log
+  const target = offsets.flushTarget()
   const active = activeSegment(log)
   const { sizeBytes } = active
   // Recovery accepts offset gaps only in a log that has an entry in the cleaner checkpoint. Without
@@ -167,18 +166,18 @@ export async function syncRecords(log: LogState): Promise<void> {
   // update `syncedBytes`.
   const { isLengthSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isLengthSynced && syncedBytes < sizeBytes) {
-    throw ends.failAssertion(
+    throw offsets.failAssertion(
       `mark ${sizeBytes} bytes as durable after an fsync of only ${syncedBytes} bytes`,
     )
   }
-  if (target.logEnd > ends.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
-  ends.advanceDurableEnd(target)
+  if (target.logEnd > offsets.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
+  offsets.advanceDurableEnd(target)
 }
 
 async function runFullFlush(log: LogState): Promise<void> {
   checkUsable(log)
   const { env, flushState } = log
-  const { logEnd } = log.ends
+  const { logEnd } = log.offsets
   const { bytesSinceFullFlush } = flushState
   if (
     flushState.bytesSinceSnapshot >= UNSNAPSHOTTED_BYTES_MAX &&
@@ -196,7 +195,7 @@ async function runFullFlush(log: LogState): Promise<void> {
   await syncIndexes(log)
   await env.health.awaitOrFailDir(log.snapshots.sync())
 
-  log.ends.advanceRecoveryPoint(logEnd)
+  log.offsets.advanceRecoveryPoint(logEnd)
   flushState.bytesSinceFullFlush -= bytesSinceFullFlush
   flushState.dirtySinceMs = flushState.bytesSinceFullFlush > 0 ? env.clock.monotonicMs() : null
   // The KRaft metadata log has no checkpoint entries.

@@ -27,10 +27,10 @@ function written(name: string, bytes: Buffer, position = 0): PendingDataEntry {
     sizeBytes: bytes.length,
   }
   const fill = (target: Buffer): boolean => bytes.copy(target) === bytes.length
-  return { kind: 'written', name, ...place, fill }
+  return { kind: 'data', name, ...place, fill }
 }
 
-const voided = (name: string): InvalidationEntry => ({ kind: 'void', name })
+const voided = (name: string): InvalidationEntry => ({ kind: 'invalidation', name })
 
 /** A journal as its owner writes it. */
 class Twin {
@@ -85,14 +85,14 @@ describe('journal frames', () => {
     twin.write([written('a-0', bytes, 7), voided('b-1')], null)
     twin.write([written('ü-2', Buffer.alloc(9000, 5))], 0)
     const [first, second] = twin.frames
-    const entry = { kind: 'written', topicId: ZERO_UUID, segmentBaseOffset: 0 }
+    const entry = { kind: 'data', topicId: ZERO_UUID, segmentBaseOffset: 0 }
     expect(first).toEqual({
       logicalPosition: 0,
       previousPosition: -1,
       oldestNeeded: 0,
       entries: [
         { ...entry, name: 'a-0', position: 7, bytes },
-        { kind: 'void', name: 'b-1' },
+        { kind: 'invalidation', name: 'b-1' },
       ],
     })
     expect(second).toMatchObject({

@@ -83,16 +83,16 @@ export interface JournalHeader {
   readonly ringBytes: number
 }
 
-/** An invalidation entry (kind `void`) makes a replay ignore all older entries of a partition. */
+/** An invalidation entry makes a replay ignore all older entries of a partition. */
 export interface InvalidationEntry {
-  readonly kind: 'void'
+  readonly kind: 'invalidation'
   /** The name of the partition's directory. */
   readonly name: string
 }
 
-/** A data entry (kind `written`) holds a copy of bytes that were written to a segment. */
+/** A data entry holds a copy of bytes that were written to a segment. */
 interface DataEntryFields {
-  readonly kind: 'written'
+  readonly kind: 'data'
   readonly name: string
   readonly segmentBaseOffset: number
   /** The position of the bytes in the segment file. */
@@ -179,7 +179,9 @@ export function frameBytes(entriesBytes: number): number {
 
 export function entryBytes(entry: PendingDataEntry | InvalidationEntry): number {
   const prefixBytes = TYPE_AND_NAME_LENGTH_BYTES + Buffer.byteLength(entry.name)
-  return entry.kind === 'void' ? prefixBytes : prefixBytes + DATA_FIELDS_BYTES + entry.sizeBytes
+  return entry.kind === 'invalidation'
+    ? prefixBytes
+    : prefixBytes + DATA_FIELDS_BYTES + entry.sizeBytes
 }
 
 /** Encodes a frame. Returns null if the `fill` callback of an entry fails. */
@@ -194,11 +196,11 @@ export function encodeFrame(
   const frame = allocate(sizeBytes)
   let at = FRAME_HEADER_BYTES
   for (const entry of entries) {
-    frame[at] = entry.kind === 'void' ? INVALIDATION_ENTRY_TYPE : DATA_ENTRY_TYPE
+    frame[at] = entry.kind === 'invalidation' ? INVALIDATION_ENTRY_TYPE : DATA_ENTRY_TYPE
     const length = frame.write(entry.name, at + TYPE_AND_NAME_LENGTH_BYTES)
     frame.writeUInt16BE(length, at + 1)
     at += TYPE_AND_NAME_LENGTH_BYTES + length
-    if (entry.kind === 'void') continue
+    if (entry.kind === 'invalidation') continue
     frame.set(entry.topicId, at)
     writeInt64(frame, entry.segmentBaseOffset, at + 16)
     putInt32(frame, entry.position, at + 24)
@@ -284,14 +286,14 @@ function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
     const name = frame.toString('utf8', nameStart, nameEnd)
     if (parsePartitionDirName(name) === null || /[/\\\0\ufffd]/.test(name)) return null
     if (kind === INVALIDATION_ENTRY_TYPE) {
-      entries.push({ kind: 'void', name })
+      entries.push({ kind: 'invalidation', name })
       at = nameEnd
       continue
     }
     at = dataStart + frame.readUInt32BE(nameEnd + 28)
     if (at > frame.length) return null
     entries.push({
-      kind: 'written',
+      kind: 'data',
       name,
       topicId: uuidFromBytes(frame, nameEnd),
       segmentBaseOffset: readInt64(frame, nameEnd + 16),
@@ -331,7 +333,7 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
   for (const { entries } of neededFrames) {
     for (const entry of entries) {
       const partitionWrites = writes.get(entry.name)
-      if (entry.kind === 'void') writes.delete(entry.name)
+      if (entry.kind === 'invalidation') writes.delete(entry.name)
       else if (partitionWrites === undefined) writes.set(entry.name, [entry])
       else partitionWrites.push(entry)
     }

@@ -3,8 +3,8 @@
  * of a log dir, and a frame is one durable write to it. "Commit" here means a local flush, as in a
  * database's group commit, and has nothing to do with replication.
  *
- * A frame has two kinds of entries. A data entry (`written`) is a copy of one log's unflushed
- * bytes. An invalidation entry (`void`) tells a replay to ignore all older entries of a partition
+ * A frame has two kinds of entries. A data entry is a copy of one log's unflushed
+ * bytes. An invalidation entry tells a replay to ignore all older entries of a partition
  * that is being truncated or recreated. The commit queue builds one frame per group commit,
  * journal.ts writes it, and format.ts defines its encoding.
  */
@@ -13,7 +13,7 @@ import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
 import type { InvalidationEntry, PendingDataEntry } from './format.ts'
 import { activeSegment } from '../log-state.ts'
-import type { FlushTarget } from '../log-ends.ts'
+import type { FlushTarget } from '../log-offsets.ts'
 import type { LogState } from '../log-state.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { segmentsToSync } from '../sealed-segments.ts'
@@ -49,7 +49,7 @@ export class FrameBuilder {
    *   invalidates
    */
   constructor(invalidatedNames: readonly string[] = NO_ITEMS) {
-    for (const name of invalidatedNames) this.#push({ kind: 'void', name })
+    for (const name of invalidatedNames) this.#push({ kind: 'invalidation', name })
   }
 
   /**
@@ -65,11 +65,11 @@ export class FrameBuilder {
     // An empty frame accepts an entry of any size, so that no flush starves.
     if (this.entriesBytes > 0 && this.entriesBytes + positionEnd - from > FRAME_BYTES_MAX)
       return false
-    this.logs.push({ log, segment, positionEnd, target: log.ends.flushTarget() })
+    this.logs.push({ log, segment, positionEnd, target: log.offsets.flushTarget() })
     // The log needs no entry: another flush made its bytes durable, or it has none to flush.
     if (from >= positionEnd) return true
     this.#push({
-      kind: 'written',
+      kind: 'data',
       name: log.name,
       topicId: topicIdOf(log),
       segmentBaseOffset: segment.baseOffset,

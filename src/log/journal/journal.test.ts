@@ -398,7 +398,7 @@ test('readJournal shows which frames are needed, and what is wrong with a journa
   expect([header?.ringBytes, frames.length, problem]).toEqual([JOURNAL_BYTES, 2, null])
   expect(frames[0]).toMatchObject({
     isNeeded: true,
-    entries: [{ kind: 'written', name: 't0-0', topicId: open[0]?.get('t0', 0)?.topicId, position }],
+    entries: [{ kind: 'data', name: 't0-0', topicId: open[0]?.get('t0', 0)?.topicId, position }],
   })
   file[PAGE_BYTES + 60] = 255
   expect(readJournal(file).problem).toBe('1 frames that were flushed are damaged')

@@ -291,13 +291,13 @@ export class Journal implements CommitJournal {
     try {
       for (const { log, segment, positionEnd, target } of logs) {
         if (!this.#segments.isDurableUpTo(segment, positionEnd, ring.replayStart)) {
-          throw log.ends.failAssertion(
+          throw log.offsets.failAssertion(
             `count ${positionEnd} bytes as durable that a journal replay would not restore`,
           )
         }
-        if (target.logEnd > log.ends.durableEnd) log.flushState.flushedAtMs = flushedAtMs
+        if (target.logEnd > log.offsets.durableEnd) log.flushState.flushedAtMs = flushedAtMs
         segment.durability.journaledBytes = Math.max(segment.durability.journaledBytes, positionEnd)
-        log.ends.advanceDurableEnd(target)
+        log.offsets.advanceDurableEnd(target)
       }
     } catch (error) {
       this.#logDir.health.handleBackgroundError(error)

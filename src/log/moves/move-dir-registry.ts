@@ -32,7 +32,7 @@ import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX 
 import type { DirSuffix } from '../names.ts'
 
 /** A directory that a move between log dirs has left behind: a future or a renamed source. */
-export interface MoveArtifact extends TopicPartition {
+export interface MoveLeftoverDir extends TopicPartition {
   /** `topic-partition` */
   readonly name: string
   readonly dir: LogDir
@@ -54,14 +54,14 @@ export class MoveDirRegistry {
    * The renamed sources by partition name. A log that moves again before the controller has
    * responded has several.
    */
-  readonly #renamedSources = new Map<string, MoveArtifact[]>()
+  readonly #renamedSources = new Map<string, MoveLeftoverDir[]>()
   /**
    * The future directories that startup has found. After {@link classifyFutures}, only those
    * without a log.
    */
-  #futures: MoveArtifact[] = []
-  #interruptedFutures: MoveArtifact[] = []
-  #leftoverFutures: MoveArtifact[] = []
+  #futures: MoveLeftoverDir[] = []
+  #interruptedFutures: MoveLeftoverDir[] = []
+  #leftoverFutures: MoveLeftoverDir[] = []
 
   /**
    * Registers a directory of a log dir if it is a future or a renamed source. Returns false for any
@@ -95,8 +95,8 @@ export class MoveDirRegistry {
    *
    * @param isTaken returns true if any log dir has a directory with this name
    */
-  async finishCommittedMoves(isTaken: (name: string) => boolean): Promise<MoveArtifact[]> {
-    const finished: MoveArtifact[] = []
+  async finishCommittedMoves(isTaken: (name: string) => boolean): Promise<MoveLeftoverDir[]> {
+    const finished: MoveLeftoverDir[] = []
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
       const marker = this.#renamedSourceOf(future)
@@ -139,13 +139,13 @@ export class MoveDirRegistry {
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
 
-  takeInterruptedFutureDirs(): MoveArtifact[] {
+  takeInterruptedFutureDirs(): MoveLeftoverDir[] {
     const interrupted = this.#interruptedFutures
     this.#interruptedFutures = []
     return interrupted
   }
 
-  takeLeftoverFutureDirs(): MoveArtifact[] {
+  takeLeftoverFutureDirs(): MoveLeftoverDir[] {
     return this.#leftoverFutures.splice(0)
   }
 
@@ -190,7 +190,7 @@ export class MoveDirRegistry {
     this.#futures = this.#futures.filter((other) => other.name !== name)
   }
 
-  #renamedSourceOf({ name, moveId }: MoveArtifact): MoveArtifact | undefined {
+  #renamedSourceOf({ name, moveId }: MoveLeftoverDir): MoveLeftoverDir | undefined {
     return this.#renamedSources.get(name)?.find((other) => other.moveId === moveId)
   }
 }
@@ -207,7 +207,7 @@ export class MoveDirRegistry {
  *   a committed copy with a corrupt `partition.metadata`, and is no leftover.
  */
 function isLeftOver(
-  { name, dir, topicId, moveId }: MoveArtifact,
+  { name, dir, topicId, moveId }: MoveLeftoverDir,
   log: StoredLogView | null,
 ): boolean {
   if (moveId === null || dir.failure !== null) return false
@@ -220,7 +220,7 @@ function isLeftOver(
  * id) matches even without a topic id, because an interrupted creation or removal leaves it without
  * `partition.metadata`.
  */
-function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveArtifact): boolean {
+function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveLeftoverDir): boolean {
   if (log.parentDir === dir || dir.failure !== null) return false
   try {
     return moveId !== null || (topicId !== null && log.belongsTo(topicId))
@@ -235,7 +235,7 @@ function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveArtifact): b
  * id.
  */
 async function renameMoveDir(
-  moveDir: MoveArtifact,
+  moveDir: MoveLeftoverDir,
   newSuffix: DirSuffix,
   currentLogDir: LogDir | undefined,
 ): Promise<void> {

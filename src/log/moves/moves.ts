@@ -14,7 +14,7 @@ import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import { removeFutureDir, tryToRemoveFutureDir } from './future-copy.ts'
 import { Move } from './move.ts'
 import type { MoveContext } from './move.ts'
-import type { MoveArtifact } from './move-dir-registry.ts'
+import type { MoveLeftoverDir } from './move-dir-registry.ts'
 
 interface ScheduledMove {
   readonly move: Move
@@ -135,7 +135,7 @@ export class Moves {
     return this.#movesByPartition.size - this.#queuedMoves.size
   }
 
-  async #resume(futureDir: MoveArtifact): Promise<void> {
+  async #resume(futureDir: MoveLeftoverDir): Promise<void> {
     const { name, dir, topicId } = futureDir
     if (this.#isStopped) return
     await removeFutureDir(this.#catalog, futureDir)

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '../../io/index.ts'
 import { FlushBacklog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
-import { LogOffsets, PageCacheEnd } from '../log-ends.ts'
+import { LogOffsets, PageCacheEnd } from '../log-offsets.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
@@ -68,18 +68,21 @@ export class MovePause {
  */
 export function relocate(oldState: LogState, env: LogEnv): LogState {
   const { name, flushState } = oldState
-  const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.ends
+  const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.offsets
   if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('exclusive'))
-    throw oldState.ends.failAssertion('move a log in use')
+    throw oldState.offsets.failAssertion('move a log in use')
   const path = `${env.path}/${name}`
-  const ends = new LogOffsets(name, env.health, { logStart, checkpointLogStart: logStart || null })
-  ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
+  const offsets = new LogOffsets(name, env.health, {
+    logStart,
+    checkpointLogStart: logStart || null,
+  })
+  offsets.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   const log: LogState = {
     ...oldState,
     env,
     path,
     segments: oldState.segments.map((segment) => segment.cloneForDir(env.writer, path)),
-    ends,
+    offsets,
     pageCacheEnd: new PageCacheEnd(env.writer.queue),
     snapshots: oldState.snapshots.cloneForDir(env.writer, path),
     epochFile: oldState.epochFile.cloneForDir(env.disk, path),

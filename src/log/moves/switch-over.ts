@@ -110,8 +110,8 @@ export class SwitchOver {
    */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
     const { stored, target, copy } = this.#context
-    const { name, ends, compaction } = state
-    await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
+    const { name, offsets, compaction } = state
+    await whenDurable(state, offsets.logEnd).catch(ignoreTruncation)
     await flushFullyExclusive(state)
     if (pause.requestGate === null) return false
     // Copy the remaining bytes without throttling.
@@ -126,10 +126,10 @@ export class SwitchOver {
     // The target's commit journal may still have entries of an earlier log with this name.
     await target.journal?.invalidate(name)
     if (pause.requestGate === null) return false
-    const { logStart, highWatermark, logEnd } = ends
+    const { logStart, highWatermark, logEnd } = offsets
     await target.checkpoints.add({
       name,
-      ends: { checkpointLogStart: logStart || null, highWatermark, recoveryPoint: logEnd },
+      offsets: { checkpointLogStart: logStart || null, highWatermark, recoveryPoint: logEnd },
       compaction: { firstDirtyOffset: compaction.firstDirtyOffset },
     })
     return true
@@ -192,8 +192,13 @@ function isMaintenanceIdle({ lock, flushState, compaction }: LogState): boolean 
  * A string that changes when the log's checkpoint entries become outdated. It omits the high
  * watermark, because a checkpointed high watermark may safely lag.
  */
-function checkpointFingerprintOf({ ends, compaction }: LogState): string {
-  return [ends.logStart, ends.logEnd, ends.truncationCount, compaction.firstDirtyOffset].join()
+function checkpointFingerprintOf({ offsets, compaction }: LogState): string {
+  return [
+    offsets.logStart,
+    offsets.logEnd,
+    offsets.truncationCount,
+    compaction.firstDirtyOffset,
+  ].join()
 }
 
 /**

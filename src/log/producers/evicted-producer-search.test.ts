@@ -15,7 +15,7 @@ import { searchForEvictedProducer } from './evicted-producer-search.ts'
 const HOUR_MS = 3_600_000
 const OLD = { timestampMs: 1000 }
 const MANY = byDepth(2500, 4500, 50_000)
-const SEARCHING = { kind: 'refused', reason: 'searchingProducer' }
+const SEARCHING = { kind: 'refused', reason: 'producerStateLoading' }
 
 const old = (producerId: number, sequence: number): CheckedBatch =>
   numbered(producerId, sequence, OLD)
@@ -39,7 +39,7 @@ async function replicaOf(batches: CheckedBatch[], config: Partial<LogConfig> = {
 async function send(lives: Lives, log: PartitionLog, batch: CheckedBatch): Promise<AppendResult> {
   for (let tries = 0; tries < 100; tries++) {
     const result = log.append(batch, EPOCH)
-    if (result.kind !== 'refused' || result.reason !== 'searchingProducer') return result
+    if (result.kind !== 'refused' || result.reason !== 'producerStateLoading') return result
     await lives.world.run({ forMs: 100 })
   }
   throw new Error('The search does not end')

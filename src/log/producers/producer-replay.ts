@@ -55,7 +55,7 @@ export function createProducerReplayer(log: LogState, highWatermark: number): Re
 /** Rebuilds the producer state as it was at `offsetEnd`. */
 export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
-  const replay = createProducerReplayer(log, log.ends.highWatermark)
+  const replay = createProducerReplayer(log, log.offsets.highWatermark)
   for (const segment of log.segments) {
     if (segment.baseOffset >= offsetEnd) continue
     // The snapshot covers this segment. Skip it without an index lookup, which would cost one read
@@ -112,12 +112,12 @@ export function* loadSnapshot(
   producers.load(snapshot?.producers ?? [], expiryContext, snapshot ?? undefined)
   // Without a snapshot, replay from the first segment, even below the log start offset: the
   // producer state included those batches before it was reloaded.
-  if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart
+  if (snapshot === null) return log.segments[0]?.baseOffset ?? log.offsets.logStart
   if (!producers.isEmpty) yield* loadEarlierBatches(log, producers, snapshot.offset)
   // If the first segment's snapshot is corrupt or missing, an older one was loaded. The batches
   // between that snapshot and the first segment are deleted, so record that the producer state
   // lacks them.
-  const firstBaseOffset = log.segments[0]?.baseOffset ?? log.ends.logStart
+  const firstBaseOffset = log.segments[0]?.baseOffset ?? log.offsets.logStart
   if (snapshot.offset < firstBaseOffset) {
     producers.markMissing({ offset: snapshot.offset, offsetEnd: firstBaseOffset })
   }

@@ -81,7 +81,7 @@ export class CachedRange {
     this.blockBytes = extent.block.buffer.byteLength
     this.sizeBytes = extent.sizeBytes
     this.offsetEnd = extent.offsetEnd
-    this.#truncationCount = log.ends.truncationCount
+    this.#truncationCount = log.offsets.truncationCount
     this.#swapCount = log.compaction.swapCount
     this.#corruptRanges = extent.segment.damage
   }
@@ -96,7 +96,7 @@ export class CachedRange {
     const { segment } = this.extent
     return (
       log.phase === 'open' &&
-      log.ends.truncationCount === this.#truncationCount &&
+      log.offsets.truncationCount === this.#truncationCount &&
       log.compaction.swapCount === this.#swapCount &&
       !segment.isRemoved &&
       segment.damage === this.#corruptRanges

@@ -148,7 +148,7 @@ export class ReadCache {
     const segment = activeSegment(log)
     const sizeBytes = buffer.length
     const position = segment.sizeBytes - sizeBytes
-    const offsetEnd = log.ends.logEnd
+    const offsetEnd = log.offsets.logEnd
     const lastRange = this.#entries.get(log)?.ranges.at(-1)
     if (lastRange?.extend(segment, position, buffer, offsetEnd) === true) return
     if (

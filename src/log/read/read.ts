@@ -56,7 +56,7 @@ export function readBatches(
   requestedOptions: CachedReadOptions,
 ): ReadResultOrPromise {
   const log = source.state
-  const { logStart, logEnd } = log.ends
+  const { logStart, logEnd } = log.offsets
   if (offset < logStart || offset > logEnd) return outOfRange(log)
   const { cache } = requestedOptions
   if (offset >= Math.min(requestedOptions.offsetEndMax, logEnd)) {
@@ -77,12 +77,12 @@ export function readBatches(
   const cached = cache?.find(source, offset, options) ?? null
   if (cached !== null && (options.abortedTransactions !== true || cached.isNonTransactional))
     return cached
-  const { truncationCount } = log.ends
+  const { truncationCount } = log.offsets
   const { swapCount } = log.compaction
   // After a truncation, a compaction or a move between log dirs, the file positions found so far
   // are invalid.
   const isOutdated = () =>
-    log.ends.truncationCount !== truncationCount || log.compaction.swapCount !== swapCount
+    log.offsets.truncationCount !== truncationCount || log.compaction.swapCount !== swapCount
   const restartIfOutdated = () =>
     isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null
   const read = () => runReads(readSteps(log, offset, options, cached), restartIfOutdated)
@@ -116,7 +116,7 @@ function* readSteps(
     }
   } catch (error) {
     // The segment was deleted or truncated during the read.
-    if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
+    if (offset < log.offsets.logStart || offset > log.offsets.logEnd) return outOfRange(log)
     const isDamage =
       error instanceof CorruptLogError || (error instanceof LogError && error.code === 'UNREADABLE')
     if (!isDamage) throw log.env.health.handleError(error)
@@ -464,6 +464,6 @@ function batchesResult(
 
 type AbortedTransactions = ReadBatches['abortedTransactions']
 
-function outOfRange({ ends }: LogState): ReadResult {
-  return { kind: 'outOfRange', logStart: ends.logStart, logEnd: ends.logEnd }
+function outOfRange({ offsets }: LogState): ReadResult {
+  return { kind: 'outOfRange', logStart: offsets.logStart, logEnd: offsets.logEnd }
 }

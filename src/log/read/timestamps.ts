@@ -48,7 +48,7 @@ export function* findTimestamp(
 export function* findMaxTimestamp(log: LogState): ReadSteps<TimestampedOffset | null> {
   // The indexed maximum may belong to a batch that compaction has emptied. If no record has that
   // timestamp, scan the batch headers of all segments.
-  const found = yield* findRecordWithMaxTimestamp(log, log.ends.logStart)
+  const found = yield* findRecordWithMaxTimestamp(log, log.offsets.logStart)
   return found ?? (mayHaveGapsIn(log) ? yield* findRecordWithMaxTimestamp(log, Infinity) : null)
 }
 
@@ -89,7 +89,7 @@ function segmentsThatMayHoldMax(log: LogState, scanBelowOffset: number): readonl
  * deleted record.
  */
 function* maxTimestampFromLogStart(log: LogState, segment: Segment): ReadSteps<number> {
-  const { logStart } = log.ends
+  const { logStart } = log.offsets
   const first = yield* locateBatch(log, segment, logStart, OFF_EVENT_LOOP)
   if (first === null) return -1
   const { log: file, sizeBytes: end, baseOffset } = segment
@@ -142,7 +142,7 @@ function* searchSegment(
     if (candidate === null) continue
     const { sizeBytes } = candidate as BatchHeader
     const batch = yield { file, position, sizeBytes, inPageCache: OFF_EVENT_LOOP }
-    const found = searchBatch(batch, timestampMs, log.ends.logStart)
+    const found = searchBatch(batch, timestampMs, log.offsets.logStart)
     if (found !== null) return found
     // The batch's max timestamp is larger than that of any of its records, or the matching records
     // lie below the log start offset.
@@ -178,7 +178,7 @@ function* findSearchStartPosition(
     yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
     entry = yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP)
   }
-  const offset = Math.max(entry?.offset ?? segment.baseOffset, log.ends.logStart)
+  const offset = Math.max(entry?.offset ?? segment.baseOffset, log.offsets.logStart)
   return (yield* locateBatch(log, segment, offset, OFF_EVENT_LOOP))?.position ?? null
 }
 

@@ -20,7 +20,7 @@ import {
   removeOldSnapshots,
   scheduleFullFlush,
 } from '../flush/log-flush.ts'
-import { LogOffsets, PageCacheEnd } from '../log-ends.ts'
+import { LogOffsets, PageCacheEnd } from '../log-offsets.ts'
 import {
   activeSegment,
   CompactionState,
@@ -107,8 +107,8 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     assertRecovered(log)
     log.phase = 'open'
     // A repair may change a segment's size, so no append may follow the damage in the same file.
-    if (endsInDamage && activeSegment(log).baseOffset < log.ends.logEnd)
-      rollTo(log, log.ends.logEnd)
+    if (endsInDamage && activeSegment(log).baseOffset < log.offsets.logEnd)
+      rollTo(log, log.offsets.logEnd)
     // Scan the damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
     for (const segment of damagedSegments)
@@ -138,7 +138,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     config,
     phase: 'recovering',
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
-    ends: new LogOffsets(name, env.health, {
+    offsets: new LogOffsets(name, env.health, {
       logStart,
       // Use `logStart`, which may be higher than the checkpointed value: on a full disk, segments
       // are deleted before the checkpoint is written.
@@ -211,7 +211,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // left the batch only in the page cache. Wait for those writes before each read, so that the
   // write queue stays short.
   const recovered = isEmpty
-    ? { ...NOTHING_RECOVERED, logEnd: log.ends.logStart }
+    ? { ...NOTHING_RECOVERED, logEnd: log.offsets.logStart }
     : await runReadsThrottled(recover(log, input), () => env.writer.whenWritten())
   const { tornSegment } = recovered
   if (tornSegment !== null) {
@@ -225,7 +225,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     (hasLostFlushedRecords
       ? request.findSnapshotOffsetInRange?.(recoveredEnd, checkpointedRecoveryPoint)
       : null) ?? recoveredEnd
-  log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
+  log.offsets.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
   if (producerSnapshotOffset > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
   // Fsync the truncation. Otherwise a power loss could bring the removed records back, after new
@@ -263,7 +263,7 @@ function hasValidContiguousMarker(log: LogState): boolean {
 }
 
 function initEmptySegment(log: LogState): void {
-  log.segments = [newSegment(log, log.ends.logStart)]
+  log.segments = [newSegment(log, log.offsets.logStart)]
 }
 
 /**
@@ -271,7 +271,7 @@ function initEmptySegment(log: LogState): void {
  * deletion or a power loss undid it. Returns the log end offset afterwards.
  */
 function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
-  const { logStart } = log.ends
+  const { logStart } = log.offsets
   if (logEnd >= logStart) {
     deleteSegments(log, segmentsBelow(log, logStart))
     return logEnd
@@ -299,7 +299,7 @@ async function reconcileDerivedState(
   outcome: RecoveryOutcome,
 ): Promise<void> {
   const { flushState } = log
-  const { logStart, highWatermark, logEnd } = log.ends
+  const { logStart, highWatermark, logEnd } = log.offsets
   const active = activeSegment(log)
   if (active.onDisk) await runReadsAsync(active.loadAppendState(false))
   log.epochs.truncateFromEnd(logEnd)
@@ -331,8 +331,8 @@ async function reconcileDerivedState(
  * were corrupt.
  */
 function assertRecovered(log: LogState): void {
-  const { segments, epochs, snapshots, ends } = log
-  const { logStart, logEnd } = ends
+  const { segments, epochs, snapshots, offsets } = log
+  const { logStart, logEnd } = offsets
   assert(!segments.some(({ isRemoved }) => isRemoved), 'a recovered log lists no removed segment')
   assert(segmentAt(log, logStart) === segments[0], 'the first segment holds the log start')
   assert(activeSegment(log).baseOffset <= logEnd, 'no recovered segment is beyond the log end')
@@ -353,11 +353,11 @@ async function registerWithLogDir(log: LogState): Promise<void> {
   try {
     // The log ends below its checkpointed recovery point, perhaps because an older copy was
     // restored. Lower the checkpoint now, or recovery would trust new, unflushed records there.
-    if (checkpointedRecoveryPoint > log.ends.recoveryPoint)
+    if (checkpointedRecoveryPoint > log.offsets.recoveryPoint)
       await env.checkpoints.write('recoveryPoint')
     // Reset the cleaner's first dirty offset too, or the cleaner would treat those new records as
     // compacted. Reset it to 0, because it is unknown how far an older copy was compacted.
-    if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd)
+    if ((log.compaction.firstDirtyOffset ?? 0) > log.offsets.logEnd)
       await lowerCleanerCheckpoint(log, 0)
   } catch (error) {
     // Restore the checkpoint entries, so that the next attempt to open the log compares it with the
@@ -366,7 +366,7 @@ async function registerWithLogDir(log: LogState): Promise<void> {
     throw error
   }
   if (
-    log.ends.recoveryPoint === log.ends.logEnd &&
+    log.offsets.recoveryPoint === log.offsets.logEnd &&
     flushState.bytesSinceFullFlush === 0 &&
     !log.epochFile.isStale
   )
@@ -389,7 +389,10 @@ function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   const firstEpochStart = log.epochs.entries[0]?.startOffset ?? 0
   // If the log begins with an offset gap, it is valid for the first epoch to begin above the log
   // start offset.
-  if (firstEpochStart <= log.ends.logStart || !(yield* mayHaveRecordsBelow(log, firstEpochStart)))
+  if (
+    firstEpochStart <= log.offsets.logStart ||
+    !(yield* mayHaveRecordsBelow(log, firstEpochStart))
+  )
     return true
   log.epochs.truncateFromEnd(0)
   return false
@@ -399,12 +402,12 @@ function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
  * True if the first batch that reaches the log start offset begins below `offset`, or cannot be
  * read.
  */
-function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): ReadSteps<boolean> {
+function* mayHaveRecordsBelow({ segments, offsets }: LogState, offset: number): ReadSteps<boolean> {
   for (const { log: file, baseOffset, sizeBytes: end } of segments) {
     let first: number | null = null
     const range = { file, from: 0, end, baseOffset }
     const { problem } = yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header) => {
-      if (offsetEndOf(header) > ends.logStart) first = header.baseOffset
+      if (offsetEndOf(header) > offsets.logStart) first = header.baseOffset
       return first === null
     })
     if (first !== null) return first < offset

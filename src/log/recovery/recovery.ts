@@ -152,14 +152,14 @@ class Recovery {
     const log = this.#log
     let first = this.#firstSegmentToVerify()
     yield* this.#replayOlderSegments(first)
-    let offsetEnd = log.segments[first]?.baseOffset ?? log.ends.logStart
+    let offsetEnd = log.segments[first]?.baseOffset ?? log.offsets.logStart
     for (let index = first; index < log.segments.length; index++) {
       const segment = log.segments[index] as Segment
       if (
         index > first &&
         (this.#truncation !== null || !this.#continuesPrevious(segment, offsetEnd))
       ) {
-        if (segment.baseOffset > log.ends.logStart) {
+        if (segment.baseOffset > log.offsets.logStart) {
           const problem = `the segment does not begin at ${offsetEnd}, where the previous one ends`
           this.#removeSegmentsFrom(
             index,
@@ -190,9 +190,9 @@ class Recovery {
   }
 
   #assertResult(): void {
-    const { segments, ends } = this.#log
+    const { segments, offsets } = this.#log
     const first = segments[0]?.baseOffset ?? Infinity
-    assert(first <= ends.logStart, 'recovery keeps the segment that holds the log start')
+    assert(first <= offsets.logStart, 'recovery keeps the segment that holds the log start')
     if (this.tornSegment === null) return
     assert(
       this.tornSegment === segments.at(-1),
@@ -385,7 +385,7 @@ class Recovery {
     // records, unless compaction or retention has removed them.
     const isInactive = segmentAfter(this.#log, segment) !== null
     const endsBelowRecoveryPoint =
-      offsetEnd < recoveryPoint && this.#log.ends.logStart < recoveryPoint
+      offsetEnd < recoveryPoint && this.#log.offsets.logStart < recoveryPoint
     const hasLostRecords =
       flushed.isEndMissing || (isInactive && endsBelowRecoveryPoint && !range.mayHaveGaps)
     // Without a checkpoint there is no evidence that records are missing.

@@ -54,7 +54,7 @@ export function appendLeader(
     if (result !== null) return result
     assertInSequence(log, header, options.origin ?? 'client')
   }
-  const baseOffset = log.ends.logEnd
+  const baseOffset = log.offsets.logEnd
   const lastOffset = baseOffset + header.lastOffsetDelta
   stampBatch(buffer, 0, baseOffset, options.leaderEpoch)
 
@@ -109,7 +109,7 @@ function checkEvictedProducer(
   if (isCheckConclusive) return null
   searchForEvictedProducer(log, evicted, producerId)
   const message = `Cannot append to ${log.name} yet: it is being searched for earlier batches of producer ${producerId}`
-  return { kind: 'refused', reason: 'searchingProducer', message }
+  return { kind: 'refused', reason: 'producerStateLoading', message }
 }
 
 /**
@@ -129,7 +129,7 @@ function assertInSequence(
   const isSequenceAllowed =
     isNextSequence || !hasSequence || !log.producers.knowsNextSequence(producerId)
   if (producerEpoch === entry.epoch && isSequenceAllowed) return
-  throw log.ends.failAssertion(
+  throw log.offsets.failAssertion(
     `append sequence ${baseSequence} in epoch ${producerEpoch} of producer ${producerId} after ${lastSequence(entry)} in epoch ${entry.epoch}`,
   )
 }
@@ -146,7 +146,7 @@ export function appendLeaderBatches(
   const { buffers } = log.env.writer
   const buffer = batches.length === 1 ? (batches[0] as Buffer) : concatBatches(batches, buffers)
   const headers: BatchHeader[] = []
-  let offset = log.ends.logEnd
+  let offset = log.offsets.logEnd
   for (let position = 0; position < buffer.length;) {
     stampBatch(buffer, position, offset, leaderEpoch)
     const header = readBatchHeader(buffer, position)
@@ -183,13 +183,13 @@ export function appendFollower(
   buffer: Buffer,
   catchUpEnd: number,
 ): FollowerAppendResult {
-  const headers = validateFetchedBatches(buffer, log.ends.logEnd, log.isDataLog)
+  const headers = validateFetchedBatches(buffer, log.offsets.logEnd, log.isDataLog)
   if (!Array.isArray(headers)) return headers
-  const baseOffset = headers[0]?.baseOffset ?? log.ends.logEnd
+  const baseOffset = headers[0]?.baseOffset ?? log.offsets.logEnd
   for (let index = 0; index < headers.length;) {
     index = appendToOneSegment(log, headers, index, buffer, catchUpEnd)
   }
-  return { kind: 'appended', baseOffset, lastOffset: log.ends.logEnd - 1 }
+  return { kind: 'appended', baseOffset, lastOffset: log.offsets.logEnd - 1 }
 }
 
 /**
@@ -281,13 +281,13 @@ function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
       // Start the new segment at the log end, so that a gap in the offsets lies inside it: recovery
       // could mistake a gap between two segments for a lost tail. Start it at the batch only if the
       // batch's offsets would otherwise overflow the 32-bit relative offsets.
-      const overflowsRelativeOffset = incoming.lastOffset - log.ends.logEnd > INT32_MAX
-      segment = rollTo(log, overflowsRelativeOffset ? incoming.baseOffset : log.ends.logEnd)
+      const overflowsRelativeOffset = incoming.lastOffset - log.offsets.logEnd > INT32_MAX
+      segment = rollTo(log, overflowsRelativeOffset ? incoming.baseOffset : log.offsets.logEnd)
       // Skip the gap now, or a failed write would leave the log ending before its active segment.
       if (overflowsRelativeOffset) advanceLogEnd(log, incoming.baseOffset, incoming.baseOffset)
     }
-    if (incoming.baseOffset < Math.max(log.ends.logEnd, segment.baseOffset)) {
-      throw log.ends.failAssertion(
+    if (incoming.baseOffset < Math.max(log.offsets.logEnd, segment.baseOffset)) {
+      throw log.offsets.failAssertion(
         `write offset ${incoming.baseOffset} to segment ${segment.baseOffset}`,
       )
     }
@@ -364,14 +364,18 @@ function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): vo
   // This is the first offset gap that this follower replicates from a compacted leader. Setting the
   // first dirty offset from null to 0 marks the log as compacted, so that reads and recovery accept
   // gaps.
-  if (baseOffset > log.ends.logEnd && log.isDataLog && log.compaction.firstDirtyOffset === null) {
+  if (
+    baseOffset > log.offsets.logEnd &&
+    log.isDataLog &&
+    log.compaction.firstDirtyOffset === null
+  ) {
     log.compaction.firstDirtyOffset = 0
     log.flushState.hasUncheckpointedGap = true
   }
   // If the write is still queued, track it: `pageCacheEnd` is the offset up to which appends have
   // reached the page cache.
-  if (activeSegment(log).log.hasQueuedChanges) log.pageCacheEnd.recordAppend(log.ends.logEnd)
-  log.ends.advanceLogEnd(offsetEnd)
+  if (activeSegment(log).log.hasQueuedChanges) log.pageCacheEnd.recordAppend(log.offsets.logEnd)
+  log.offsets.advanceLogEnd(offsetEnd)
 }
 
 /**
@@ -385,7 +389,7 @@ function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
   log.tailCache?.onAppend(log, bytes, baseOffset)
   activeSegment(log).appendedMs = Math.ceil(nowMs)
   log.pageCacheRange ??= new RecentlyWrittenRange(baseOffset)
-  log.pageCacheRange.recordAppend(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
+  log.pageCacheRange.recordAppend(baseOffset, log.offsets.logEnd, sizeBytes, nowMs)
   flushState.needsFlushOnClose = true
   flushState.bytesSinceFullFlush += sizeBytes
   flushState.bytesSinceSnapshot += sizeBytes

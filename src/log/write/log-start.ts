@@ -19,7 +19,7 @@ import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
  */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
   incrementLogStart(log, offset)
-  const { logStart } = log.ends
+  const { logStart } = log.offsets
   rollIfAllDeleted(log)
   // If the disk was full, try once more, and let NO_SPACE reach the caller.
   if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')
@@ -31,7 +31,7 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
  * {@link retentionDeletedEndOf} can tell it from what retention has deleted.
  */
 export function deleteRecordsForClient(log: LogState, offsetEnd: number): Promise<number> {
-  const { logStart } = log.ends
+  const { logStart } = log.offsets
   if (offsetEnd > logStart)
     log.deleteRecordsRange = { offset: deleteRecordsRangeStart(log), offsetEnd }
   return deleteBefore(log, offsetEnd)
@@ -48,10 +48,10 @@ export function retentionDeletedEndOf(log: LogState): number {
   const hasRetention = cleanupDelete && (retentionMs >= 0 || retentionBytes >= 0)
   return hasRetention
     ? deleteRecordsRangeStart(log)
-    : Math.min(log.logStartAfterRetention, log.ends.logStart)
+    : Math.min(log.logStartAfterRetention, log.offsets.logStart)
 }
 
-function deleteRecordsRangeStart({ deleteRecordsRange, ends: { logStart } }: LogState): number {
+function deleteRecordsRangeStart({ deleteRecordsRange, offsets: { logStart } }: LogState): number {
   return deleteRecordsRange?.offsetEnd === logStart ? deleteRecordsRange.offset : logStart
 }
 
@@ -65,7 +65,7 @@ export async function deleteOldestSegments(log: LogState, count: number): Promis
   if (log.flushState.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
   if (count === 0) return 0
   try {
-    if (count === log.segments.length) rollTo(log, log.ends.logEnd)
+    if (count === log.segments.length) rollTo(log, log.offsets.logEnd)
   } catch (error) {
     // A full disk has no room for a new segment. So keep the last segment and delete the others,
     // which makes room for the next attempt.
@@ -74,7 +74,7 @@ export async function deleteOldestSegments(log: LogState, count: number): Promis
     count -= 1
   }
   const offset = log.segments[count]?.baseOffset ?? 0
-  if (offset > log.ends.logStart) log.logStartAfterRetention = offset
+  if (offset > log.offsets.logStart) log.logStartAfterRetention = offset
   incrementLogStart(log, offset)
   await persistLogStart(log)
   return count
@@ -82,7 +82,7 @@ export async function deleteOldestSegments(log: LogState, count: number): Promis
 
 /** Writes `offset` to the checkpoint as the log start offset. Rejects with LogError. */
 export function checkpointLogStart(log: LogState, offset: number): Promise<void> {
-  log.ends.setCheckpointLogStart(offset)
+  log.offsets.setCheckpointLogStart(offset)
   return log.env.checkpoints.writeIfChanged(log.name, 'logStart')
 }
 
@@ -92,7 +92,7 @@ export function checkpointLogStart(log: LogState, offset: number): Promise<void>
  */
 function rollIfAllDeleted(log: LogState): void {
   const { env, isDataLog, flushState } = log
-  const { logStart, logEnd } = log.ends
+  const { logStart, logEnd } = log.offsets
   if (!isDataLog || log.phase !== 'open' || logStart < logEnd || flushState.isTruncationIncomplete)
     return
   try {
@@ -106,8 +106,8 @@ function rollIfAllDeleted(log: LogState): void {
 }
 
 function incrementLogStart(log: LogState, offset: number): void {
-  if (offset <= log.ends.logStart) return
-  log.ends.advanceLogStart(offset)
+  if (offset <= log.offsets.logStart) return
+  log.offsets.advanceLogStart(offset)
   log.onLogStartChange?.()
   log.flushState.needsFlushOnClose = true
 }
@@ -120,7 +120,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
   const { health, writer } = log.env
   const work = async (): Promise<boolean> => {
     checkUsable(log)
-    const { logStart } = log.ends
+    const { logStart } = log.offsets
     const deletableSegments = segmentsBelow(log, logStart)
     await writer.whenWritten()
     await syncUpToLogStart(log, logStart)
@@ -159,7 +159,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
  */
 async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)
-  if (!log.isDataLog || logStart <= log.ends.durableEnd) return
+  if (!log.isDataLog || logStart <= log.offsets.durableEnd) return
   if (segment === null || segment.baseOffset === logStart) return
   // Without an entry in the cleaner checkpoint, recovery would truncate a last batch that follows
   // an offset gap.

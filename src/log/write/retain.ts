@@ -27,7 +27,7 @@ export async function deleteExpiredSegments(log: LogState, now: WallTime): Promi
     if (log.phase !== 'open' || log.compaction.runningSwap !== null) return 0
     // Start over if the segments changed while their timestamps were loaded.
     if (!isSameList(oldestSegments, log.segments.slice(0, oldestSegments.length))) continue
-    const { logStart, highWatermark } = log.ends
+    const { logStart, highWatermark } = log.offsets
     const hasMore = oldestSegments.length < log.segments.length
     const laterSegmentsBytes = hasMore
       ? sizeOfLog(log) - sizeOfSegments({ segments: oldestSegments })

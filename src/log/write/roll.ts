@@ -15,8 +15,8 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
 export function rollTo(log: LogState, baseOffset: number): Segment {
   const { flushState } = log
   const active = activeSegment(log)
-  if (baseOffset <= active.baseOffset || baseOffset < log.ends.logEnd) {
-    throw log.ends.failAssertion(
+  if (baseOffset <= active.baseOffset || baseOffset < log.offsets.logEnd) {
+    throw log.offsets.failAssertion(
       `roll a new segment at ${baseOffset} after the one at ${active.baseOffset}`,
     )
   }
@@ -48,8 +48,8 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
  * segment.
  */
 function isFirstSegmentNameDurable(log: LogState): boolean {
-  const { segments, directorySync, ends } = log
-  const isFlushed = ends.durableEnd > activeSegment(log).baseOffset
+  const { segments, directorySync, offsets } = log
+  const isFlushed = offsets.durableEnd > activeSegment(log).baseOffset
   const hasRolled = segments.at(-2)?.onDisk === true
   return hasRolled || isFlushed || directorySync.isDurable
 }
@@ -97,7 +97,7 @@ export function segmentsBelow(log: LogState, offset: number): Segment[] {
 export function rollUnlessEmpty(log: LogState): void {
   if (activeSegment(log).sizeBytes === 0) return
   try {
-    rollTo(log, log.ends.logEnd)
+    rollTo(log, log.offsets.logEnd)
   } catch (error) {
     throw log.env.health.handleError(error)
   }

@@ -25,7 +25,7 @@ import {
   SMALL,
   temporaryDirectory,
 } from '../logs.fixture.ts'
-import { PageCacheEnd } from '../log-ends.ts'
+import { PageCacheEnd } from '../log-offsets.ts'
 import { applyRetention, scrub } from '../maintenance.ts'
 
 const LOG = 't-0/00000000000000000000.log'

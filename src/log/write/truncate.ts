@@ -37,10 +37,10 @@ interface TruncationPlan {
  * no batch.
  */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
-  if (offset >= log.ends.logEnd && !log.flushState.isTruncationIncomplete) {
+  if (offset >= log.offsets.logEnd && !log.flushState.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
-    log.epochs.truncateFromEnd(log.ends.logEnd)
+    log.epochs.truncateFromEnd(log.offsets.logEnd)
     if (!log.epochFile.hasTruncatedEpoch) return
     return runExclusively(log, async () => {
       log.flushState.isTruncationIncomplete = true
@@ -59,7 +59,7 @@ export async function truncateFullyAndStartAt(log: LogState, offset: number): Pr
   // The metadata log has no checkpointed log start offset, so if only a later segment survived a
   // power loss, it would be mistaken for the log's start. So durably remove the later segments
   // first, while the first segment still exists.
-  if (!log.isDataLog) await truncateEnd(log, log.ends.logStart)
+  if (!log.isDataLog) await truncateEnd(log, log.offsets.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
   const truncation = { recoveryPointMax: 0, apply: () => truncateFullyAt(log, offset) }
@@ -88,7 +88,7 @@ function runExclusively(log: LogState, work: () => Promise<void>): Promise<void>
       await log.env.health.withErrorHandling(work)
     } finally {
       const message = `Cannot wait for records of ${log.name}: they were truncated`
-      log.env.commitQueue.rejectFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
+      log.env.commitQueue.rejectFrom(log, log.offsets.logEnd, new LogError('TRUNCATED', message))
     }
     checkUsable(log)
   })
@@ -113,19 +113,19 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
     checkUsable(log)
   }
 
-  const { recoveryPoint } = log.ends
+  const { recoveryPoint } = log.offsets
   flushState.isTruncationIncomplete = true
   truncation.apply()
-  const { logStart, logEnd } = log.ends
+  const { logStart, logEnd } = log.offsets
   // With a recovery point above the new log end offset, recovery would trust the unflushed records
   // that get those offsets next.
   if (recoveryPoint > logEnd)
-    throw log.ends.failAssertion(`truncate below the recovery point ${recoveryPoint}`)
+    throw log.offsets.failAssertion(`truncate below the recovery point ${recoveryPoint}`)
   // Capture the log end offset that the fsyncs below will make durable.
-  const flushTarget = log.ends.flushTarget()
+  const flushTarget = log.offsets.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
   await runReadsAsync(reloadProducers(log, logEnd))
-  log.producers.onHighWatermark(log.ends.highWatermark)
+  log.producers.onHighWatermark(log.offsets.highWatermark)
 
   await syncLogEnd(log)
   await syncEpochs(log)
@@ -136,8 +136,8 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   if (isEmpty) {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
     // a power loss could bring them back, and recovery would trust their unflushed records.
-    log.ends.advanceDurableEnd(flushTarget)
-    log.ends.advanceRecoveryPoint(logEnd)
+    log.offsets.advanceDurableEnd(flushTarget)
+    log.offsets.advanceRecoveryPoint(logEnd)
     await checkpointLogStart(log, logStart)
   }
   flushState.isTruncationIncomplete = false
@@ -149,14 +149,14 @@ async function syncEpochs(log: LogState): Promise<void> {
 }
 
 async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
-  const { recoveryPoint } = log.ends
+  const { recoveryPoint } = log.offsets
   if (recoveryPoint <= offset) return
-  log.ends.lowerRecoveryPoint(offset)
+  log.offsets.lowerRecoveryPoint(offset)
   try {
     await log.env.checkpoints.write('recoveryPoint')
   } catch (error) {
     // The disk still has the higher value, so the next attempt must write again.
-    log.ends.advanceRecoveryPoint(recoveryPoint)
+    log.offsets.advanceRecoveryPoint(recoveryPoint)
     throw error
   }
 }
@@ -164,7 +164,7 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
 function truncateFullyAt(log: LogState, offset: number): void {
   deleteSegments(log, log.segments.toReversed())
   log.segments = [newSegment(log, offset)]
-  log.ends.resetTo(offset)
+  log.offsets.resetTo(offset)
   log.onLogStartChange?.()
   log.producers.clear()
   log.epochs.truncateFromEnd(0)
@@ -175,7 +175,7 @@ function truncateFullyAt(log: LogState, offset: number): void {
 
 /** `newLogEnd` is the result of {@link findLogEndAfterTruncation}. Changes nothing. */
 function planTruncation(log: LogState, offset: number, newLogEnd: number): TruncationPlan {
-  const { logStart } = log.ends
+  const { logStart } = log.offsets
   const truncateFully = (): void => truncateFullyAt(log, Math.min(offset, logStart))
   if (newLogEnd < logStart) return { recoveryPointMax: newLogEnd, apply: truncateFully }
   // The segment with the log start stays even if it becomes empty. Without it, later segments that
@@ -208,7 +208,7 @@ function applyTruncation(
     const { health } = log.env
     throw health.takeOffline(health.handleError(error))
   }
-  log.ends.truncateTo(plan.offsetEnd)
+  log.offsets.truncateTo(plan.offsetEnd)
   truncateDerivedState(log, plan.offsetEnd)
 }
 

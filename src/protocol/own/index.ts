@@ -11,5 +11,5 @@ export {
   ARCHIVER_CLIENT_ID,
   legacyEncodings,
   refusePrefixedFrame,
-} from './older-forms.ts'
-export type { LegacyEncoding } from './older-forms.ts'
+} from './legacy-encodings.ts'
+export type { LegacyEncoding } from './legacy-encodings.ts'

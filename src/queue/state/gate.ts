@@ -1,6 +1,6 @@
 /**
  * Decides whether a worker may start a job (`run`), must drop it because it is cancelled or a
- * duplicate (`drop`), or must requeue it because the queue is paused (`return`).
+ * duplicate (`drop`), or must requeue it because the queue is paused (`requeue`).
  *
  * To check a job, the worker commits a command to the queue's shared state, a replicated state
  * machine on a topic (machine.ts). The check is always needed for a job with a deduplication key
@@ -181,7 +181,7 @@ export class AdmissionGate {
         )
       }
     }
-    return 'return'
+    return 'requeue'
   }
 
   /**

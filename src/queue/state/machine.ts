@@ -29,8 +29,8 @@ export type JobRef = Pick<JobRecord, 'id' | 'claim' | 'dueMs'>
 /** Includes a CRC of the value, because another producer may reuse the id for a new job. */
 type FinishedJob = JobRef & { readonly valueCrc: number }
 
-/** What a worker does with a delivered job. `return` means to requeue it without running it. */
-export type Verdict = 'run' | 'drop' | 'return'
+/** What a worker does with a delivered job. `requeue` does not run it. */
+export type Verdict = 'run' | 'drop' | 'requeue'
 
 /**
  * For each partition (named by topic id and index), the offset after the last job that a worker has
@@ -154,7 +154,7 @@ const COMMANDS = {
     state: QueueState,
     { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: AcquiredEndOffsets; nowMs: number },
   ): Verdict[] {
-    if (state.isPaused) return jobs.map(() => 'return')
+    if (state.isPaused) return jobs.map(() => 'requeue')
     advanceAcquiredEndOffsets(state, ends)
     const verdicts = jobs.map((job) => decideVerdict(state, job, nowMs))
     removeExpiredEntries(state, nowMs)

@@ -124,7 +124,7 @@ export class SharedState {
   }
 
   /**
-   * Creates the topics that {@link recordDedupClaim} needs, and checks the ACLs. Throws QueueError.
+   * Creates the topics that {@link recordDedupKey} needs, and checks the ACLs. Throws QueueError.
    */
   async prepareDeduplication(): Promise<void> {
     if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
@@ -134,7 +134,7 @@ export class SharedState {
    * Records the deduplication key and time window of a job that has been written to the queue.
    * Throws QueueError.
    */
-  recordDedupClaim(job: JobRef): Promise<unknown> {
+  recordDedupKey(job: JobRef): Promise<unknown> {
     return this.#dedupBatcher.add(toJobRef(job)).outcome
   }
 

@@ -6,7 +6,7 @@ import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.
 import type { Committed, GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { isClockProbe, decodeJob } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
@@ -79,9 +79,9 @@ export async function findBacklogs(
   const { topicId } = await client.topic(group.group)
   const partitions = await partitionsOf(client, [group.group], null)
   const endsBeforeLagRead =
-    state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
+    state === 'waiting' ? await listStartAndEndOffsets(client, partitions, 'read_committed') : null
   const offsets = await offsetsOf(client, group)
-  const ends = await logEnds(client, partitions, 'read_committed')
+  const ends = await listStartAndEndOffsets(client, partitions, 'read_committed')
   const backlogs = partitions.map(async (partition) => {
     const name = partitionName(partition)
     const { start = 0, end = 0 } = ends.get(name) ?? {}

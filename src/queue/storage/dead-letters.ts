@@ -7,7 +7,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
-import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { failureOf, decodeJob, newDedupClaim, originOf } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
@@ -146,7 +146,7 @@ async function rangesOf(
   endsMax?: readonly number[],
 ): Promise<Range[]> {
   const partitions = await partitionsOf(client, [dead], null)
-  const ends = await logEnds(client, partitions)
+  const ends = await listStartAndEndOffsets(client, partitions)
   return partitions.map((partition) => {
     const { start = 0, end = 0 } = ends.get(partitionName(partition)) ?? {}
     const to = endsMax === undefined ? end : Math.min(end, endsMax[partition.partition] ?? 0)

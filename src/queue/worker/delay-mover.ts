@@ -25,7 +25,7 @@ import {
 } from '../../client/consumer/index.ts'
 import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
-import { logEnds } from '../../client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -218,7 +218,7 @@ class DelayMover {
     const commits = await committedOffsets(client, layout.delayed, partitions)
     // Skip leaderless levels, so that they do not block the others. An election restarts the mover.
     const withLeader = partitions.filter(({ partition }) => leaders.get(partition)?.leaderId !== -1)
-    const startAndEndOffsets = await logEnds(client, withLeader)
+    const startAndEndOffsets = await listStartAndEndOffsets(client, withLeader)
     return partitions.map(({ topic, partition }) => {
       const { start = 0, end = 0 } = startAndEndOffsets.get(partitionName(topic, partition)) ?? {}
       const offset = commits.find((it) => it.partition === partition)?.offset ?? start

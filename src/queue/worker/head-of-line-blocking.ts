@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import { describeConfigsAt } from '../../client/admin/index.ts'
-import { logEnds } from '../../client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import { QueueError } from '../errors.ts'
 import type { Task } from './finished-jobs.ts'
 import type { WorkerContext } from './retries.ts'
@@ -19,7 +19,8 @@ export async function reportHeadOfLineBlocking(
   { store: { client, layout }, report }: WorkerContext,
   { job, delivery: { partition, record } }: Task,
 ): Promise<boolean> {
-  const { end = 0 } = (await logEnds(client, [partition])).get(partitionName(partition)) ?? {}
+  const { end = 0 } =
+    (await listStartAndEndOffsets(client, [partition])).get(partitionName(partition)) ?? {}
   // The queue's name is also the id of its share group.
   const settings = await describeConfigsAt(await client.any(), { kind: 'group', name: layout.name })
   const recordLocksMax = Number(

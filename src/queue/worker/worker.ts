@@ -255,8 +255,7 @@ export class Worker<T> {
       this.#admittingCount -= 1
     }
     if (delivery.isLockLost || verdict === 'drop') return
-    // 'return' means to requeue the job without running it, for example while the queue is paused.
-    if (verdict === 'return' || this.#context.stopping.aborted) {
+    if (verdict === 'requeue' || this.#context.stopping.aborted) {
       return void (await this.#requeue(task, job))
     }
     const attempt = new Attempt(job, delivery, this.#options)

@@ -293,7 +293,7 @@ export class Fetcher implements FollowerListener {
     const version = connection.versionOf(FetchRequest)
     if (this.#isStopped || version === null || version < FETCH_VERSION_MIN) {
       connection.close()
-      const message = `Cannot fetch from broker ${this.leaderId}: it serves no Fetch with topic ids`
+      const message = `Cannot fetch from broker ${this.leaderId}: it does not support Fetch with topic ids`
       throw new RpcError('UNSUPPORTED_VERSION', message)
     }
     this.#session.reset()

@@ -31,7 +31,7 @@ test("after OFFSET_OUT_OF_RANGE a follower truncates to the leader's end or rest
     offset: 15,
   })
   expect(actionForOutOfRange(own, { logStart: 25, logEnd: 30 })).toEqual({
-    kind: 'restartAt',
+    kind: 'truncateFullyAndStartAt',
     offset: 25,
   })
   expect(actionForOutOfRange(own, { logStart: 15, logEnd: 30 })).toEqual({ kind: 'none' })

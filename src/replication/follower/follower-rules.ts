@@ -54,7 +54,7 @@ export interface LogRange {
 export type OutOfRangeAction =
   | { readonly kind: 'truncateTo'; readonly offset: number }
   /** Delete all records and start the log at `offset` (truncateFullyAndStartAt in Apache Kafka). */
-  | { readonly kind: 'restartAt'; readonly offset: number }
+  | { readonly kind: 'truncateFullyAndStartAt'; readonly offset: number }
   | { readonly kind: 'none' }
 
 /**
@@ -78,8 +78,10 @@ export function mustResetEmptyLog(local: LogRange, leader: LogRange): boolean {
  * longer than the retention time. See also {@link mustResetEmptyLog}.
  */
 export function actionForOutOfRange(local: LogRange, leader: LogRange): OutOfRangeAction {
-  if (mustResetEmptyLog(local, leader)) return { kind: 'restartAt', offset: leader.logStart }
+  if (mustResetEmptyLog(local, leader))
+    return { kind: 'truncateFullyAndStartAt', offset: leader.logStart }
   if (leader.logEnd < local.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
-  if (leader.logStart > local.logEnd) return { kind: 'restartAt', offset: leader.logStart }
+  if (leader.logStart > local.logEnd)
+    return { kind: 'truncateFullyAndStartAt', offset: leader.logStart }
   return { kind: 'none' }
 }

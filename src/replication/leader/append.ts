@@ -44,7 +44,7 @@ const errorCodeByReason = {
   // The producer's state was evicted from memory, and the log is still being scanned for its
   // earlier batches. All clients retry this error, and the broker rejects their later batches
   // until that retry (refused-batches.ts), so that none is appended out of order.
-  searchingProducer: errorCodes.NOT_ENOUGH_REPLICAS,
+  producerStateLoading: errorCodes.NOT_ENOUGH_REPLICAS,
 } as const
 
 export function appendAsLeader(

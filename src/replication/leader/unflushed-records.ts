@@ -34,7 +34,7 @@ export function countRecordsLostOnPowerLoss(
 }
 
 /** Counts the committed records that are fsynced on fewer than `diskCount` replicas. */
-export function countRecordsOnFewerDisks(
+export function countRecordsFsyncedOnFewerReplicas(
   replicas: readonly ReplicaOffsets[],
   diskCount: number,
   logStart: number,

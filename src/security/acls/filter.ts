@@ -26,7 +26,7 @@ export function filterProblem(filter: AclFilter): string | null {
 }
 
 /** The ACLs that the filter may match. The indexes narrow them down if it names a principal. */
-export function candidatesOf(acls: AclsImage, filter: AclFilter): readonly AclImage[] {
+export function candidateAcls(acls: AclsImage, filter: AclFilter): readonly AclImage[] {
   const { resourceTypeFilter: type, patternTypeFilter: pattern, resourceNameFilter: name } = filter
   if (filter.principalFilter === null) return [...acls.byId.values()]
   const byPattern = acls.byPrincipal.get(filter.principalFilter)

@@ -29,13 +29,13 @@ const RACK_AWARE_SELECTOR = /(^|\.)RackAwareReplicaSelector$/
 const INTERNAL_CLIENT_ID = /^(broker-\d+-(backup|fetcher)|highwater-console)$/
 
 export const consumerStrategy: FetchStrategy = {
-  findPartition: ({ broker, context: { apiVersion, authorizeTopic } }, target) =>
-    findPartition(broker, topicRefOf(target, apiVersion), target.partition, authorizeTopic),
+  findPartition: ({ broker, context: { apiVersion, authorizeTopic } }, params) =>
+    findPartition(broker, topicRefOf(params, apiVersion), params.partition, authorizeTopic),
 
   read(fetch, read, leaderOrError) {
-    const { target } = read
+    const { params } = read
     const partitionOrError =
-      leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, target) : leaderOrError
+      leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, params) : leaderOrError
     if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
     // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
     // (KIP-207). If so, the fetch waits for the high watermark to catch up (its "recovery"), and
@@ -50,14 +50,14 @@ export const consumerStrategy: FetchStrategy = {
         partitionOrError.replica.consumerFetchWaiters,
         partitionOrError.highWatermark,
       )
-      read.preferredReplica = preferredReplica(fetch, partitionOrError, target)
+      read.preferredReplica = preferredReplica(fetch, partitionOrError, params)
       if (read.preferredReplica >= 0) return emptyFetch(partitionOrError.replica)
       const outcome = partitionOrError.fetchForConsumer(
-        prepareReadSpec(fetch, read, target.fetchOffset < read.endOffsetAtRead),
+        prepareReadSpec(fetch, read, params.fetchOffset < read.endOffsetAtRead),
       )
       if (!(outcome instanceof Promise))
-        return validateEmptyFetch(fetch, target, partitionOrError, outcome)
-      return outcome.then((result) => validateEmptyFetch(fetch, target, partitionOrError, result))
+        return validateEmptyFetch(fetch, params, partitionOrError, outcome)
+      return outcome.then((result) => validateEmptyFetch(fetch, params, partitionOrError, result))
     } catch (error) {
       return storageError(error)
     }
@@ -71,7 +71,7 @@ export const consumerStrategy: FetchStrategy = {
     const session = fetch.plan.sessionPartitions
     if (session !== null && isUpToDate(fetch, read)) {
       // The consumer is caught up, so the fetch session skips the partition until it changes.
-      session.beginIdle(read.target, (listener) => replica.consumerFetchWaiters.add(listener))
+      session.beginIdle(read.params, (listener) => replica.consumerFetchWaiters.add(listener))
     }
     const sizeBytes = read.outcome.records.length
     if (sizeBytes === 0) return
@@ -87,11 +87,11 @@ export const consumerStrategy: FetchStrategy = {
  */
 function isUpToDate(
   fetch: FetchState,
-  { isEmptyAndUnchanged, target, outcome }: PartitionRead,
+  { isEmptyAndUnchanged, params, outcome }: PartitionRead,
 ): boolean {
   return (
     isEmptyAndUnchanged &&
-    isAtEnd(fetch, target, outcome) &&
+    isAtEnd(fetch, params, outcome) &&
     fetch.broker.partitions.hasControllerLease
   )
 }
@@ -99,10 +99,10 @@ function isUpToDate(
 /** The local follower replica, if the request's version supports fetching from followers. */
 function findFollowerReplica(
   { broker, context }: FetchState,
-  target: PartitionFetchParams,
+  params: PartitionFetchParams,
 ): PartitionOrError {
   if (context.apiVersion < FETCH_FROM_FOLLOWER_SINCE) return NOT_LEADER_OR_FOLLOWER
-  const { topicId, topic, partition } = target
+  const { topicId, topic, partition } = params
   return hideIfRestoring(
     broker.partitions.getIfFollower(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER,
   )
@@ -111,7 +111,7 @@ function findFollowerReplica(
 function preferredReplica(
   fetch: FetchState,
   partition: Partition,
-  target: PartitionFetchParams,
+  params: PartitionFetchParams,
 ): number {
   const { broker, request } = fetch
   // Do not redirect while a new leader's high watermark may still be too low: followers copy it,
@@ -121,7 +121,7 @@ function preferredReplica(
     return -1
   const { cluster } = broker.image()
   const rackOf = (id: number) => (cluster.isAlive(id) ? (cluster.broker(id)?.rack ?? null) : null)
-  return partition.leader?.preferredReadReplica(request.rackId, target.fetchOffset, rackOf) ?? -1
+  return partition.leader?.preferredReadReplica(request.rackId, params.fetchOffset, rackOf) ?? -1
 }
 
 /**
@@ -132,12 +132,12 @@ function preferredReplica(
  */
 function validateEmptyFetch(
   fetch: FetchState,
-  target: PartitionFetchParams,
+  params: PartitionFetchParams,
   partition: Partition,
   outcome: FetchOutcome,
 ): MaybeAsyncOutcome {
   if (outcome.records.length > 0) return outcome
-  const isAtEndOffset = isAtEnd(fetch, target, outcome)
+  const isAtEndOffset = isAtEnd(fetch, params, outcome)
   if (isAtEndOffset && partition.isHighWatermarkUnconfirmed)
     return failedFetch(OFFSET_NOT_AVAILABLE)
   const { leader } = partition
@@ -153,10 +153,10 @@ function validateEmptyFetch(
     // A consumer that sends no leader epoch may mistake this follower for the leader, and trust its
     // offsets.
     return outcomeOrNotLeader(
-      isr.includes(broker.nodeId) && (isAtEndOffset || target.currentLeaderEpoch !== -1),
+      isr.includes(broker.nodeId) && (isAtEndOffset || params.currentLeaderEpoch !== -1),
     )
   }
-  if (target.fetchOffset < partition.log.logStart) return outcome
+  if (params.fetchOffset < partition.log.logStart) return outcome
   // The consumer's offset may come from a newer leader, so confirm that this broker is not a stale
   // leader.
   const nowMs = broker.io.clock.monotonicMs()

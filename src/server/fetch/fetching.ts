@@ -32,7 +32,7 @@ export function readPartitionsFrom(fetch: FetchState, startIndex: number): Fetch
     const shouldCheckYield = emptyCount % EMPTY_READS_PER_YIELD_CHECK === 0
     if (shouldCheckYield && !yielder.hasTimeLeft())
       return yielder.yield().then(() => readPartitionsFrom(fetch, index))
-    const partitionOrError = strategy.findPartition(fetch, read.target)
+    const partitionOrError = strategy.findPartition(fetch, read.params)
     const outcome =
       partitionOrError instanceof Promise
         ? partitionOrError.then((opened) => strategy.read(fetch, read, opened))
@@ -61,7 +61,7 @@ function storeOutcome(
   const { memory } = fetch.context
   const read = fetch.reads[index] as PartitionRead
   if (outcome.neededBytes !== undefined) {
-    fetch.reads[index] = new PartitionRead(read.target)
+    fetch.reads[index] = new PartitionRead(read.params)
     return memory
       .reserveFirstBatch(outcome.neededBytes)
       .then(() => readPartitionsFrom(fetch, index))
@@ -171,7 +171,7 @@ function readAgain(fetch: FetchState): FetchResult {
 
 /** Discards the stale reads, so that their partitions are read again. */
 function resetReads(fetch: FetchState, isStale: (read: PartitionRead) => boolean): void {
-  fetch.reads = fetch.reads.map((read) => (isStale(read) ? new PartitionRead(read.target) : read))
+  fetch.reads = fetch.reads.map((read) => (isStale(read) ? new PartitionRead(read.params) : read))
 }
 
 /** The placeholder response for a client that has disconnected. */

@@ -10,11 +10,11 @@ import type { FetchStrategy } from './state.ts'
 /** The fetch strategy for a follower: reads up to the log end offset, and only on the leader. */
 export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): FetchStrategy {
   return {
-    findPartition({ broker, context: { apiVersion, authorizeTopic } }, target) {
+    findPartition({ broker, context: { apiVersion, authorizeTopic } }, params) {
       const partitionOrError = findLeaderEvenIfRestoring(
         broker,
-        topicRefOf(target, apiVersion),
-        target.partition,
+        topicRefOf(params, apiVersion),
+        params.partition,
         authorizeTopic,
       )
       // A promise means that the log is still being opened. Let the follower retry: waiting here
@@ -30,7 +30,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
         partitionOrError.replica.followerFetchWaiters,
         partitionOrError.log.logEnd,
       )
-      const { fetchOffset, logStartOffset: logStart } = read.target
+      const { fetchOffset, logStartOffset: logStart } = read.params
       const progress = {
         nodeId,
         brokerEpoch,
@@ -54,13 +54,13 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     isUpToDate: () => false,
     onResponse(
       { plan: { sessionPartitions: fetchSession } },
-      { isEmptyAndUnchanged, target },
+      { isEmptyAndUnchanged, params },
       { leader },
     ) {
       // The follower is caught up, so mark the partition idle: the fetch session skips it until it
       // changes.
       if (fetchSession === null || !isEmptyAndUnchanged || leader === null) return
-      fetchSession.beginIdle(target, (listener) =>
+      fetchSession.beginIdle(params, (listener) =>
         markFollowerIdle(leader, nodeId, fetchSession.fetchTimes, listener),
       )
     },

@@ -29,7 +29,7 @@ export function fetchingReplica(request: Request, apiVersion: number): FetchingR
 }
 
 /** The fetch parameters of each partition that the request names. */
-export function fetchTargetsOf(request: Request): PartitionFetchParams[] {
+export function requestedPartitionsOf(request: Request): PartitionFetchParams[] {
   const fetchParams: PartitionFetchParams[] = []
   for (const { topic, topicId, partitions } of request.topics) {
     for (const requested of partitions) {

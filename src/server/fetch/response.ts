@@ -19,9 +19,9 @@ export function buildFetchResponse(fetch: FetchState): Response {
   const byTopic = new Map<string, TopicResponse>()
   let hints: LeaderHints | null = null
   for (const read of reads) {
-    const { target, partition, outcome, preferredReplica } = read
+    const { params, partition, outcome, preferredReplica } = read
     const hasChanged =
-      session?.mustIncludeInResponse(target, outcome, preferredReplica >= 0) ?? true
+      session?.mustIncludeInResponse(params, outcome, preferredReplica >= 0) ?? true
     if (partition !== null) {
       partition.traffic.fetches += 1
       // As in Kafka, an offset out of range, an epoch mismatch and an offline log dir do not count
@@ -30,20 +30,20 @@ export function buildFetchResponse(fetch: FetchState): Response {
       strategy.onResponse(fetch, read, partition)
     }
     if (!hasChanged && !isFull) continue
-    const key = target.topicId === ZERO_UUID ? target.topic : target.topicId
+    const key = params.topicId === ZERO_UUID ? params.topic : params.topicId
     let topicResponse = byTopic.get(key)
     if (topicResponse === undefined) {
-      topicResponse = { topic: target.topic, topicId: target.topicId, partitions: [] }
+      topicResponse = { topic: params.topic, topicId: params.topicId, partitions: [] }
       byTopic.set(key, topicResponse)
       responses.push(topicResponse)
     }
     let currentLeader
     if (needsLeaderHint(outcome.errorCode)) {
       hints ??= new LeaderHints(broker, context.session.listenerName)
-      currentLeader = hints.leaderOf(topicRefOf(target, apiVersion), target.partition)
+      currentLeader = hints.leaderOf(topicRefOf(params, apiVersion), params.partition)
     }
     topicResponse.partitions.push({
-      partitionIndex: target.partition,
+      partitionIndex: params.partition,
       errorCode: downgradeErrorCode(outcome.errorCode, apiVersion),
       highWatermark: outcome.highWatermark,
       lastStableOffset: outcome.lastStableOffset,

@@ -67,7 +67,7 @@ const NOT_READ = failedFetch(-1)
 
 /** The state and the outcome of reading one partition of a Fetch. */
 export class PartitionRead {
-  readonly target: PartitionFetchParams
+  readonly params: PartitionFetchParams
   /** Null until the partition has been found and read. */
   partition: Partition | null = null
   /** The partition's delayed fetches, which this request joins if it has to wait. */
@@ -91,7 +91,7 @@ export class PartitionRead {
   #notificationsAtRead = -1
 
   constructor(params: PartitionFetchParams) {
-    this.target = params
+    this.params = params
   }
 
   /**
@@ -127,7 +127,7 @@ export function prepareReadSpec(
   mayHaveRecords: boolean,
 ): FetchSpec {
   const { broker, request, context, readBytes } = fetch
-  const { fetchOffset, partitionMaxBytes, currentLeaderEpoch, lastFetchedEpoch } = read.target
+  const { fetchOffset, partitionMaxBytes, currentLeaderEpoch, lastFetchedEpoch } = read.params
   const { quotaBytesMax = Infinity, memory } = context
   const remainingBytes =
     Math.min(request.maxBytes, broker.settings.fetchBytesMax, quotaBytesMax) - readBytes

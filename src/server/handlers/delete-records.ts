@@ -5,7 +5,7 @@
  */
 import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
-import { findLeaderAfterRecovery } from '../../leading/index.ts'
+import { findLeaderAwaitingHighWatermark } from '../../leading/index.ts'
 import type { TopicAuthorizer } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
 import { DeleteRecordsApi, errorCodes } from '../../protocol/index.ts'
@@ -98,7 +98,7 @@ async function deleteOnLeader(
     return refuse(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
   // On a newly elected leader, this waits briefly for the high watermark to reach the start offset
   // of the leader epoch.
-  const partitionOrError = await findLeaderAfterRecovery(
+  const partitionOrError = await findLeaderAwaitingHighWatermark(
     broker,
     { name },
     partitionIndex,

@@ -10,7 +10,7 @@ import { skipMemoryReservation } from '../response-sizes.ts'
 import { consumerStrategy } from '../fetch/consumer.ts'
 import { readPartitionsFrom } from '../fetch/fetching.ts'
 import { followerStrategy } from '../fetch/follower.ts'
-import { fetchingReplica, fetchTargetsOf, TOPIC_IDS_SINCE } from '../fetch/request.ts'
+import { fetchingReplica, requestedPartitionsOf, TOPIC_IDS_SINCE } from '../fetch/request.ts'
 import type { FetchingReplica, Request } from '../fetch/request.ts'
 import { PartitionRead } from '../fetch/state.ts'
 import type { FetchStrategy } from '../fetch/state.ts'
@@ -54,7 +54,7 @@ export const fetch = defineHandler(FetchApi, {
     const { clock, entropy } = broker.io
     const follower = fetchingReplica(request, apiVersion)
     if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
-    const requestedTargets = fetchTargetsOf(request)
+    const requestedTargets = requestedPartitionsOf(request)
     const nowMs = clock.monotonicMs()
     const plan = broker.fetchSessions.planFetch(
       {
@@ -108,8 +108,8 @@ export const fetch = defineHandler(FetchApi, {
 const logEndProbeStrategy: FetchStrategy = {
   ...consumerStrategy,
   read: (fetchState, read, partitionOrError) =>
-    partitionOrError === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.target)
-      ? fetchState.broker.partitions.answerLogEndProbe(read.target)
+    partitionOrError === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.params)
+      ? fetchState.broker.partitions.answerLogEndProbe(read.params)
       : consumerStrategy.read(fetchState, read, partitionOrError),
 }
 

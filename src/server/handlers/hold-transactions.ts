@@ -6,7 +6,7 @@
  */
 import { HOLD_MS_MAX } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'
-import { findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
+import { findPartition, findLeaderAwaitingHighWatermark } from '../../leading/index.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { HoldTransactionsApi } from '../../protocol/own/index.ts'
@@ -56,7 +56,12 @@ function awaitReplication(broker: Broker, { partitions, holdMs }: Request): Prom
 
 async function highWatermarkOf(broker: Broker, requested: Request['partitions'][number]) {
   const { partitionIndex, currentLeaderEpoch } = requested
-  const partitionOrError = await findLeaderAfterRecovery(broker, TOPIC, partitionIndex, undefined)
+  const partitionOrError = await findLeaderAwaitingHighWatermark(
+    broker,
+    TOPIC,
+    partitionIndex,
+    undefined,
+  )
   if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
   // A new or possibly stale leader's high watermark may be too low, so the caller must retry.
   const errorCode =

@@ -6,7 +6,7 @@ import { Yielder } from '../../io/index.ts'
 import {
   findLeaderEvenIfRestoring,
   findPartition,
-  findLeaderAfterRecovery,
+  findLeaderAwaitingHighWatermark,
 } from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -101,7 +101,7 @@ function listOffsetOfPartition(
   // If the result depends on the high watermark, wait briefly for a new leader's high watermark to
   // catch up. Only replicas may query a partition that is being restored from a backup.
   const findForClient = needsHighWatermark(visibility, timestamp)
-    ? findLeaderAfterRecovery
+    ? findLeaderAwaitingHighWatermark
     : findPartition
   const find = visibility === 'replica' ? findLeaderEvenIfRestoring : findForClient
   const partitionOrError = find(broker, { name }, partitionIndex, authorizeTopic)

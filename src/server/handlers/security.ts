@@ -11,7 +11,7 @@ import {
 } from '../../protocol/index.ts'
 import type { DescribeUserScramCredentialsResponse } from '../../protocol/index.ts'
 import {
-  candidatesOf,
+  candidateAcls,
   filterProblem as aclFilterProblem,
   matchesFilter as matchesAclFilter,
 } from '../../security/acls/index.ts'
@@ -46,7 +46,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
       return DescribeAclsApi.refuse(filter, errorCodes.INVALID_REQUEST, errorMessage)
     }
     const resources = new Map<string, ResourceAcls>()
-    await new Yielder(scheduler).map(candidatesOf(services.image().acls, filter), (acl) => {
+    await new Yielder(scheduler).map(candidateAcls(services.image().acls, filter), (acl) => {
       if (!matchesAclFilter(acl, filter)) return
       const { resourceType, patternType, resourceName } = acl
       const key = patternKey(resourceType, patternType, resourceName)

@@ -11,8 +11,8 @@
 import { partitionName } from '../../base/index.ts'
 import { consumedTopics } from '../../coordinators/groups/index.ts'
 import type {
-  CommitsReport,
-  EndsReport,
+  CommittedOffsetsReport,
+  HighWatermarksReport,
   SampledValue,
   TopicFilter,
   TrafficMetric,
@@ -121,9 +121,9 @@ export class HourlyHistory {
   *committedOffsetHistory(
     groupId: string,
     isTopicVisible: TopicFilter,
-  ): Generator<void, CommitsReport> {
+  ): Generator<void, CommittedOffsetsReport> {
     const slots = this.#slots
-    const topics: Array<CommitsReport['topics'][number]> = []
+    const topics: Array<CommittedOffsetsReport['topics'][number]> = []
     for (const key of this.#commits.keys()) {
       const topic = key.slice(0, key.indexOf(' '))
       if (key === `${topic} ${groupId}` && isTopicVisible(topic)) {
@@ -140,9 +140,9 @@ export class HourlyHistory {
   }
 
   /** Reports the high watermarks of the named topics' partitions, in the report's field `ends`. */
-  *highWatermarkHistory(topicNames: readonly string[]): Generator<void, EndsReport> {
+  *highWatermarkHistory(topicNames: readonly string[]): Generator<void, HighWatermarksReport> {
     const slots = this.#slots
-    const partitions: Array<EndsReport['partitions'][number]> = []
+    const partitions: Array<HighWatermarksReport['partitions'][number]> = []
     for (const topic of topicNames.flatMap(
       (name) => this.#broker.image().topics.byName(name) ?? [],
     )) {

@@ -7,7 +7,7 @@
 import { MinHeap } from '../../base/index.ts'
 import type { Metrics, Samples } from '../../io/index.ts'
 import type { NodeServices } from '../services.ts'
-import { CachedScan } from './readings.ts'
+import { CachedScan } from './stateful-values.ts'
 
 /**
  * Each limiter's fraction of `http.metrics.max.series`. The fractions are fixed, so that a flood of

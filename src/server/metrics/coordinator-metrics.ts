@@ -5,7 +5,7 @@ import { groupSummaries } from '../../coordinators/groups/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
 import { singleSample } from './collecting.ts'
-import { CachedScan } from './readings.ts'
+import { CachedScan } from './stateful-values.ts'
 
 /** The states of each group type. Each state has a sample even if no group is in it. */
 const STATES = {

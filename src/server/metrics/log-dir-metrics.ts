@@ -4,7 +4,7 @@ import type { Disk, DiskSpace, Io, Metrics, Sample } from '../../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
 import type { LogDirStatus } from '../../log/index.ts'
 import { histogramSamples, singleSample } from './collecting.ts'
-import { AsyncGauge } from './readings.ts'
+import { AsyncGauge } from './stateful-values.ts'
 
 /** Registers the metrics of offline log dirs and of fsync latency. Call once. */
 export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {

@@ -2,7 +2,7 @@
 import { LATENCY_BUCKETS_MS } from '../../io/index.ts'
 import type { Io, Metrics, Sample, Usage } from '../../io/index.ts'
 import { histogramSamples, MS_PER_SECOND, singleSample } from './collecting.ts'
-import { WindowedRatio, AsyncGauge } from './readings.ts'
+import { WindowedRatio, AsyncGauge } from './stateful-values.ts'
 
 /** Registers the process and event loop metrics. Call once. */
 export function registerProcessMetrics(io: Io): void {

@@ -2,7 +2,7 @@
 import type { Io, Metrics } from '../../io/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
 import { MS_PER_SECOND, singleSample } from './collecting.ts'
-import { WindowedRatio } from './readings.ts'
+import { WindowedRatio } from './stateful-values.ts'
 
 /** Kafka's value for an id or an offset that is not known. */
 const UNKNOWN = -1

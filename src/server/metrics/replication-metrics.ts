@@ -5,7 +5,10 @@
 import type { Samples } from '../../io/index.ts'
 import { isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
-import { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from '../../replication/index.ts'
+import {
+  countRecordsLostOnPowerLoss,
+  countRecordsFsyncedOnFewerReplicas,
+} from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
 import { byReplica, countPartitions } from './collecting.ts'
@@ -251,7 +254,7 @@ function atRiskByPartition(broker: Broker): Samples {
     const isrOffsets = leader.isrOffsets()
     return (leader.state.followers.length === 0 ? [1] : [1, 2]).map((disks) => ({
       labels: { topic, partition: String(index), fewer_than_disks: String(disks) },
-      value: countRecordsOnFewerDisks(isrOffsets, disks, log.logStart, highWatermark),
+      value: countRecordsFsyncedOnFewerReplicas(isrOffsets, disks, log.logStart, highWatermark),
     }))
   })
 }

@@ -24,7 +24,7 @@ export interface BatchSummaries {
   readonly spentMs: number
 }
 
-export function openSummaryPool({ openJobPool }: Io): JobPool | null {
+export function openBatchScanPool({ openJobPool }: Io): JobPool | null {
   return openJobPool?.({ job: summarizeBatch, entry: threadEntry('summaries/worker') }) ?? null
 }
 

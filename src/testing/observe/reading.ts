@@ -3,7 +3,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { batchesOf, fetchOnce } from '../../client/consumer/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
-import { logEnds } from '../../client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Isolation, LogEnds } from '../../client/offsets/index.ts'
 import { partitionName, present } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -32,7 +32,7 @@ export async function readableRanges(
     .sort((a, b) => a.partition - b.partition)
   const offline = partitions.find(({ leaderId }) => leaderId < 0)
   if (offline) checkError(errorCodes.LEADER_NOT_AVAILABLE, `read ${partitionName(offline)}`)
-  const ends = await logEnds(client, partitions, isolation)
+  const ends = await listStartAndEndOffsets(client, partitions, isolation)
   return partitions.map((partition) => ({
     ...partition,
     ...present(ends.get(partitionName(partition)), 'every partition has ends'),

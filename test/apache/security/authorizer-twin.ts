@@ -6,7 +6,7 @@ import { Prng } from '../../../src/base/index.ts'
 import {
   ANY,
   authorize,
-  candidatesOf,
+  candidateAcls,
   matchesFilter,
   mayWriteSomeTopic,
 } from '../../../src/security/acls/index.ts'
@@ -82,6 +82,6 @@ function filterLike(acl: Acl, { acls }: Policy, prng: Prng): Step {
     operation: prng.pick([ANY, acl.operation]),
     permissionType: prng.pick([ANY, acl.permissionType]),
   }
-  const found = candidatesOf(acls, filter).filter((one) => matchesFilter(one, filter))
+  const found = candidateAcls(acls, filter).filter((one) => matchesFilter(one, filter))
   return [`filter ${Object.values(filter).join(' ')}`, String(new Set(found.map(lineOf)).size)]
 }

@@ -2,7 +2,7 @@
 import { test } from 'vitest'
 
 import { committedOffsets } from '../../../src/client/admin/index.ts'
-import { logEnds } from '../../../src/client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../../src/client/offsets/index.ts'
 import { TestClient } from '../../harness/client.ts'
 import { completion, ManualProducer } from '../../harness/transactions.ts'
 import { nameMaker } from '../context.ts'
@@ -141,7 +141,7 @@ class Pipeline {
 
   async expectNothingVisible(): Promise<void> {
     const partitions = [0, 1].map((partition) => ({ topic: this.#output, partition }))
-    const ends = await logEnds(this.#client, partitions, 'read_committed')
+    const ends = await listStartAndEndOffsets(this.#client, partitions, 'read_committed')
     expectEqual(
       'last stable offsets',
       Array.from(ends.values(), ({ end }) => end),

@@ -49,7 +49,7 @@ function draftOf({ topicId, bytes, ...place }: DataEntry): PendingDataEntry {
 }
 
 function drafts(entries: Frame['entries']): (PendingDataEntry | InvalidationEntry)[] {
-  return entries.map((entry) => (entry.kind === 'void' ? entry : draftOf(entry)))
+  return entries.map((entry) => (entry.kind === 'invalidation' ? entry : draftOf(entry)))
 }
 
 /** A journal of `pages`, as a crash leaves it after so many frames: the last two are needed, and what is older is written over in time. */
@@ -80,11 +80,11 @@ function entryOf(
   name: string,
   ends: Map<string, number>,
 ): DataEntry | InvalidationEntry {
-  if (prng.chance(0.1)) return { kind: 'void', name }
+  if (prng.chance(0.1)) return { kind: 'invalidation', name }
   const position = ends.get(name) ?? 0
   const bytes = buildBatch([{ key: null, value: prng.bytes(prng.int(0, 60)) }], { timestampMs: 1 })
   ends.set(name, position + bytes.length)
-  return { kind: 'written', name, topicId: TOPIC_ID, segmentBaseOffset: 0, position, bytes }
+  return { kind: 'data', name, topicId: TOPIC_ID, segmentBaseOffset: 0, position, bytes }
 }
 
 function seeds(prng: Prng): Buffer[] {
@@ -150,7 +150,7 @@ function isInOrder(input: Buffer): boolean {
   const ends = new Map<string, number>()
   for (const { entries } of readJournal(input).frames.filter(({ isNeeded }) => isNeeded)) {
     for (const entry of entries) {
-      if (entry.kind === 'void') {
+      if (entry.kind === 'invalidation') {
         for (const key of ends.keys()) if (key.startsWith(`${entry.name} `)) ends.delete(key)
         continue
       }

@@ -9,7 +9,12 @@ import { describeConfigs, groupOffsets, setGroupOffsets } from '../../../client/
 import type { GroupRef } from '../../../client/admin/index.ts'
 import { checkError, KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { logEnds, partitionsOf, resolveOffsets, within } from '../../../client/offsets/index.ts'
+import {
+  listStartAndEndOffsets,
+  partitionsOf,
+  resolveOffsets,
+  within,
+} from '../../../client/offsets/index.ts'
 import type { OffsetSpec } from '../../../client/offsets/index.ts'
 import { note } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -73,7 +78,7 @@ async function trySetting(
   partitions: readonly TopicPartition[],
   from: OffsetSpec,
 ): Promise<boolean> {
-  const ends = await logEnds(client, partitions)
+  const ends = await listStartAndEndOffsets(client, partitions)
   const counting = { isolation: 'read_committed', warn: note } as const
   const asked = await resolveOffsets(client, partitions, from, ends, counting)
   const offsets = partitions.map((it) => {

@@ -11,7 +11,7 @@ import { gatherReplicas } from '../../../client/http/index.ts'
 import type { ReplicaRow } from '../../../client/http/index.ts'
 import { isRetriable } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { logEnds } from '../../../client/offsets/index.ts'
+import { listStartAndEndOffsets } from '../../../client/offsets/index.ts'
 import type { LogEnds } from '../../../client/offsets/index.ts'
 import {
   askAboutEach,
@@ -206,7 +206,7 @@ async function knownEnds(
   const ends = await Promise.all(
     [...groups.values()].map(async (group) => {
       try {
-        return [...(await logEnds(client, group))]
+        return [...(await listStartAndEndOffsets(client, group))]
       } catch (error) {
         if (!isRetriable(error)) throw error
         note((error as Error).message)

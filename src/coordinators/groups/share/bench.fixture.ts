@@ -25,7 +25,7 @@ import type { DraftRecord } from '../../runtime/index.ts'
 import { shareCoordinator, shareStateConfig, shareStateRequests } from '../../share-state/index.ts'
 import type {
   SharePartitionKey,
-  ShareStateCalls,
+  ShareStateRpcs,
   StateRequest,
   StateResult,
 } from '../../share-state/index.ts'
@@ -43,7 +43,7 @@ export class ShareBench {
   readonly lines: LogLine[] = []
   readonly cluster
   readonly groups
-  readonly states: ShareStateCalls
+  readonly states: ShareStateRpcs
   /** The end of every partition. */
   endOffset = 100
   /** Where the first leader epoch of every partition ends; null while no leader tells. */

@@ -152,7 +152,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         // Start over if the writer has added or removed snapshots in the meantime.
         if (files.snapshotOffsets().join() !== offsets.join()) continue
         if (this.start === 0) return null
-        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no intact snapshot covers the earlier records`
+        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records`
         throw new LogError('CORRUPT', message)
       }
     })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Clock } from '../../io/index.ts'
-import { WindowedRatio } from './readings.ts'
+import { WindowedRatio } from './stateful-values.ts'
 
 test('a recent rate forgets a burst after a minute, however often it is read', () => {
   let [nowMs, total] = [0, 0]
