@@ -29,7 +29,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
   ['http', ['base', 'io', 'wire', 'log', 'protocol', 'metadata', 'security', 'replication']],
   [
-    'leading',
+    'partition-leader',
     [
       'base',
       'io',
@@ -92,7 +92,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'security',
       'coordinators',
       'http',
-      'leading',
+      'partition-leader',
     ],
   ],
   ['backup', '*'],

@@ -15,7 +15,7 @@ import { persistRecoveryPoint, flushForClose } from './flush/log-flush.ts'
 import { closedError, unusableError } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { StrayDir } from './recovery/stray-dir.ts'
+import { QuarantineDir } from './recovery/quarantine-dir.ts'
 import { deleteExpiredSegments } from './write/retain.ts'
 
 /**
@@ -67,7 +67,7 @@ export function copyToStrayDir(log: PartitionLog, offset: number): Promise<strin
   const { state, logStart } = log
   const from = Math.max(offset, logStart)
   return state.env.health.withErrorHandling(() =>
-    new StrayDir(state).copyBatches(from, batchesFrom(log, from)),
+    new QuarantineDir(state).copyBatches(from, batchesFrom(log, from)),
   )
 }
 
@@ -112,7 +112,7 @@ export async function closeLogWithoutFlush({ state: log }: PartitionLog): Promis
   await log.lock.run('exclusive', () => {
     journal?.forget(log)
     closeFiles(log)
-    return health.awaitOrFailDir(writer.whenWritten())
+    return health.awaitOrTakeOffline(writer.whenQueueDrained())
   })
 }
 

@@ -12,7 +12,7 @@ import type {
 } from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'
 import type { HttpHandler, HttpServer } from '../io/index.ts'
-import type { SharePartitionStats } from '../leading/index.ts'
+import type { SharePartitionStats } from '../partition-leader/index.ts'
 import type { Registry } from '../registry/index.ts'
 import type { ListenerTls } from '../security/index.ts'
 import { httpAddress } from './config/node-config.ts'

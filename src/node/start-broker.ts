@@ -15,8 +15,8 @@ import {
   ShareLeader,
   ShareStateClient,
   Verifier,
-} from '../leading/index.ts'
-import type { LeadingNode } from '../leading/index.ts'
+} from '../partition-leader/index.ts'
+import type { LeadingNode } from '../partition-leader/index.ts'
 import { ReadCache } from '../log/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'

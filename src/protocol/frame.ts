@@ -16,7 +16,7 @@ import {
   ResponseHeader,
   responseHeaderVersion,
 } from './headers.ts'
-import { highwaterApis } from './own/apis.ts'
+import { highwaterApis } from './extensions/apis.ts'
 
 const LENGTH_SIZE = 4
 /** Limit on all array elements of one request: several times the partitions that a node holds. */

@@ -6,7 +6,7 @@ import type {
   AssignReplicasToDirsResponse,
   FetchResponse,
 } from '../protocol/index.ts'
-import type { RestoreAppendRequest } from '../protocol/own/index.ts'
+import type { RestoreAppendRequest } from '../protocol/extensions/index.ts'
 
 type DecodedBy<M extends { decode(...args: never[]): unknown }> = ReturnType<M['decode']>
 type EncodedBy<M extends { toBuffer(version: number, draft: never): unknown }> = Parameters<

@@ -126,7 +126,9 @@ describe('a partition', () => {
     pendingAcks([{ partition, acks: -1, offsetEnd: 1, done: () => {} }])
     expect(() => partition.replica.commitWaiters.advance(1)).toThrow('above the high watermark')
     partition.becomeLeaderless(4)
-    expect(() => leader && appendAsLeader(leader, batchOf('b'), 1)).toThrow('the leader has resigned')
+    expect(() => leader && appendAsLeader(leader, batchOf('b'), 1)).toThrow(
+      'the leader has resigned',
+    )
     expect(partition.log.logEnd).toBe(1)
   })
 

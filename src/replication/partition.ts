@@ -135,7 +135,7 @@ export class Partition {
 
   /**
    * True while the topic is being restored from a backup. Only {@link appendFromBackup} may append
-   * then, and `leading/lookup.ts` rejects client requests. It can only be true from the topic's
+   * then, and `partition-leader/lookup.ts` rejects client requests. It can only be true from the topic's
    * creation: it never changes from false to true.
    */
   get isRestoring(): boolean {

@@ -8,7 +8,7 @@ import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
 } from '../protocol/index.ts'
-import type { ActAsUserRequest } from '../protocol/own/index.ts'
+import type { ActAsUserRequest } from '../protocol/extensions/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 
 export type ActingUser = Decoded<typeof ActAsUserRequest>

@@ -22,7 +22,7 @@ import {
   ActAsUserResponse,
   legacyEncodings,
   highwaterApis,
-} from '../protocol/own/index.ts'
+} from '../protocol/extensions/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { logIn } from './client-security.ts'

@@ -1,5 +1,5 @@
 import { vi } from 'vitest'
-import { highwaterApis } from '../protocol/own/index.ts'
+import { highwaterApis } from '../protocol/extensions/index.ts'
 import { NodeConnection } from './node-connection.ts'
 
 /** Runs `work` as if no node listed Highwater's own APIs, so that they travel as in version 0.1. */

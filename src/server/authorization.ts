@@ -13,10 +13,10 @@
  * An API that also filters its response implements its own rule.
  */
 import { ZERO_UUID } from '../base/index.ts'
-import type { TopicAuthorizer } from '../leading/index.ts'
+import type { TopicAuthorizer } from '../partition-leader/index.ts'
 import type { AclsImage, MetadataImage } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import { ARCHIVER_CLIENT_ID } from '../protocol/own/index.ts'
+import { ARCHIVER_CLIENT_ID } from '../protocol/extensions/index.ts'
 import type { Access, Operation } from '../security/acls/index.ts'
 
 /**

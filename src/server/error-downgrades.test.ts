@@ -1,7 +1,7 @@
 /** What each version of Produce and TxnOffsetCommit gets for a coordinator's answer. */
 import { describe, expect, test } from 'vitest'
 import { TimeSliceScheduler } from '../io/index.ts'
-import { Verifier } from '../leading/index.ts'
+import { Verifier } from '../partition-leader/index.ts'
 import { emptyImage } from '../metadata/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { TxnOffsetCommitResponse } from '../protocol/index.ts'

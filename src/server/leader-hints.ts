@@ -1,4 +1,4 @@
-import type { TopicRef } from '../leading/index.ts'
+import type { TopicRef } from '../partition-leader/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { Broker } from './services.ts'

@@ -5,7 +5,7 @@
  */
 import type { TransactionalProducer } from '../coordinators/transactions/index.ts'
 import { Yielder } from '../io/index.ts'
-import { findPartition, RETRIABLE_VERIFICATION_ERRORS } from '../leading/index.ts'
+import { findPartition, RETRIABLE_VERIFICATION_ERRORS } from '../partition-leader/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { ProduceRequest } from '../protocol/index.ts'
 import { BATCH_HEADER_SIZE, isTransactional, readBatchHeader } from '../records/index.ts'

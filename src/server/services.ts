@@ -6,7 +6,7 @@ import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { ShareCoordinator, ShareStateRpcs } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io, JobPool } from '../io/index.ts'
-import type { MarkerWriter, ShareLeader, Verifier } from '../leading/index.ts'
+import type { MarkerWriter, ShareLeader, Verifier } from '../partition-leader/index.ts'
 import type { LogManager, ReadCache } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
 import type {

@@ -18,7 +18,7 @@ import { offsetCommitRecord } from '../../src/coordinators/groups/records.ts'
 import { updateRecord } from '../../src/coordinators/share-state/records.ts'
 import { transactionRecord } from '../../src/coordinators/transactions/records.ts'
 import * as protocol from '../../src/protocol/index.ts'
-import { RestoreAppendRequest, RestoreAppendResponse } from '../../src/protocol/own/index.ts'
+import { RestoreAppendRequest, RestoreAppendResponse } from '../../src/protocol/extensions/index.ts'
 import {
   buildBatch,
   buildEndTransactionMarker,

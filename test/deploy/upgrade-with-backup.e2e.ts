@@ -4,7 +4,7 @@
  * restore the load's topics from a new point. At the end this version restores the whole cluster onto
  * empty disks, where the load's checks must pass once more.
  *
- * With 0.1, each side of `protocol/own/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
+ * With 0.1, each side of `protocol/extensions/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
  * the schema registry are under load too.
  *
  * @module-tag long

@@ -1,7 +1,7 @@
 /** Requests that once ended a node, or got no answer. `sim/requests` looks for more. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { INT32_MAX } from '../../src/base/index.ts'
-import { ShareWindow } from '../../src/leading/share/window.ts'
+import { ShareWindow } from '../../src/partition-leader/share/window.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import type { Message } from '../../src/wire/index.ts'
 import { GROUP, Queue } from './queue.fixture.ts'

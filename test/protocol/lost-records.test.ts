@@ -5,7 +5,7 @@
  */
 import { describe, expect, it, vi } from 'vitest'
 import { deleteRecords } from '../../src/client/admin/index.ts'
-import { PeerCalls } from '../../src/leading/peer-calls.ts'
+import { PeerCalls } from '../../src/partition-leader/peer-calls.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import { ACCEPT, GROUP, Queue, REJECT, RELEASE } from './queue.fixture.ts'

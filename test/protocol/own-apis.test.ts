@@ -6,7 +6,7 @@ import {
   highwaterApis,
   RestoreAppendRequest,
   RestoreAppendResponse,
-} from '../../src/protocol/own/index.ts'
+} from '../../src/protocol/extensions/index.ts'
 import type { NodeConnection, RpcError } from '../../src/rpc/index.ts'
 import { inOlderForms } from '../../src/rpc/older-forms.fixture.ts'
 import { ask, errorsIn, grant, valuesIn } from '../harness/rights/requests.ts'
@@ -19,7 +19,10 @@ const CASES = {
   HttpCall: {
     request: { method: 'GET', path: '/api/node' },
     needs: 'DESCRIBE CLUSTER',
-    answers: [expect.stringContaining('Not allowed'), expect.stringContaining('does not impersonate a user')],
+    answers: [
+      expect.stringContaining('Not allowed'),
+      expect.stringContaining('does not impersonate a user'),
+    ],
   },
   // No ACL helps: only a super user may name another.
   ActAsUser: {

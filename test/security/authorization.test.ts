@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../src/base/index.ts'
 import { encodePrincipal, encodeRequest } from '../../src/protocol/index.ts'
-import { highwaterApis } from '../../src/protocol/own/index.ts'
+import { highwaterApis } from '../../src/protocol/extensions/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { defineHandler } from '../../src/server/handler.ts'

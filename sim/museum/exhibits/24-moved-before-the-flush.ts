@@ -13,7 +13,7 @@ export const movedBeforeTheFlush: Exhibit = {
   patches: [
     {
       file: 'src/log/moves/future-copy.ts',
-      find: 'await this.#copyBytes(file, output, copied, end, throttle)\n        await health.awaitOrFailDir(output.sync())',
+      find: 'await this.#copyBytes(file, output, copied, end, throttle)\n        await health.awaitOrTakeOffline(output.sync())',
       replace: 'await this.#copyBytes(file, output, copied, end, throttle)',
     },
   ],

@@ -12,7 +12,7 @@ export const lateBatchNotVerified: Exhibit = {
   seeds: 30,
   patches: [
     {
-      file: 'src/leading/transactions/verifier.ts',
+      file: 'src/partition-leader/transactions/verifier.ts',
       find: "!addsPartitions && !settings.get('transaction.partition.verification.enable')",
       replace: '!addsPartitions',
     },

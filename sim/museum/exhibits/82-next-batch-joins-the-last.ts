@@ -12,12 +12,12 @@ export const nextBatchJoinsTheLast: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/leading/transactions/verifier.ts',
+      file: 'src/partition-leader/transactions/verifier.ts',
       find: 'known?.producerEpoch === producer.producerEpoch &&',
       replace: 'known !== null &&',
     },
     {
-      file: 'src/leading/transactions/marker-writer.ts',
+      file: 'src/partition-leader/transactions/marker-writer.ts',
       find: 'return hasOpenTransaction(partition, marker)',
       replace:
         'return hasOpenTransaction(partition, marker) && partition.log.producer(marker.producerId)?.producerEpoch === marker.producerEpoch',

@@ -11,7 +11,7 @@ export const lateMarkerEndsTheNext: Exhibit = {
   seeds: 30,
   patches: [
     {
-      file: 'src/leading/transactions/marker-writer.ts',
+      file: 'src/partition-leader/transactions/marker-writer.ts',
       find: 'if (isLateCopy(found, marker))',
       replace: 'if (false)',
     },

@@ -10,7 +10,7 @@ export const lockWithoutATimer: Exhibit = {
   seeds: 30,
   patches: [
     {
-      file: 'src/leading/share/share-partition-driver.ts',
+      file: 'src/partition-leader/share/share-partition-driver.ts',
       find: '    this.#watchLocks()\n',
       replace: '    if (this.#writer.isPersisted) this.#watchLocks()\n',
     },

@@ -10,7 +10,7 @@ export const releaseStopsAtForeignLock: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/leading/share/window.ts',
+      file: 'src/partition-leader/share/window.ts',
       find: '      if (run.memberId !== memberId) continue\n',
       replace:
         '      if (run.memberId === null) continue\n      if (run.memberId !== memberId) break\n',

@@ -16,7 +16,7 @@ export const syncTrustsADeposedLeader: Exhibit = {
       replace: 'return false',
     },
     {
-      file: 'src/leading/append-at-end.ts',
+      file: 'src/partition-leader/append-at-end.ts',
       find: 'hasAppended || (await leader.lease.confirmLeadership(WAIT_MS))',
       replace: 'true',
     },

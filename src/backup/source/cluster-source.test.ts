@@ -10,7 +10,10 @@ import { coordinatorPartition } from '../../metadata/index.ts'
 import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
 import * as api from '../../protocol/index.ts'
-import { HoldTransactionsRequest, HoldTransactionsResponse } from '../../protocol/own/index.ts'
+import {
+  HoldTransactionsRequest,
+  HoldTransactionsResponse,
+} from '../../protocol/extensions/index.ts'
 import { inOlderForms } from '../../rpc/older-forms.fixture.ts'
 import { Views } from '../service/views.ts'
 import type { FollowedMetadata } from '../service/views.ts'

@@ -1,7 +1,10 @@
 /** Asks the leaders where their partitions start or end. */
 import { PartitionMap } from '../../base/index.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
-import { HoldTransactionsRequest, HoldTransactionsResponse } from '../../protocol/own/index.ts'
+import {
+  HoldTransactionsRequest,
+  HoldTransactionsResponse,
+} from '../../protocol/extensions/index.ts'
 import { offsetTimestamps, sendListOffsets } from '../../rpc/index.ts'
 import type { ListedOffset, NodeConnection } from '../../rpc/index.ts'
 import { refusalBy } from './brokers.ts'

@@ -10,7 +10,7 @@ import {
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { apis, DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/index.ts'
-import { highwaterApis } from '../../protocol/own/index.ts'
+import { highwaterApis } from '../../protocol/extensions/index.ts'
 import { UsageError } from '../failure.ts'
 import { oneLine } from '../output.ts'
 import { missing } from './arguments.ts'

@@ -25,7 +25,7 @@ function joining() {
   const client = {
     io: { entropy: { randomBytes }, clock: { after: () => ({ cancel() {} }) } },
     nowMs: () => 0,
-    pause: () => Promise.resolve(),
+    sleep: () => Promise.resolve(),
     coordinator: vi.fn(() => Promise.resolve(Object.assign(node, { isClosed: false }))),
     metadata: () => Promise.resolve({ topics: [{ topicId: 'id', name: 't' }] }),
   }

@@ -1,7 +1,7 @@
 /** On a secured cluster: how the console reaches the brokers with the rights of one user; see server/connections/impersonation.ts. */
 import { ClusterClient, parseBootstrap } from '../../client/index.ts'
 import type { Address, ClientIo } from '../../client/index.ts'
-import { HttpCallRequest, HttpCallResponse } from '../../protocol/own/index.ts'
+import { HttpCallRequest, HttpCallResponse } from '../../protocol/extensions/index.ts'
 import type { FetchJson, Io, Network, TlsClientOptions } from '../../io/index.ts'
 import { readClientSasl } from '../../security/sasl/index.ts'
 

@@ -3,10 +3,9 @@
  * it, and so does the repair of a corrupt compacted log from another replica.
  *
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
- * step that creates or renames a file takes the log's lock, and aborts with LogError CLOSED if the
- * log has changed. The lock modes are named after the operations that normally take them: `flush`
- * blocks truncation and closing, `advanceLogStart` also blocks advancing the log start offset, and
- * `exclusive` blocks every other holder of the lock.
+ * step that creates or renames a file takes the log's lock, and aborts the rewrite if the log has
+ * changed (LogCleaningAbortedException in Apache Kafka). Callers treat that like a closed log, so
+ * the error is LogError CLOSED.
  */
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -75,7 +74,7 @@ export class SegmentRewrite {
     await this.#outputs.at(-1)?.finish()
     const output = new CleanedSegment(this.#log, baseOffset, this.transactions, this.#throttle)
     this.#outputs.push(output)
-    await this.#withLock('flush', () => output.create())
+    await this.#withLock('shared', () => output.create())
     return output
   }
 
@@ -87,7 +86,7 @@ export class SegmentRewrite {
   async replace(oldSegments: readonly Segment[]): Promise<void> {
     const log = this.#log
     await this.#outputs.at(-1)?.finish()
-    await this.#withLock('advanceLogStart', async () => {
+    await this.#withLock('removeSegments', async () => {
       this.checkUnchanged(oldSegments)
       const newSegments: Segment[] = []
       for (const output of this.#outputs) newSegments.push(await output.writeIndexes())
@@ -95,7 +94,7 @@ export class SegmentRewrite {
       // removes.
       const offsetEnd = offsetEndOfSegment(log, oldSegments.at(-1) as Segment)
       log.snapshots.remove((offset) => offset < offsetEnd)
-      await log.env.health.awaitOrFailDir(log.env.writer.syncDirectory(log.path))
+      await log.env.health.awaitOrTakeOffline(log.env.writer.syncDirectory(log.path))
       await this.#swap(oldSegments, newSegments, offsetEnd)
     })
   }
@@ -109,7 +108,7 @@ export class SegmentRewrite {
 
   /** Writes to the cleaner checkpoint that the log is compacted below `offset`. */
   saveFirstDirtyOffset(offset: number): Promise<void> {
-    return this.#withLock('flush', () => {
+    return this.#withLock('shared', () => {
       this.#log.compaction.firstDirtyOffset = offset
       return saveCleanerCheckpoint(this.#log)
     })
@@ -125,11 +124,11 @@ export class SegmentRewrite {
     // Remove `.cleaned` files of failed attempts: they would make recovery roll back a committed
     // swap.
     await this.#removeCleanedFiles()
-    await this.#withLock('flush', async () => {
+    await this.#withLock('shared', async () => {
       // Transaction markers in later segments decide which records are retained, so they must be
       // durable too.
       await syncSegments(log)
-      await log.env.health.awaitOrFailDir(log.directorySync.sync())
+      await log.env.health.awaitOrTakeOffline(log.directorySync.sync())
       // Checkpoint the recovery point: above it, recovery would mistake the offset gaps of the new
       // segments for lost records.
       await checkpoints.writeIfChanged(log.name, 'recoveryPoint')
@@ -161,7 +160,7 @@ export class SegmentRewrite {
       compaction.swapCount += 1
       compaction.runningSwap = { offsetEnd, done }
       for (const segment of oldSegments) segment.markRemoved()
-      await env.writer.whenWritten()
+      await env.writer.whenQueueDrained()
       await files.complete(
         names,
         oldSegments.map(({ baseOffset }) => baseOffset),
@@ -190,7 +189,7 @@ export class SegmentRewrite {
   #removeCleanedFiles(): Promise<void> {
     const log = this.#log
     const { disk, health } = log.env
-    return log.lock.run('flush', async () => {
+    return log.lock.run('shared', async () => {
       // The directory of a closed log may belong to a new log by now.
       if (log.phase === 'closed' || health.failure !== null) return
       for (const { name } of disk.list(log.path)) {

@@ -101,7 +101,7 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
  */
 async function rollAndFlush(log: LogState): Promise<number> {
   const { clock } = log.env
-  const offsetEnd = await log.lock.run('flush', async () => {
+  const offsetEnd = await log.lock.run('shared', async () => {
     checkUsable(log)
     if (log.flushState.isTruncationIncomplete)
       throw new LogError('CLOSED', `${log.name} is being truncated`)

@@ -148,7 +148,7 @@ class Repair {
   async syncAndRecheck(): Promise<void> {
     if (this.sizeBytes === 0 || !this.isStillValid) return
     const { health } = this.#log.env
-    await health.awaitOrFailDir(this.#segment.sync())
+    await health.awaitOrTakeOffline(this.#segment.sync())
     // Invalidate running damage scans: they may have read the old bytes while the new ones were
     // queued.
     this.#segment.repairWriteCount += 1

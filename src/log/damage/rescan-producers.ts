@@ -123,8 +123,8 @@ class ProducerStateRebuild {
     const log = this.#log
     const { env, directorySync, snapshots } = log
     directorySync.markDirty()
-    await env.health.awaitOrFailDir(segment.indexes.txns.file.sync())
-    await env.health.awaitOrFailDir(directorySync.sync())
+    await env.health.awaitOrTakeOffline(segment.indexes.txns.file.sync())
+    await env.health.awaitOrTakeOffline(directorySync.sync())
     if (!this.#isUnchanged([segment])) throw new LogError('CLOSED', `${log.name} has changed`)
     const end = segmentAfter(log, segment)?.baseOffset ?? Infinity
     snapshots.remove(

@@ -513,7 +513,7 @@ export class Catalog {
    * another log dir use the name.
    */
   async #releaseName(dir: LogDir, name: string): Promise<void> {
-    await dir.health.awaitOrFailDir(dir.syncLogDirEntries())
+    await dir.health.awaitOrTakeOffline(dir.syncLogDirEntries())
     this.#namesByDir.get(dir)?.delete(name)
   }
 

@@ -63,7 +63,7 @@ export class DirHealth {
    * Awaits an fsync or queued writes, and passes an error to {@link handleSyncError}. Rejects with
    * LogError, also if the log dir went offline for another reason during the wait.
    */
-  async awaitOrFailDir(sync: Promise<unknown>): Promise<void> {
+  async awaitOrTakeOffline(sync: Promise<unknown>): Promise<void> {
     try {
       await sync
     } catch (error) {
@@ -73,11 +73,11 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link awaitOrFailDir}, for concurrent fsyncs. It waits for all of them, so that an early
+   * Like {@link awaitOrTakeOffline}, for concurrent fsyncs. It waits for all of them, so that an early
    * retriable error cannot hide a later error that means data loss.
    */
   async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
-    const handledSyncs = syncs.map((sync) => this.awaitOrFailDir(sync))
+    const handledSyncs = syncs.map((sync) => this.awaitOrTakeOffline(sync))
     await Promise.allSettled(handledSyncs)
     this.throwIfFailed()
     await Promise.all(handledSyncs)

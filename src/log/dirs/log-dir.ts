@@ -283,7 +283,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
       await this.trash.removeAllNow()
-      await this.writer.whenWritten()
+      await this.writer.whenQueueDrained()
       await this.checkpoints.writeAll()
       const isJournalRemoved = (await this.journal?.remove()) ?? true
       if (isClean && isJournalRemoved) await this.#markClean(brokerEpoch)
@@ -309,7 +309,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     } catch (error) {
       this.health.handleError(error)
     } finally {
-      await this.writer.whenWritten().catch(() => undefined)
+      await this.writer.whenQueueDrained().catch(() => undefined)
       await this.reserve?.stop()
       this.journal?.close()
       this.trash.close()

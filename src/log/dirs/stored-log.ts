@@ -368,8 +368,8 @@ export class StoredLog {
     await writePartitionMetadata(disk, this.dir, topicId)
     this.#topicId = topicId
     if (!this.#hasRecoveryPoint) return
-    await health.awaitOrFailDir(syncPartitionMetadata(writer, this.dir))
-    await health.awaitOrFailDir(disk.syncDirectory(this.dir))
+    await health.awaitOrTakeOffline(syncPartitionMetadata(writer, this.dir))
+    await health.awaitOrTakeOffline(disk.syncDirectory(this.dir))
   }
 
   #checkUsable(): void {

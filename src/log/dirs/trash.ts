@@ -3,7 +3,7 @@ import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 
 export interface TrashEnv {
   readonly disk: AsyncDisk
-  readonly writer: { whenWritten(): Promise<void> }
+  readonly writer: { whenQueueDrained(): Promise<void> }
   readonly clock: Clock
   readonly telemetry: Telemetry
 }
@@ -34,7 +34,7 @@ export class Trash {
 
   scheduleRemoval(paths: readonly string[], delayMs: number, { onlyContents = false } = {}): void {
     const dueMs = this.#logDir.clock.monotonicMs() + delayMs
-    const renamed = this.#logDir.writer.whenWritten().catch(() => undefined)
+    const renamed = this.#logDir.writer.whenQueueDrained().catch(() => undefined)
     const index = this.#pendingRemovals.findLastIndex((other) => other.dueMs <= dueMs) + 1
     this.#pendingRemovals.splice(index, 0, { paths, onlyContents, dueMs, renamed })
     if (index === 0) this.#schedule()

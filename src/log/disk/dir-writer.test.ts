@@ -56,7 +56,7 @@ test('the queued appends of one turn reach each file with one write in the threa
     a.append(Buffer.from(`a${i}`), i * 2)
     b.append(Buffer.from(`b${i}`), i * 2)
   }
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   expect([calls, text('a'), text('b')]).toEqual([[3, 3], 'a0a1a2', 'b0b1b2'])
 })
 
@@ -67,7 +67,7 @@ test('queued bytes are written on the event loop once the device is idle again',
   a.append(X, 0)
   expect(text('a')).toBe('')
   await endSync()
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   expect(text('a')).toBe('x')
 })
 
@@ -75,14 +75,14 @@ test('a slow read keeps its queued bytes when their memory is reused', async () 
   const reads = new PatientDisk('/a', 'readAsync')
   const { writer, a, b } = busyWriter(reads.disk)
   a.append(X, 0)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   a.append(Buffer.from('first'), 1)
   reads.held = []
   const target = Buffer.alloc(6)
   const read = a.readAsync(target, 0)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   b.append(Buffer.from('other'), 0)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   reads.release()
   expect([await read, target.toString()]).toEqual([6, 'xfirst'])
 })
@@ -94,7 +94,7 @@ test('a closed file still gets its queued changes, and keeps no descriptor', asy
   expect(a.size()).toBe(1)
   for (const file of [a, b]) file.close()
   expect(() => a.append(X, 1)).toThrow('no longer part of a log')
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   expect([text('a'), writer.files.openCount]).toEqual(['x', 0])
 })
 
@@ -125,7 +125,7 @@ test('without inodes a new file is refused at once, and existing files can grow'
   expect(() => writer.writeFile(`${root}/c`, X)).toThrow(NO_SPACE)
   expect(() => writer.makeDirectory(`${root}/c`)).toThrow(NO_SPACE)
   a.append(X, 0)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   expect([text('a'), realDisk.exists(`${root}/c`)]).toEqual(['x', false])
 })
 
@@ -138,9 +138,9 @@ test('an append is refused at once if the disk has no room for it and the queued
   a.append(bytes, 0)
   expect(() => a.append(bytes, bytes.length)).toThrow(NO_SPACE)
   expect(a.size()).toBe(bytes.length)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   a.append(bytes, bytes.length)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
 })
 
 test('rewriting the bytes of a file needs no free space, and takes none from appends', async () => {
@@ -148,12 +148,12 @@ test('rewriting the bytes of a file needs no free space, and takes none from app
   const { writer, a } = busyWriter({ ...realDisk, space: () => ({ freeBytes, totalBytes: 1e12 }) })
   const bytes = Buffer.alloc(100_000)
   a.append(bytes, 0)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   freeBytes = 0
   a.rewrite(bytes, 0)
   freeBytes = 200_000
   a.append(bytes, bytes.length)
-  await writer.whenWritten()
+  await writer.whenQueueDrained()
   expect(a.size()).toBe(2 * bytes.length)
 })
 
@@ -174,7 +174,7 @@ test.each(['NO_SPACE', 'TOO_MANY_FILES'] as const)(
     let calls = 0
     faults.fault = () => (++calls === 1 ? code : null)
     a.append(X, 0)
-    await writer.whenWritten()
+    await writer.whenQueueDrained()
     expect([calls, text('a')]).toEqual([2, 'x'])
   },
 )
@@ -191,7 +191,7 @@ test.each([
   }
   a.append(X, 0)
   b.append(X, 0)
-  await expect(writer.whenWritten()).rejects.toMatchObject({ code })
+  await expect(writer.whenQueueDrained()).rejects.toMatchObject({ code })
   expect(() => a.append(X, 1)).toThrow('injected')
   expect([text('b'), onFailure.mock.calls.length]).toEqual(['', 1])
 })

@@ -12,7 +12,7 @@
  * overtake such a write.
  *
  * A queued change is not yet visible in the file system. Read segment files through `LogFile`,
- * which serves queued bytes from memory. Await {@link DirWriter.whenWritten} before you list or
+ * which serves queued bytes from memory. Await {@link DirWriter.whenQueueDrained} before you list or
  * stat files.
  */
 import { BufferPool } from '../../base/index.ts'
@@ -173,7 +173,7 @@ export class DirWriter {
   }
 
   /** Resolves when all earlier changes are in the page cache. Rejects with DiskError. */
-  whenWritten(): Promise<void> {
+  whenQueueDrained(): Promise<void> {
     return this.queue.drained()
   }
 
@@ -213,7 +213,7 @@ export class DirWriter {
 
   /** Waits for the queued changes, and then fsyncs the directory. Rejects with DiskError. */
   async syncDirectory(path: string): Promise<void> {
-    await this.whenWritten()
+    await this.whenQueueDrained()
     await this.device.sync(() => this.#disk.syncDirectory(path))
   }
 
@@ -240,7 +240,7 @@ export class DirWriter {
    * DiskError.
    */
   async syncFile(path: string): Promise<void> {
-    await this.whenWritten()
+    await this.whenQueueDrained()
     const sync = async (): Promise<void> => {
       const file = this.#disk.open(path, 'write')
       await file.sync().finally(() => file.close())

@@ -121,7 +121,7 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
     for (const each of twins) await each.expectRead('read', 0, 2000)
   }
   for (const { file } of twins) file.close()
-  await world.settle(writer.whenWritten())
+  await world.settle(writer.whenQueueDrained())
   for (const { file, content } of twins) expect(disk.readFile(file.path)).toEqual(content)
   expect(writer.files.openCount).toBe(0)
 }

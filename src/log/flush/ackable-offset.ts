@@ -24,7 +24,7 @@ export function advanceAckableOffset(log: LogState): Promise<void> {
   const { health, writer } = log.env
   return mustFlushBeforeAck(log)
     ? whenDurable(log, log.offsets.logEnd)
-    : health.awaitOrFailDir(writer.whenWritten())
+    : health.awaitOrTakeOffline(writer.whenQueueDrained())
 }
 
 function mustFlushBeforeAck({ config, offsets }: LogState): boolean {

@@ -7,7 +7,7 @@
  *
  * Logs with few unflushed bytes share one "frame": a single durable write to the log dir's commit
  * journal (a write-ahead file). All other logs fsync their own segments, concurrently. In both
- * cases the log's lock is held in mode `flush`, so that no truncation runs meanwhile.
+ * cases the log's lock is held in the mode `shared`, so that no truncation runs meanwhile.
  */
 import { assert } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -77,7 +77,7 @@ export class CommitQueue implements DurabilityWaiters {
     const journal = this.#journal
     const frame = new FrameBuilder()
     for (const log of this.#logsToFlush) {
-      const isUnlocked = log.lock.isAvailable('flush')
+      const isUnlocked = log.lock.isAvailable('shared')
       if (isUnlocked && journal?.wouldAcceptCommit(log) === true) {
         if (journal.isIdle && frame.add(log)) this.#logsToFlush.delete(log)
         continue
@@ -96,7 +96,7 @@ export class CommitQueue implements DurabilityWaiters {
   }
 
   #writeFrame(journal: Journal, frame: FrameBuilder): void {
-    const lockReleases = frame.logs.map(({ log }) => log.lock.acquireNow('flush'))
+    const lockReleases = frame.logs.map(({ log }) => log.lock.acquireNow('shared'))
     journal.commit(frame, (outcome) => {
       for (const release of lockReleases) release()
       for (const { log } of frame.logs) {
@@ -110,7 +110,7 @@ export class CommitQueue implements DurabilityWaiters {
   async #syncSegments(log: LogState): Promise<void> {
     let failure: LogError | null = null
     try {
-      await log.lock.run('flush', () => {
+      await log.lock.run('shared', () => {
         checkUsable(log)
         return syncRecords(log)
       })

@@ -160,7 +160,7 @@ export async function syncRecords(log: LogState): Promise<void> {
   const startedMs = env.clock.monotonicMs()
   const needsDirectorySync = !directorySync.isDurable
   await syncSegments(log)
-  if (needsDirectorySync) await env.health.awaitOrFailDir(directorySync.sync())
+  if (needsDirectorySync) await env.health.awaitOrTakeOffline(directorySync.sync())
   // Assert that the fsync covered the bytes. Skip the assertion if the segment was rolled
   // meanwhile, or truncated after a failed append: in both cases the in-flight fsync does not
   // update `syncedBytes`.
@@ -193,7 +193,7 @@ async function runFullFlush(log: LogState): Promise<void> {
   await saveEpochs(log)
   await syncRecords(log)
   await syncIndexes(log)
-  await env.health.awaitOrFailDir(log.snapshots.sync())
+  await env.health.awaitOrTakeOffline(log.snapshots.sync())
 
   log.offsets.advanceRecoveryPoint(logEnd)
   flushState.bytesSinceFullFlush -= bytesSinceFullFlush

@@ -168,7 +168,7 @@ export class Journal implements CommitJournal {
    * holds the log's exclusive lock, so that no commit adds new entries meanwhile.
    */
   async detachLog(log: LogState): Promise<void> {
-    assert(!log.lock.isAvailable('flush'), 'a log is locked while it is detached from the journal')
+    assert(!log.lock.isAvailable('shared'), 'a log is locked while it is detached from the journal')
     if (!this.#mayHaveEntriesOf(log.name)) return
     await syncSegments(log)
     this.forget(log)
@@ -318,7 +318,7 @@ export class Journal implements CommitJournal {
     // Until the rename is durable, a power loss may bring back the old file, which lacks the new
     // frames.
     if (this.#pendingStep === 'rename') {
-      await health.awaitOrFailDir(disk.syncDirectory(path))
+      await health.awaitOrTakeOffline(disk.syncDirectory(path))
       this.#pendingStep = null
     }
     const invalidatedNames = [...this.#pendingInvalidations]
@@ -354,7 +354,7 @@ export class Journal implements CommitJournal {
     )
     file.close()
     await disk.removeAsync(file.path)
-    await health.awaitOrFailDir(disk.syncDirectory(path))
+    await health.awaitOrTakeOffline(disk.syncDirectory(path))
     this.close()
     this.#pendingStep = null
     this.#bypassCount = 0

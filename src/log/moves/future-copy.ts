@@ -104,8 +104,8 @@ export class FutureCopy {
     const { disk, health } = this.#target
     await health.withErrorHandling(() => disk.makeDirectoryAsync(this.path))
     await this.#writeSmallFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
-    await health.awaitOrFailDir(disk.syncDirectory(this.path))
-    await health.awaitOrFailDir(this.#target.syncLogDirEntries())
+    await health.awaitOrTakeOffline(disk.syncDirectory(this.path))
+    await health.awaitOrTakeOffline(this.#target.syncLogDirEntries())
   }
 
   /**
@@ -143,7 +143,7 @@ export class FutureCopy {
   async finish(): Promise<void> {
     const { disk, health } = this.#target
     await this.#copySmallFile(LEADER_EPOCH_CHECKPOINT_FILE)
-    await health.awaitOrFailDir(disk.syncDirectory(this.path))
+    await health.awaitOrTakeOffline(disk.syncDirectory(this.path))
   }
 
   #sourceFiles(): Map<string, object> {
@@ -184,7 +184,7 @@ export class FutureCopy {
       try {
         if (output.size() > copied.sizeBytes) await output.truncateAsync(copied.sizeBytes)
         await this.#copyBytes(file, output, copied, end, throttle)
-        await health.awaitOrFailDir(output.sync())
+        await health.awaitOrTakeOffline(output.sync())
       } finally {
         output.close()
       }
@@ -225,7 +225,7 @@ export class FutureCopy {
       await output.writeAsync([chunk], position)
       copied.sizeBytes += sizeBytes
       if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
-      await health.awaitOrFailDir(output.sync())
+      await health.awaitOrTakeOffline(output.sync())
       syncedBytes = copied.sizeBytes
     }
   }
@@ -272,7 +272,7 @@ export class FutureCopy {
 
   async #waitForSourceWrites(): Promise<void> {
     const { health, writer } = this.#log.env
-    await health.awaitOrFailDir(writer.whenWritten())
+    await health.awaitOrTakeOffline(writer.whenQueueDrained())
     checkUsable(this.#log)
   }
 
@@ -306,9 +306,9 @@ export function removeFutureDir(
       if (entry.name !== PARTITION_METADATA) await disk.removeAsync(`${path}/${entry.name}`)
     }
     await catalog.removeFutureLogCheckpoints(name, dir)
-    if (keepsDirectory) return health.awaitOrFailDir(disk.syncDirectory(path))
+    if (keepsDirectory) return health.awaitOrTakeOffline(disk.syncDirectory(path))
     await disk.removeAsync(path)
-    await health.awaitOrFailDir(dir.syncLogDirEntries())
+    await health.awaitOrTakeOffline(dir.syncLogDirEntries())
   })
 }
 

@@ -103,7 +103,7 @@ export class MoveDirRegistry {
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
         // A killed process may not have fsynced the rename that committed the move.
-        await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirEntries())
+        await marker.dir.health.awaitOrTakeOffline(marker.dir.syncLogDirEntries())
         await renameInLogDir(dir, dirName, name)
         finished.push(future)
         await dir.syncLogDirEntries().catch((error: unknown) => {
@@ -180,7 +180,7 @@ export class MoveDirRegistry {
     const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may not have fsynced the rename of the future to the log's name.
     if (currentLogDir !== undefined)
-      await currentLogDir.health.awaitOrFailDir(currentLogDir.syncLogDirEntries())
+      await currentLogDir.health.awaitOrTakeOffline(currentLogDir.syncLogDirEntries())
     const newSuffix = logLocation === 'unknown' ? 'stray' : 'delete'
     for (const source of this.#renamedSources.get(name) ?? [])
       await renameMoveDir(source, newSuffix, currentLogDir)
@@ -250,7 +250,7 @@ async function renameMoveDir(
     ? suffixedDirName(moveDir, id, newSuffix, SHORT_NAME_LENGTH_MAX)
     : null
   if (newDirName !== null) await renameInLogDir(dir, moveDir.dirName, newDirName)
-  await health.awaitOrFailDir(dir.syncLogDirEntries())
+  await health.awaitOrTakeOffline(dir.syncLogDirEntries())
   if (newDirName === null) return
   if (newSuffix === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${newDirName}`], 0)
   else dir.addStray(newDirName)

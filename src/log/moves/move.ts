@@ -144,9 +144,9 @@ export class Move {
    */
   #syncSourceDirectory(): Promise<void> {
     const { state } = this.#log
-    return state.lock.run('flush', () => {
+    return state.lock.run('shared', () => {
       checkUsable(state)
-      return state.env.health.awaitOrFailDir(state.directorySync.sync())
+      return state.env.health.awaitOrTakeOffline(state.directorySync.sync())
     })
   }
 

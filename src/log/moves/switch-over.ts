@@ -143,7 +143,7 @@ export class SwitchOver {
     // Relocating the log to its own log dir closes its files. Windows cannot rename a directory
     // that has open files.
     log.switchToLogDir(source)
-    await source.health.awaitOrFailDir(source.writer.whenWritten())
+    await source.health.awaitOrTakeOffline(source.writer.whenQueueDrained())
     this.mayBeCommitted = true
     const renamedSourceDir = await renamePartitionDir(source, stored, 'delete', id).catch(
       (error: unknown) => {
@@ -151,7 +151,9 @@ export class SwitchOver {
         throw error
       },
     )
-    await retryOrFailDir(source, () => source.health.awaitOrFailDir(source.syncLogDirEntries()))
+    await retryOrTakeOffline(source, () =>
+      source.health.awaitOrTakeOffline(source.syncLogDirEntries()),
+    )
     log.switchToLogDir(target)
     catalog.changeLogDir(stored, target, renamedSourceDir)
   }
@@ -160,10 +162,10 @@ export class SwitchOver {
   async #renameFutureToLog(): Promise<void> {
     const { stored, target, copy } = this.#context
     const { disk, health } = target
-    await retryOrFailDir(target, () =>
+    await retryOrTakeOffline(target, () =>
       health.withErrorHandling(() => disk.renameAsync(copy.path, stored.dir)),
     )
-    await retryOrFailDir(target, () => health.awaitOrFailDir(target.syncLogDirEntries()))
+    await retryOrTakeOffline(target, () => health.awaitOrTakeOffline(target.syncLogDirEntries()))
   }
 }
 
@@ -180,9 +182,8 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
  * False during a truncation, a deletion of old records (retention, DeleteRecords) or a compaction.
  */
 function isMaintenanceIdle({ lock, flushState, compaction }: LogState): boolean {
-  // The lock mode `advanceLogStart` is held while the log start offset advances.
   return (
-    lock.isAvailable('advanceLogStart') &&
+    lock.isAvailable('removeSegments') &&
     !flushState.isTruncationIncomplete &&
     !compaction.isRewriting
   )
@@ -205,7 +206,7 @@ function checkpointFingerprintOf({ offsets, compaction }: LogState): string {
  * Runs a step after the commit point, and retries it if the error is retriable. If it still fails,
  * this takes the log dir offline, because only a restart can finish the move.
  */
-async function retryOrFailDir(dir: LogDir, step: () => Promise<void>): Promise<void> {
+async function retryOrTakeOffline(dir: LogDir, step: () => Promise<void>): Promise<void> {
   for (let retries = 0; ; retries++) {
     dir.health.throwIfFailed()
     try {

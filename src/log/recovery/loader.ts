@@ -41,7 +41,7 @@ import { Segment } from '../segments/segment.ts'
 import { LogLock } from '../write/log-lock.ts'
 import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
 import { syncLogEnd } from '../write/truncate.ts'
-import { StrayDir } from './stray-dir.ts'
+import { QuarantineDir } from './quarantine-dir.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
 import { recover } from './recovery.ts'
@@ -119,7 +119,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   } catch (error) {
     for (const segment of log.segments) segment.close()
     // Wait for the queued file changes, so that the next attempt to open the log sees them.
-    await env.writer.whenWritten()
+    await env.writer.whenQueueDrained()
     throw error
   }
 }
@@ -191,7 +191,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // or the recovery point 0 after a clean shutdown. In that case, preserve whatever recovery
   // truncates in a `…-stray` directory.
   const mayBeCopiedByOperator = isDataLog && checkpointedRecoveryPoint === (isClean ? 0 : null)
-  const strayDir = mayBeCopiedByOperator ? new StrayDir(log) : null
+  const quarantineDir = mayBeCopiedByOperator ? new QuarantineDir(log) : null
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   const input: RecoveryInput = {
     fileSizes,
@@ -199,7 +199,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     // The metadata log needs no checkpoint: its recovery point is always 0, which is exact.
     hasCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && hasValidContiguousMarker(log),
-    strayDir,
+    quarantineDir,
     beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
     mustRewriteBatches: !isClean,
     highWatermark,
@@ -212,10 +212,10 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // write queue stays short.
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.offsets.logStart }
-    : await runReadsThrottled(recover(log, input), () => env.writer.whenWritten())
+    : await runReadsThrottled(recover(log, input), () => env.writer.whenQueueDrained())
   const { tornSegment } = recovered
   if (tornSegment !== null) {
-    await strayDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)
+    await quarantineDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)
     tornSegment.truncateLogFile()
   }
   const recoveredEnd = deleteSegmentsBelowLogStart(log, recovered.logEnd)
@@ -278,9 +278,9 @@ function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
   }
   // The log end offset is below the log start offset: somebody removed files or restored an older
   // copy. Preserve the data in a `…-stray` directory.
-  const strayDir = new StrayDir(log)
+  const quarantineDir = new QuarantineDir(log)
   for (const segment of log.segments.toReversed()) {
-    if (segment.onDisk && segment.sizeBytes > 0) strayDir.moveSegmentIn(segment)
+    if (segment.onDisk && segment.sizeBytes > 0) quarantineDir.moveSegmentIn(segment)
     else segment.deleteFiles()
   }
   log.snapshots.remove(() => true)

@@ -223,7 +223,9 @@ describe('recovery above the recovery point', () => {
     const log = await open(path)
     const outcome = log.recovery
     expect(log.logEnd).toBe(24)
-    expect(outcome?.cut?.reason).toContain('leader epoch 0 at offset 24, lower than the earlier epoch 2')
+    expect(outcome?.cut?.reason).toContain(
+      'leader epoch 0 at offset 24, lower than the earlier epoch 2',
+    )
   })
 
   test('only the batches above the recovery point are verified, wherever in a segment that is', async () => {

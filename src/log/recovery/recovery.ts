@@ -25,7 +25,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { scanFlushedBatches } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
-import type { StrayDir } from './stray-dir.ts'
+import type { QuarantineDir } from './quarantine-dir.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
 import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -73,7 +73,7 @@ export interface RecoveryInput {
    * If set, the segments that recovery removes are not deleted, but moved to this `…-stray`
    * directory, where an operator can inspect them.
    */
-  readonly strayDir: StrayDir | null
+  readonly quarantineDir: QuarantineDir | null
   /** Called before any record is removed from the end. It may throw to prevent the truncation. */
   readonly beforeTruncate: (offset: number, reason: string) => void
   /** The checkpointed high watermark. */
@@ -239,11 +239,11 @@ class Recovery {
     assert(isUnflushed, 'recovery drops no segment that begins below the recovery point')
     this.#input.beforeTruncate(offsetEnd, reason)
     log.segments = log.segments.slice(0, index)
-    const { strayDir, fileSizes } = this.#input
+    const { quarantineDir, fileSizes } = this.#input
     const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
     // Remove the newest segment first, so that a crash in between leaves no gap.
-    if (strayDir === null) deleteSegments(log, dropped.toReversed())
-    else for (const segment of dropped.toReversed()) strayDir.moveSegmentIn(segment)
+    if (quarantineDir === null) deleteSegments(log, dropped.toReversed())
+    else for (const segment of dropped.toReversed()) quarantineDir.moveSegmentIn(segment)
     this.#truncation ??= {
       offset: offsetEnd,
       segmentBaseOffset: first.baseOffset,

@@ -3,16 +3,16 @@ import { LogLock } from './log-lock.ts'
 import { HeldWork } from '../logs.fixture.ts'
 
 test.each([
-  ['flush', 'beside', 'flush'],
-  ['flush', 'beside', 'advanceLogStart'],
-  ['flush', 'after', 'exclusive'],
-  ['flush', 'beside', 'fullFlush'],
+  ['shared', 'beside', 'shared'],
+  ['shared', 'beside', 'removeSegments'],
+  ['shared', 'after', 'exclusive'],
+  ['shared', 'beside', 'fullFlush'],
   ['fullFlush', 'after', 'fullFlush'],
-  ['advanceLogStart', 'beside', 'flush'],
-  ['advanceLogStart', 'after', 'advanceLogStart'],
-  ['advanceLogStart', 'after', 'exclusive'],
-  ['exclusive', 'after', 'flush'],
-  ['exclusive', 'after', 'advanceLogStart'],
+  ['removeSegments', 'beside', 'shared'],
+  ['removeSegments', 'after', 'removeSegments'],
+  ['removeSegments', 'after', 'exclusive'],
+  ['exclusive', 'after', 'shared'],
+  ['exclusive', 'after', 'removeSegments'],
   ['exclusive', 'after', 'exclusive'],
 ] as const)('the log lock runs %s %s an earlier %s', async (second, order, first) => {
   const [lock, work] = [new LogLock(), new HeldWork()]
@@ -24,10 +24,10 @@ test.each([
 
 test('a truncation waits for all earlier flushes, and later ones do not overtake it', async () => {
   const [lock, work] = [new LogLock(), new HeldWork()]
-  void lock.run('flush', work.named('a'))
-  void lock.run('flush', work.named('b'))
+  void lock.run('shared', work.named('a'))
+  void lock.run('shared', work.named('b'))
   void lock.run('exclusive', work.named('truncation'))
-  void lock.run('flush', work.named('c'))
+  void lock.run('shared', work.named('c'))
   expect(await work.finish('a')).toEqual(['b'])
   expect(await work.finish('b')).toEqual(['truncation'])
   expect(await work.finish('truncation')).toEqual(['c'])

@@ -1,15 +1,17 @@
 import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
 
 /**
- * The kind of operation that holds the lock:
+ * How the lock is held:
  *
- * - `flush`: fsyncs the records. Conflicts only with `exclusive`.
+ * - `shared`: keeps the log from being truncated or closed, for example during an fsync. Conflicts
+ *   only with `exclusive`.
  * - `fullFlush`: a flush that also advances the recovery point. Conflicts with itself and
  *   `exclusive`.
- * - `advanceLogStart`: advances the log start offset. Conflicts with itself and `exclusive`.
+ * - `removeSegments`: advances the log start offset, or swaps in compacted segments. Conflicts with
+ *   itself and `exclusive`.
  * - `exclusive`: truncates the log's end, or closes the log. Conflicts with every mode.
  */
-export type LockMode = 'flush' | 'fullFlush' | 'advanceLogStart' | 'exclusive'
+export type LockMode = 'shared' | 'fullFlush' | 'removeSegments' | 'exclusive'
 
 interface LockRequest {
   readonly mode: LockMode
@@ -69,5 +71,5 @@ export class LogLock {
 }
 
 function conflicts(a: LockMode, b: LockMode): boolean {
-  return a === 'exclusive' || b === 'exclusive' || (a === b && a !== 'flush')
+  return a === 'exclusive' || b === 'exclusive' || (a === b && a !== 'shared')
 }

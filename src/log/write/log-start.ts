@@ -122,12 +122,12 @@ function persistLogStart(log: LogState): Promise<boolean> {
     checkUsable(log)
     const { logStart } = log.offsets
     const deletableSegments = segmentsBelow(log, logStart)
-    await writer.whenWritten()
+    await writer.whenQueueDrained()
     await syncUpToLogStart(log, logStart)
     if (deletableSegments.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
-      await health.awaitOrFailDir(log.snapshots.sync())
-      await health.awaitOrFailDir(log.directorySync.sync())
+      await health.awaitOrTakeOffline(log.snapshots.sync())
+      await health.awaitOrTakeOffline(log.directorySync.sync())
     }
     let isCheckpointed = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     // The checkpoint write may fail on a full disk, and the metadata log has no checkpoint entry.
@@ -136,7 +136,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
     while (!(isCheckpointed && log.isDataLog) && deletableSegments.length > 0) {
       deletableSegments.shift()?.deleteFiles()
       log.segments = log.segments.slice(1)
-      await health.awaitOrFailDir(writer.syncDirectory(log.path))
+      await health.awaitOrTakeOffline(writer.syncDirectory(log.path))
       isCheckpointed = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     }
     deleteSegments(log, deletableSegments)
@@ -149,7 +149,7 @@ function persistLogStart(log: LogState): Promise<boolean> {
     log.flushState.needsFlushOnClose ||= log.epochFile.isStale
     return isCheckpointed
   }
-  return log.lock.run('advanceLogStart', () => health.withErrorHandling(work))
+  return log.lock.run('removeSegments', () => health.withErrorHandling(work))
 }
 
 /**
@@ -164,8 +164,8 @@ async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> 
   // Without an entry in the cleaner checkpoint, recovery would truncate a last batch that follows
   // an offset gap.
   if (log.flushState.hasUncheckpointedGap) await succeedsUnlessDiskFull(saveCleanerCheckpoint(log))
-  await log.env.health.awaitOrFailDir(segment.syncAppends())
-  await log.env.health.awaitOrFailDir(log.directorySync.sync())
+  await log.env.health.awaitOrTakeOffline(segment.syncAppends())
+  await log.env.health.awaitOrTakeOffline(log.directorySync.sync())
 }
 
 async function succeedsUnlessDiskFull(write: Promise<void>): Promise<boolean> {

@@ -73,8 +73,8 @@ export async function truncateFullyAndStartAt(log: LogState, offset: number): Pr
 export async function syncLogEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const active = activeSegment(log)
-  if (active.onDisk) await health.awaitOrFailDir(active.sync())
-  await health.awaitOrFailDir(writer.syncDirectory(log.path))
+  if (active.onDisk) await health.awaitOrTakeOffline(active.sync())
+  await health.awaitOrTakeOffline(writer.syncDirectory(log.path))
 }
 
 /**
@@ -145,7 +145,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
 
 async function syncEpochs(log: LogState): Promise<void> {
   await saveEpochs(log)
-  await log.env.health.awaitOrFailDir(log.directorySync.sync())
+  await log.env.health.awaitOrTakeOffline(log.directorySync.sync())
 }
 
 async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
@@ -234,7 +234,7 @@ export function syncOpenedLog(log: LogState): Promise<void> {
   const sync = (): Promise<void> => {
     if (activeSegment(log).onDisk) return syncLogEnd(log)
     createSegment(log, activeSegment(log))
-    return health.awaitOrFailDir(writer.syncDirectory(log.path))
+    return health.awaitOrTakeOffline(writer.syncDirectory(log.path))
   }
-  return log.lock.run('flush', () => health.withErrorHandling(sync))
+  return log.lock.run('shared', () => health.withErrorHandling(sync))
 }

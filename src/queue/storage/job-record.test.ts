@@ -68,7 +68,12 @@ it("a dead letter that a broker has written decodes as a job without the broker'
     '__dlq.errors.offset': '7',
     '__dlq.errors.message': 'too often',
   })
-  expect(failureOf(letter).error).toBe('The broker has dead-lettered offset 7 of mails-0: too often')
+  expect(failureOf(letter).error).toBe(
+    'The broker has dead-lettered offset 7 of mails-0: too often',
+  )
   expect(decodeJob(letter, 'dlq.mails-0').headers).toEqual([])
-  expect(failureOf(withHeaders({}))).toEqual({ error: 'The record has no error header', stack: null })
+  expect(failureOf(withHeaders({}))).toEqual({
+    error: 'The record has no error header',
+    stack: null,
+  })
 })

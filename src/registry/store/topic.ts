@@ -1,6 +1,6 @@
 /** Creates `_schemas`, and refuses one that could not keep the registry's promises. */
 import type { Uuid } from '../../base/index.ts'
-import type { AppendAtEndClient } from '../../leading/index.ts'
+import type { AppendAtEndClient } from '../../partition-leader/index.ts'
 import { resolveTopicConfig, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import type {
   BrokerSettings,

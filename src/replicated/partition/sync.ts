@@ -5,7 +5,7 @@
 import { isSameList } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../../protocol/own/index.ts'
+import { AppendAtEndRequest, AppendAtEndResponse } from '../../protocol/extensions/index.ts'
 import { offsetTimestamps, sendListOffsets } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'

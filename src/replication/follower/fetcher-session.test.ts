@@ -48,7 +48,7 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
           const plan = leader.planFetch(
             {
               ...request,
-              targets: request.toSend,
+              requestedPartitions: request.toSend,
               principal: 'User:node',
               usesTopicIds: true,
               followerId: 2,
@@ -64,8 +64,10 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
           if (!fetcher.handleResponse(isRefused ? plan : 0, isRefused ? 0 : plan.sessionId))
             continue
           if (isRefused) throw new Error('A refusal was taken for an answer')
-          const offsets = (targets: Iterable<PartitionFetchParams>): Map<number, number> =>
-            new Map([...targets].map((one) => [one.partition, one.fetchOffset]))
+          const offsets = (
+            requestedPartitions: Iterable<PartitionFetchParams>,
+          ): Map<number, number> =>
+            new Map([...requestedPartitions].map((one) => [one.partition, one.fetchOffset]))
           expect(offsets(plan.sessionPartitions?.takeDirtyPartitions() ?? request.toSend)).toEqual(
             offsets(map.values()),
           )

@@ -22,7 +22,7 @@ function target(partition: number, fetchOffset = 0): PartitionFetchParams {
 function request(
   sessionId: number,
   sessionEpoch: number,
-  targets: PartitionFetchParams[],
+  requestedPartitions: PartitionFetchParams[],
   forgotten: number[] = [],
 ): FetchSessionRequest {
   return {
@@ -31,7 +31,7 @@ function request(
     principal: 'User:a',
     usesTopicIds: false,
     followerId: null,
-    targets,
+    requestedPartitions,
     forgotten: forgotten.map((partition) => ({ topic: 't', topicId: ZERO_UUID, partition })),
   }
 }
@@ -50,7 +50,7 @@ const quiet = { ...failedFetch(0), highWatermark: 5, logStart: 0 }
 describe('FetchSessions', () => {
   test('a sessionless fetch gets a full response', () => {
     const plan = planOf(new FetchSessions(10).planFetch(request(0, -1, [target(0)]), 0, () => 7))
-    expect(plan).toEqual({ sessionId: 0, partitions: null, isFull: true })
+    expect(plan).toEqual({ sessionId: 0, sessionPartitions: null, isFull: true })
   })
 
   test("an incremental fetch reads the session's partitions and returns only those that changed", () => {
@@ -175,43 +175,60 @@ describe('FetchSessions', () => {
 
   describe('with a low limit on cached partitions', () => {
     const few = (partitionsMax: number): FetchSessions => new FetchSessions(10, 1000, partitionsMax)
-    const targets = (count: number): PartitionFetchParams[] =>
+    const requestedPartitions = (count: number): PartitionFetchParams[] =>
       Array.from({ length: count }, (_, i) => target(i))
 
     test('a fetcher with too many partitions gets a full response and no session', () => {
       const sessions = few(5)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)).sessionId).toBe(7)
-      const second = planOf(sessions.planFetch(request(0, 0, targets(3)), 0, () => 8))
-      expect(second).toEqual({ sessionId: 0, partitions: null, isFull: true })
-      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(3)), 0, () => 7)).sessionId,
+      ).toBe(7)
+      const second = planOf(sessions.planFetch(request(0, 0, requestedPartitions(3)), 0, () => 8))
+      expect(second).toEqual({ sessionId: 0, sessionPartitions: null, isFull: true })
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(2)), 0, () => 9)).sessionId,
+      ).toBe(9)
     })
 
     test('a session that grows beyond the limit is closed', () => {
       const sessions = few(5)
-      sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)
-      expect(planOf(sessions.planFetch(request(7, 1, targets(5)), 0, () => 8)).sessionId).toBe(7)
-      expect(sessions.planFetch(request(7, 2, targets(6)), 0, () => 8)).toBe(
+      sessions.planFetch(request(0, 0, requestedPartitions(3)), 0, () => 7)
+      expect(
+        planOf(sessions.planFetch(request(7, 1, requestedPartitions(5)), 0, () => 8)).sessionId,
+      ).toBe(7)
+      expect(sessions.planFetch(request(7, 2, requestedPartitions(6)), 0, () => 8)).toBe(
         errorCodes.FETCH_SESSION_ID_NOT_FOUND,
       )
       expect(sessions.count).toBe(0)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(5)), 0, () => 9)).sessionId).toBe(9)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(5)), 0, () => 9)).sessionId,
+      ).toBe(9)
     })
 
     test('forgotten partitions and closed sessions free their space', () => {
       const sessions = few(3)
-      sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)
+      sessions.planFetch(request(0, 0, requestedPartitions(3)), 0, () => 7)
       sessions.planFetch(request(7, 1, [], [0, 1]), 0, () => 7)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 8)).sessionId).toBe(8)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(2)), 0, () => 8)).sessionId,
+      ).toBe(8)
       sessions.planFetch(request(8, -1, []), 0, () => 8)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(2)), 0, () => 9)).sessionId,
+      ).toBe(9)
     })
 
     test('stale sessions are evicted only if that frees enough space', () => {
       const sessions = few(4)
-      for (const id of [7, 8]) sessions.planFetch(request(0, 0, targets(2)), 0, () => id)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(5)), 2000, () => 9)).sessionId).toBe(0)
+      for (const id of [7, 8])
+        sessions.planFetch(request(0, 0, requestedPartitions(2)), 0, () => id)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(5)), 2000, () => 9)).sessionId,
+      ).toBe(0)
       expect(sessions.count).toBe(2)
-      expect(planOf(sessions.planFetch(request(0, 0, targets(4)), 2000, () => 9)).sessionId).toBe(9)
+      expect(
+        planOf(sessions.planFetch(request(0, 0, requestedPartitions(4)), 2000, () => 9)).sessionId,
+      ).toBe(9)
       expect(sessions.count).toBe(1)
     })
   })

@@ -27,7 +27,7 @@ export interface FetchSessionRequest {
   /** Null for a consumer. */
   readonly followerId: number | null
   /** The requested partitions with their fetch parameters. */
-  readonly targets: readonly PartitionFetchParams[]
+  readonly requestedPartitions: readonly PartitionFetchParams[]
   readonly forgotten: readonly PartitionRef[]
 }
 
@@ -110,11 +110,12 @@ export class FetchSessions {
 
   /** If the cache is full, no session is created and the fetcher keeps sending full requests. */
   #newSession(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan {
-    const { targets, followerId } = request
+    const { requestedPartitions, followerId } = request
     const isFollower = followerId !== null
     if (isFollower) this.#removeSuperseded(request)
-    const isCacheable = targets.length > 0 && targets.every(hasValidNameLength)
-    if (!isCacheable || !this.#tryEvictToFit(1, targets.length, isFollower, nowMs))
+    const isCacheable =
+      requestedPartitions.length > 0 && requestedPartitions.every(hasValidNameLength)
+    if (!isCacheable || !this.#tryEvictToFit(1, requestedPartitions.length, isFollower, nowMs))
       return NO_SESSION
     let id = randomId()
     while (id === 0 || this.#sessions.has(id)) id = randomId()
@@ -127,7 +128,7 @@ export class FetchSessions {
       lastUsedMs: nowMs,
       partitions: new SessionPartitions(),
     }
-    for (const target of targets) session.partitions.addOrUpdate(target)
+    for (const params of requestedPartitions) session.partitions.addOrUpdate(params)
     this.#sessions.set(id, session)
     this.#partitionCount += session.partitions.count
     return { sessionId: id, sessionPartitions: session.partitions, isFull: true }
@@ -139,10 +140,11 @@ export class FetchSessions {
    * each partition in only one session, so an older session that shares a partition with the new
    * request is obsolete.
    */
-  #removeSuperseded({ followerId, principal, targets }: FetchSessionRequest): void {
+  #removeSuperseded({ followerId, principal, requestedPartitions }: FetchSessionRequest): void {
     for (const session of this.#sessions.values()) {
       if (session.followerId !== followerId || session.principal !== principal) continue
-      if (targets.some((target) => session.partitions.has(target))) this.#removeSession(session)
+      if (requestedPartitions.some((params) => session.partitions.has(params)))
+        this.#removeSession(session)
     }
   }
 
@@ -196,9 +198,9 @@ export class FetchSessions {
     this.#sessions.set(session.id, session)
     const { partitions } = session
     const isFollower = session.followerId !== null
-    if (!request.targets.every(hasValidNameLength)) return this.#evictWithError(session)
+    if (!request.requestedPartitions.every(hasValidNameLength)) return this.#evictWithError(session)
     const countBefore = partitions.count
-    for (const target of request.targets) partitions.addOrUpdate(target)
+    for (const params of request.requestedPartitions) partitions.addOrUpdate(params)
     for (const partition of request.forgotten.filter(hasValidNameLength))
       partitions.remove(partition)
     const addedCount = partitions.count - countBefore

@@ -5,7 +5,7 @@ import {
   MetadataRequest,
   SaslAuthenticateRequest,
 } from '../../protocol/index.ts'
-import { ActAsUserRequest, HttpCallRequest } from '../../protocol/own/index.ts'
+import { ActAsUserRequest, HttpCallRequest } from '../../protocol/extensions/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { RequestOrigin } from '../handler.ts'

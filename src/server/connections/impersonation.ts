@@ -16,7 +16,7 @@ import {
   actAsUserInSasl,
   ActAsUserRequest,
   refusePrefixedFrame,
-} from '../../protocol/own/index.ts'
+} from '../../protocol/extensions/index.ts'
 import type { Authorizer } from '../../security/acls/index.ts'
 import type { Session } from '../../security/index.ts'
 import { isSameSecret } from '../../security/sasl/index.ts'

@@ -6,7 +6,7 @@
 import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { apis } from '../../protocol/index.ts'
-import { highwaterApis } from '../../protocol/own/index.ts'
+import { highwaterApis } from '../../protocol/extensions/index.ts'
 import type { Session } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 

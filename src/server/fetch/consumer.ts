@@ -2,8 +2,8 @@
  * The fetch strategy for consumers: reads up to the high watermark or the last stable offset, from
  * the leader or a follower.
  */
-import { findPartition, hideIfRestoring } from '../../leading/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+import { findPartition, hideIfRestoring } from '../../partition-leader/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { emptyFetch, failedFetch, storageError } from '../../replication/index.ts'
 import type { FetchOutcome, PartitionFetchParams, Partition } from '../../replication/index.ts'
@@ -160,8 +160,10 @@ function validateEmptyFetch(
   // The consumer's offset may come from a newer leader, so confirm that this broker is not a stale
   // leader.
   const nowMs = broker.io.clock.monotonicMs()
-  fetch.confirmDeadlineMs ??= nowMs + CONFIRM_LEADERSHIP_MS_MAX
-  const isConfirmed = leader.lease.confirmLeadership(Math.max(0, fetch.confirmDeadlineMs - nowMs))
+  fetch.leadershipCheckDeadlineMs ??= nowMs + CONFIRM_LEADERSHIP_MS_MAX
+  const isConfirmed = leader.lease.confirmLeadership(
+    Math.max(0, fetch.leadershipCheckDeadlineMs - nowMs),
+  )
   return isConfirmed instanceof Promise
     ? isConfirmed.then(outcomeOrNotLeader)
     : outcomeOrNotLeader(isConfirmed)

@@ -165,7 +165,7 @@ function readAgain(fetch: FetchState): FetchResult {
   fetch.yielder = new Yielder(context.scheduler)
   session?.recordDelayedFetchRead(context.session, broker.io.clock.monotonicMs())
   if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
-  else fetch.reads = session.takeDirtyPartitions().map((target) => new PartitionRead(target))
+  else fetch.reads = session.takeDirtyPartitions().map((params) => new PartitionRead(params))
   return readPartitionsFrom(fetch, 0)
 }
 

@@ -1,5 +1,5 @@
 import { msUntilNextMultiple } from '../../base/index.ts'
-import { findLeaderEvenIfRestoring } from '../../leading/index.ts'
+import { findLeaderEvenIfRestoring } from '../../partition-leader/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { failedFetch, markFollowerIdle } from '../../replication/index.ts'
 import { topicRefOf } from './request.ts'

@@ -1,5 +1,5 @@
 /** Version-independent accessors for the fields of a Fetch request. */
-import type { TopicRef } from '../../leading/index.ts'
+import type { TopicRef } from '../../partition-leader/index.ts'
 import type { FetchRequest } from '../../protocol/index.ts'
 import type { PartitionFetchParams } from '../../replication/index.ts'
 import type { Decoded } from '../../wire/index.ts'

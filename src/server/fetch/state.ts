@@ -1,6 +1,6 @@
 /** The state of a Fetch in flight, shared by the files of this folder. */
 import type { Yielder } from '../../io/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { failedFetch } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome, FetchPlan } from '../../replication/index.ts'
 import type { FetchSpec, PartitionFetchParams, Partition } from '../../replication/index.ts'
@@ -30,7 +30,7 @@ export interface FetchState {
    * The deadline, on the monotonic clock, for the followers to confirm that this broker is still
    * the leader. All partitions of the request share it.
    */
-  confirmDeadlineMs: number | null
+  leadershipCheckDeadlineMs: number | null
 }
 
 /**

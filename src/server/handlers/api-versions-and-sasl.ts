@@ -6,7 +6,7 @@ import {
   SaslAuthenticateApi,
   SaslHandshakeApi,
 } from '../../protocol/index.ts'
-import { HIGHWATER_SOFTWARE_NAME, highwaterApis } from '../../protocol/own/index.ts'
+import { HIGHWATER_SOFTWARE_NAME, highwaterApis } from '../../protocol/extensions/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { allowEveryone } from '../authorization.ts'

@@ -2,10 +2,10 @@
  * AppendAtEnd, a private API of Highwater: a compare-and-swap append, which succeeds only if the
  * log ends at the offset up to which the sender has read.
  */
-import { appendAtEnd as appendIfAtEnd } from '../../leading/index.ts'
+import { appendAtEnd as appendIfAtEnd } from '../../partition-leader/index.ts'
 import { SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { AppendAtEndApi } from '../../protocol/own/index.ts'
+import { AppendAtEndApi } from '../../protocol/extensions/index.ts'
 import { defineHandler } from '../handler.ts'
 import { authorizeNamedTopic, resolveTopicName } from '../authorization.ts'
 import { isInternalTopic } from '../topic-names.ts'

@@ -5,7 +5,7 @@
  */
 import { callNodeRoute, httpCallerOf } from '../../http/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { ActAsUserApi, HttpCallApi } from '../../protocol/own/index.ts'
+import { ActAsUserApi, HttpCallApi } from '../../protocol/extensions/index.ts'
 import { defineHandler } from '../handler.ts'
 import { allowEveryone, requireClusterAcl } from '../authorization.ts'
 

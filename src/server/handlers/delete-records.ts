@@ -5,8 +5,8 @@
  */
 import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
-import { findLeaderAwaitingHighWatermark } from '../../leading/index.ts'
-import type { TopicAuthorizer } from '../../leading/index.ts'
+import { findLeaderAwaitingHighWatermark } from '../../partition-leader/index.ts'
+import type { TopicAuthorizer } from '../../partition-leader/index.ts'
 import { LogError } from '../../log/index.ts'
 import { DeleteRecordsApi, errorCodes } from '../../protocol/index.ts'
 import type { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/index.ts'

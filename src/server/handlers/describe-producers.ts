@@ -3,8 +3,8 @@
  * (KIP-664).
  */
 import { Yielder } from '../../io/index.ts'
-import { findLeaderEvenIfRestoring } from '../../leading/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+import { findLeaderEvenIfRestoring } from '../../partition-leader/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeProducersResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'

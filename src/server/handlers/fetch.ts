@@ -54,7 +54,7 @@ export const fetch = defineHandler(FetchApi, {
     const { clock, entropy } = broker.io
     const follower = fetchingReplica(request, apiVersion)
     if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
-    const requestedTargets = requestedPartitionsOf(request)
+    const requestedPartitions = requestedPartitionsOf(request)
     const nowMs = clock.monotonicMs()
     const plan = broker.fetchSessions.planFetch(
       {
@@ -63,7 +63,7 @@ export const fetch = defineHandler(FetchApi, {
         principal: connection.principal,
         usesTopicIds: apiVersion >= TOPIC_IDS_SINCE,
         followerId: follower?.nodeId ?? null,
-        targets: requestedTargets,
+        requestedPartitions,
         forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
           partitions.map((partition) => ({ topic, topicId, partition })),
         ),
@@ -78,7 +78,7 @@ export const fetch = defineHandler(FetchApi, {
       nowMs,
       sessionInvalidationKey(broker, request, apiVersion, follower),
     )
-    const nonFollowerStrategy = requestedTargets.some(isLogEndProbe)
+    const nonFollowerStrategy = requestedPartitions.some(isLogEndProbe)
       ? logEndProbeStrategy
       : consumerStrategy
     const fetchState = {
@@ -89,12 +89,12 @@ export const fetch = defineHandler(FetchApi, {
       strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
       yielder: new Yielder(context.scheduler),
       image: broker.image(),
-      reads: (plan.sessionPartitions?.takeDirtyPartitions() ?? requestedTargets).map(
-        (target) => new PartitionRead(target),
+      reads: (plan.sessionPartitions?.takeDirtyPartitions() ?? requestedPartitions).map(
+        (params) => new PartitionRead(params),
       ),
       readBytes: 0,
       hasWaited: false,
-      confirmDeadlineMs: null,
+      leadershipCheckDeadlineMs: null,
     }
     return readPartitionsFrom(fetchState, 0)
   },

@@ -7,8 +7,8 @@ import {
   findLeaderEvenIfRestoring,
   findPartition,
   findLeaderAwaitingHighWatermark,
-} from '../../leading/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+} from '../../partition-leader/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, ListOffsetsApi } from '../../protocol/index.ts'
 import type { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'

@@ -5,7 +5,7 @@
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { topicNameProblem } from '../../controller/index.ts'
-import type { TopicAuthorizer } from '../../leading/index.ts'
+import type { TopicAuthorizer } from '../../partition-leader/index.ts'
 import { endpointOf, isRestoring } from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { errorCodes, MetadataApi } from '../../protocol/index.ts'

@@ -3,8 +3,8 @@
  * follower detects log truncation (KIP-101, KIP-279, KIP-320).
  */
 import { Yielder } from '../../io/index.ts'
-import { withPartition } from '../../leading/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+import { withPartition } from '../../partition-leader/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, OffsetForLeaderEpochApi } from '../../protocol/index.ts'
 import type {

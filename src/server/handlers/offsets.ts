@@ -1,7 +1,7 @@
 /** The APIs for committed offsets. Each requires an ACL on the group and an ACL on each topic. */
 import { groupRequests, lookUpTxnOffsetEpochs } from '../../coordinators/groups/index.ts'
 import { Yielder } from '../../io/index.ts'
-import { findPartition, VERIFICATION_UNAVAILABLE } from '../../leading/index.ts'
+import { findPartition, VERIFICATION_UNAVAILABLE } from '../../partition-leader/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import {
   errorCodes,

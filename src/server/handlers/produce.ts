@@ -11,8 +11,8 @@
  * fsync. acks=all waits for the high watermark.
  */
 import { Yielder } from '../../io/index.ts'
-import { authorizeTopicRef, findTopic, findWritable } from '../../leading/index.ts'
-import type { PartitionOrError, TopicRef } from '../../leading/index.ts'
+import { authorizeTopicRef, findTopic, findWritable } from '../../partition-leader/index.ts'
+import type { PartitionOrError, TopicRef } from '../../partition-leader/index.ts'
 import { errorCodes, errorMessage, ProduceApi } from '../../protocol/index.ts'
 import type { ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
 import {

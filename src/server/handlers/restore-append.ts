@@ -3,11 +3,14 @@
  * with their original offsets and producer ids, and responds like a Produce with acks=all.
  */
 import { Yielder } from '../../io/index.ts'
-import { findWritableLeader } from '../../leading/index.ts'
-import type { PartitionOrError } from '../../leading/index.ts'
+import { findWritableLeader } from '../../partition-leader/index.ts'
+import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { RestoreAppendApi } from '../../protocol/own/index.ts'
-import type { RestoreAppendRequest, RestoreAppendResponse } from '../../protocol/own/index.ts'
+import { RestoreAppendApi } from '../../protocol/extensions/index.ts'
+import type {
+  RestoreAppendRequest,
+  RestoreAppendResponse,
+} from '../../protocol/extensions/index.ts'
 import { awaitLogStart, PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { LogError } from '../../log/index.ts'

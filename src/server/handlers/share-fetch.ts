@@ -1,11 +1,11 @@
 /**
  * ShareFetch (78) and ShareAcknowledge (79): a member of a share group acquires records at their
- * partition's leader, and acknowledges them (KIP-932). The logic is in `src/leading/share/`.
+ * partition's leader, and acknowledges them (KIP-932). The logic is in `src/partition-leader/share/`.
  */
-import type { SharePartitionResponse } from '../../leading/index.ts'
+import type { SharePartitionResponse } from '../../partition-leader/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
 import { ShareAcknowledgeApi, ShareFetchApi } from '../../protocol/index.ts'
-import { LoadSharePartitionsApi } from '../../protocol/own/index.ts'
+import { LoadSharePartitionsApi } from '../../protocol/extensions/index.ts'
 import { skipMemoryReservation } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'

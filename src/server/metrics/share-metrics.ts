@@ -5,7 +5,7 @@
  */
 import { queueOfDeadLetterTopic } from '../../base/index.ts'
 import type { Samples } from '../../io/index.ts'
-import type { SharePartitionStats } from '../../leading/index.ts'
+import type { SharePartitionStats } from '../../partition-leader/index.ts'
 import type { Broker } from '../services.ts'
 import { singleSample } from './collecting.ts'
 import { leaderOffsets } from './exporter/leader-offsets.ts'

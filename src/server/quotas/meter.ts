@@ -3,8 +3,8 @@
  */
 import type { Clock, TimeSliceSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
-import { AppendAtEndRequest } from '../../protocol/own/index.ts'
-import type { AppendAtEndResponse } from '../../protocol/own/index.ts'
+import { AppendAtEndRequest } from '../../protocol/extensions/index.ts'
+import type { AppendAtEndResponse } from '../../protocol/extensions/index.ts'
 import type { QuotaBucket, ClientQuotaKey, QuotaManager } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'

@@ -6,7 +6,7 @@
 import { INT32_MAX } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import { FetchRequest, ProduceRequest, ShareFetchRequest } from '../../protocol/index.ts'
-import { RestoreAppendRequest } from '../../protocol/own/index.ts'
+import { RestoreAppendRequest } from '../../protocol/extensions/index.ts'
 import type { Session } from '../../security/index.ts'
 
 /** The longest time for which one throttled response mutes the whole connection. */

@@ -7,7 +7,7 @@
  */
 import { threadEntry } from '../../base/index.ts'
 import type { Io, JobDone, JobPool } from '../../io/index.ts'
-import { authorizeTopicRef } from '../../leading/index.ts'
+import { authorizeTopicRef } from '../../partition-leader/index.ts'
 import type { ProduceRequest } from '../../protocol/index.ts'
 import { isCompressedBatch, summarizeBatch } from '../../records/index.ts'
 import type { BatchSummary } from '../../records/index.ts'

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { present, ZERO_UUID } from '../../../src/base/index.ts'
 import { createTopic } from '../../../src/client/admin/index.ts'
-import { AppendAtEndClient } from '../../../src/leading/index.ts'
+import { AppendAtEndClient } from '../../../src/partition-leader/index.ts'
 import { errorName } from '../../../src/protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/own/index.ts'
+import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/extensions/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../../src/records/index.ts'
 import { RegistryWorld } from './nodes.fixture.ts'
 

@@ -4,7 +4,7 @@
  * broker: offsets from the partition's leader, group metrics from the group's coordinator, and
  * cluster metadata from the live broker with the lowest id.
  */
-import type { ConnectTo } from '../../../leading/index.ts'
+import type { ConnectTo } from '../../../partition-leader/index.ts'
 import type { Broker } from '../../services.ts'
 import { createGroupLimiters, reportedPositions } from './group-limiters.ts'
 import { registerGroupMetrics } from './group-metrics.ts'

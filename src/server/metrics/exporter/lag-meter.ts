@@ -14,7 +14,7 @@
 import { partitionName } from '../../../base/index.ts'
 import { TimeSlice, NetworkError } from '../../../io/index.ts'
 import type { Timer } from '../../../io/index.ts'
-import type { ConnectTo } from '../../../leading/index.ts'
+import type { ConnectTo } from '../../../partition-leader/index.ts'
 import type { PartitionImage } from '../../../metadata/index.ts'
 import { ConnectionCache, offsetTimestamps, RpcError, sendListOffsets } from '../../../rpc/index.ts'
 import type { Broker } from '../../services.ts'

@@ -14,16 +14,16 @@ const COPY_CHUNK_BYTES = 1024 * 1024
  * directory that is not one of the broker's replicas) next to the partition's directory. The node
  * never reads or deletes that directory.
  */
-export class StrayDir {
+export class QuarantineDir {
   readonly #log: LogState
-  /** The stray directory; null until there is something to keep. */
+  /** Null until there is something to keep. */
   #path: string | null = null
 
   constructor(log: LogState) {
     this.#log = log
   }
 
-  /** Moves the segment's files into the stray directory. Throws DiskError. */
+  /** Moves the segment's files into the quarantine directory. Throws DiskError. */
   moveSegmentIn(segment: Segment): void {
     segment.moveTo((this.#path ??= this.#createDirectory()))
   }
@@ -41,11 +41,11 @@ export class StrayDir {
     await file.readAsync(buffer.subarray(0, BATCH_HEADER_SIZE), position)
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
     let directory = (this.#path ??= this.#createDirectory())
-    await writer.whenWritten()
+    await writer.whenQueueDrained()
     // A segment that was moved here may have the same name. In that case use a second directory.
     if (disk.exists(`${directory}/${name}`)) {
       directory = this.#createDirectory()
-      await writer.whenWritten()
+      await writer.whenQueueDrained()
     }
     const copy = await disk.openAsync(`${directory}/${name}`, 'exclusive')
     try {
@@ -62,13 +62,13 @@ export class StrayDir {
   }
 
   /**
-   * Durably copies batches into one new segment file, and returns the stray directory's path.
+   * Durably copies batches into one new segment file, and returns the directory's path.
    * Rejects with DiskError.
    */
   async copyBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
     const { disk, writer, path: logDir } = this.#log.env
     const directory = (this.#path ??= this.#createDirectory())
-    await writer.whenWritten()
+    await writer.whenQueueDrained()
     const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     const copy = await disk.openAsync(path, 'exclusive')
     let isComplete = false

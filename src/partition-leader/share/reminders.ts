@@ -8,7 +8,7 @@ import { contain } from '../../io/index.ts'
 import {
   LoadSharePartitionsRequest,
   LoadSharePartitionsResponse,
-} from '../../protocol/own/index.ts'
+} from '../../protocol/extensions/index.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { PEER_TIMEOUT_MS, PeerCalls } from '../peer-calls.ts'
 import type { BatchedApi, ConnectTo } from '../peer-calls.ts'

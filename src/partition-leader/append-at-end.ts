@@ -1,9 +1,9 @@
-/** Both sides of AppendAtEnd. `protocol/own/32006-append-at-end.ts` says what it promises. */
+/** Both sides of AppendAtEnd. `protocol/extensions/32006-append-at-end.ts` says what it promises. */
 import { randomUuid, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { NetworkError } from '../io/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import { AppendAtEndRequest, AppendAtEndResponse } from '../protocol/own/index.ts'
+import { AppendAtEndRequest, AppendAtEndResponse } from '../protocol/extensions/index.ts'
 import { checkProduced, isTransactional } from '../records/index.ts'
 import { PendingAcks } from '../replication/index.ts'
 import type { Partition } from '../replication/index.ts'
