@@ -70,7 +70,7 @@ export interface Disk {
    * True where a rename or removal waits, for up to a minute, while somebody holds a file open:
    * on Windows. The synchronous calls then block the event loop.
    */
-  readonly blocksOnOpenFiles?: boolean
+  readonly holdsFiles?: boolean
 }
 
 /** The capacity of one file system. */

@@ -44,7 +44,7 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
     }
   }
   return {
-    blocksOnOpenFiles: true,
+    holdsFiles: true,
     rename: (from, to) => now(() => disk.rename(from, to)),
     renameAsync: (from, to, kind) => later(() => disk.renameAsync(from, to, kind)),
     removeFile: (path) => now(() => disk.removeFile(path)),

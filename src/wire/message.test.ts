@@ -162,7 +162,7 @@ describe('message', () => {
       const bytes = Buffer.alloc(2 + badBytes, 0xff)
       bytes.writeInt16BE(badBytes)
       const reader = new Reader(bytes)
-      return [Named.toBuffer(0, Named.decode(reader, 0)).length - 2, reader.hasTruncatedString]
+      return [Named.toBuffer(0, Named.decode(reader, 0)).length - 2, reader.hasCutString]
     }
     expect(read(10_922)).toEqual([32_766, false])
     expect(read(10_923)).toEqual([32_766, true])

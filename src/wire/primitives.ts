@@ -164,7 +164,7 @@ function stringCodec({ flexible, nullable }: Context, isText: boolean): Codec {
       const whole = reader.utf8(length, last)
       if (length <= SHORT_STRING_BYTES) last = whole
       const value = cutString(whole)
-      if (value.length < whole.length && !isText) reader.hasTruncatedString = true
+      if (value.length < whole.length && !isText) reader.hasCutString = true
       return value
     },
     write(writer, value) {

@@ -33,7 +33,7 @@ export class Reader {
    * True if a `string` had to be cut: see primitives.ts. The message is then not what its sender
    * meant, and a request must be refused.
    */
-  hasTruncatedString = false
+  hasCutString = false
   #end: number
   #elementCount = 0
 

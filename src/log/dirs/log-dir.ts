@@ -197,7 +197,7 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /** True on Windows, where a rename has to wait while any process holds the file open. */
   get openFilesBlockRenames(): boolean {
-    return this.#rawDisk.blocksOnOpenFiles === true
+    return this.#rawDisk.holdsFiles === true
   }
 
   get journalStats(): JournalStats | null {

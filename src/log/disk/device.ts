@@ -118,7 +118,7 @@ export function withDeviceLimits(disk: Disk, device: Device): AsyncDisk {
   // On Windows, a rename or removal blocks while another program has the file open. It takes no
   // permit there, or it would block all other writes.
   const renameOrRemove = (change: () => Promise<void>): Promise<void> =>
-    disk.blocksOnOpenFiles === true ? change() : writePermits.run(change)
+    disk.holdsFiles === true ? change() : writePermits.run(change)
   const wrapFile = (file: DiskFile): AsyncFile => ({
     size: () => file.size(),
     read: (target, position) => file.read(target, position),

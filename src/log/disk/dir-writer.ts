@@ -258,7 +258,7 @@ export class DirWriter {
    * queued for the thread pool, unless `synchronousWrites` is set.
    */
   #renameOrRemove(change: FileChange): void {
-    if (this.#disk.blocksOnOpenFiles === true && !this.#synchronousWrites)
+    if (this.#disk.holdsFiles === true && !this.#synchronousWrites)
       this.queue.add(change.runAsync)
     else this.#apply(change)
   }

@@ -49,7 +49,7 @@ export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
   })
   return {
     // True on Windows, where an open file blocks its own rename or removal.
-    blocksOnOpenFiles: disk.blocksOnOpenFiles ?? false,
+    holdsFiles: disk.holdsFiles ?? false,
     open: (path, mode) => wrapFile(withRetry(() => disk.open(path, mode))),
     openAsync: async (path, mode) =>
       wrapFile(await withRetryAsync(() => disk.openAsync(path, mode))),
