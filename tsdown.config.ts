@@ -74,8 +74,12 @@ const common = {
   target: 'node20.19',
   // Only the server's build lists its libraries, so no other may bundle one that it lacks.
   deps: { onlyBundle: [] },
-  inputOptions: { transform: { inject }, checks: { bundlerTimings: false } },
-  // Node parses comments at every start. The declarations keep theirs.
+  inputOptions: {
+    transform: { inject },
+    checks: { bundlerTimings: false },
+    experimental: { attachDebugInfo: 'none' },
+  },
+  // Node parses comments at every start, so none names a module. The declarations keep their JSDoc.
   outputOptions: { comments: { jsdoc: false } },
   dts: false,
   fixedExtension: false,
