@@ -170,8 +170,8 @@ export class LogOffsets {
   }
 
   /**
-   * Call it after all records were removed. The log restarts at `offset`, which may lie above or
-   * below its old offset range.
+   * Call it after all records were removed. The empty log starts at `offset`, which may lie above
+   * or below its old offset range.
    */
   resetTo(offset: number): void {
     this.#logStart = this.#highWatermark = offset
@@ -191,15 +191,15 @@ export class LogOffsets {
   }
 }
 
-/** The progress of a log dir's write queue, counted in jobs (queued file operations). */
+/** The progress of a log dir's write queue, counted in file operations. */
 export interface QueueProgress {
   readonly addedCount: number
   readonly doneCount: number
 }
 
 interface QueuedAppend {
-  /** The append is in the page cache once the queue has done this many jobs. */
-  readonly job: number
+  /** The append is in the page cache once the queue's `doneCount` reaches this number. */
+  readonly queueSequence: number
   readonly baseOffset: number
 }
 
@@ -219,9 +219,9 @@ export class PageCacheEnd {
   /** Tracks an append whose first offset is `baseOffset`. Call it right after the write. */
   recordAppend(baseOffset: number): void {
     const { addedCount, doneCount } = this.#queue
-    if (addedCount === doneCount || this.#queued?.at(-1)?.job === addedCount) return
+    if (addedCount === doneCount || this.#queued?.at(-1)?.queueSequence === addedCount) return
     this.#queued = dropWritten(this.#queued, doneCount) ?? []
-    this.#queued.push({ job: addedCount, baseOffset })
+    this.#queued.push({ queueSequence: addedCount, baseOffset })
   }
 
   recordTruncation(logEnd: number): void {
@@ -235,11 +235,11 @@ export class PageCacheEnd {
 }
 
 /**
- * Drops the appends whose jobs are done. It is a free function because a private method would cost
- * each instance 8 bytes.
+ * Drops the appends that the queue has written. It is a free function because a private method
+ * would cost each instance 8 bytes.
  */
 function dropWritten(queued: QueuedAppend[] | null, doneCount: number): QueuedAppend[] | null {
   if (queued === null) return null
-  while ((queued[0]?.job ?? Infinity) <= doneCount) queued.shift()
+  while ((queued[0]?.queueSequence ?? Infinity) <= doneCount) queued.shift()
   return queued.length === 0 ? null : queued
 }

@@ -28,6 +28,7 @@ import type { LogLock } from './write/log-lock.ts'
  * set it only to a value that is safe to persist immediately.
  */
 export interface LogState {
+  /** The log dir that holds this log. */
   readonly env: LogEnv
   /** The partition's directory. */
   readonly path: string
@@ -39,7 +40,7 @@ export interface LogState {
    */
   readonly isDataLog: boolean
   config: LogConfig
-  /** A `closing` log takes no new work from outside, but still flushes. */
+  /** A `closing` log accepts no new operations from callers, but still flushes. */
   phase: 'recovering' | 'open' | 'closing' | 'closed'
   /**
    * Ascending by base offset, never empty; appends go to the last one. The first segments may lie
@@ -95,7 +96,7 @@ interface TailCache {
   onAppend(log: LogState, batches: Buffer, offset: number): void
 }
 
-/** What a log needs from its log dir. */
+/** A log dir's path and shared services, as its logs use them. */
 export interface LogEnv {
   readonly path: string
   /** Queues the file changes that the log does not await. */

@@ -58,7 +58,7 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
 export const WORK_OPTIONS: Rules<WorkOptions> = {
   concurrency: integerBetween(1, 1_000),
   attempts: integerBetween(1, 1_000),
-  // The initial retry backoff.
+  // The backoff before the first retry of a failed job.
   pauseMs: integerBetween(0, YEAR_MS),
   timeoutMs: integerBetween(1, YEAR_MS),
   rateLimit: {

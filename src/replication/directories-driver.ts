@@ -1,7 +1,7 @@
 /**
  * Tells the controller which log dir holds each replica of this node (AssignReplicasToDirs,
  * KIP-858), so that it knows which replicas are lost when a log dir fails. Sends one request at a
- * time.
+ * time. Apache Kafka does this in org.apache.kafka.server.AssignmentsManager.
  */
 import { AssertionError, partitionKey, retryDelayMs } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'

@@ -13,7 +13,8 @@ import type { DamagedRange, LogRecord } from './reading.ts'
  * log is failed permanently (FAILED): close it, and open it again to see what is left.
  *
  * Every error is a LogError with a stable `code`. BUSY means that {@link Log.truncateFrom} is
- * running, or that {@link Log.saveSnapshot} is restarting the log at a snapshot beyond its end.
+ * running, or that {@link Log.saveSnapshot} is removing all records to install a snapshot beyond
+ * the end of the log.
  */
 export interface Log extends AsyncDisposable {
   /** As given to `openLog`. */
@@ -113,14 +114,14 @@ export interface Log extends AsyncDisposable {
    * The offset is the one after the last record that the state includes. That is not {@link end}
    * while commits are in flight. `openStateMachine` keeps track of it for you.
    *
-   * With `truncate: true`, the offset may lie beyond the end, up to 2^52. The log then restarts:
-   * all records are removed, and the next one gets that offset. A crash leaves the old log, or the
-   * new one with this snapshot. Earlier commits resolve first. Appends, snapshots and truncations
-   * are refused until it is done, and readers of the old log get OUT_OF_RANGE.
+   * With `truncate: true`, the offset may lie beyond the end, up to 2^52. The log is then fully
+   * truncated: all records are removed, and the next one gets that offset. A crash leaves the old
+   * log, or the new one with this snapshot. Earlier commits resolve first. Appends, snapshots and
+   * truncations are refused until it is done, and readers of the old log get OUT_OF_RANGE.
    *
-   * Rejects with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (also if such a restart
-   * began while this waited for another snapshot), SNAPSHOT_FAILED (the log is as before),
-   * NO_SPACE, FAILED, CLOSED.
+   * Rejects with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (also if such a full
+   * truncation began while this waited for another snapshot), SNAPSHOT_FAILED (the log is as
+   * before), NO_SPACE, FAILED, CLOSED.
    */
   saveSnapshot(state: StateAt, options?: SaveSnapshotOptions): Promise<void>
   /**

@@ -15,7 +15,7 @@ export interface MoveMarker {
    * move from the cluster is in progress.
    */
   readonly state: (typeof STATES)[number]
-  /** A random id of the move. The log's header, which is stored in the cluster, has the same id. */
+  /** A random id of the move. The cluster stores the same id in the replicated log's metadata. */
   readonly id: string
   /** The log's name in the cluster. */
   readonly name: string

@@ -101,10 +101,10 @@ export class Producers {
    */
   #writeTimeLowerBoundMs = -1
   /**
-   * The end of the grace period after loading a snapshot, minus the expiration time: {@link expire}
-   * does nothing while its `lastSeenMsMin` is below this value.
+   * Implements the grace period after loading a snapshot: {@link expire} does nothing while its
+   * cutoff, `lastSeenMsMin`, is below this value (the period's end minus the expiration time).
    */
-  #graceEndMs: number | null = null
+  #expiryCutoffMsMin: number | null = null
 
   get isEmpty(): boolean {
     return this.#entries.size === 0
@@ -400,7 +400,7 @@ export class Producers {
     this.evictExcess(expiry.staleProducersMax)
     this.#indexOpenTxns()
     const graceMs = Math.min(expiry.expirationMs / 10, GRACE_MS_MAX)
-    this.#graceEndMs = expiry.monotonicMs - expiry.expirationMs + graceMs
+    this.#expiryCutoffMsMin = expiry.monotonicMs - expiry.expirationMs + graceMs
   }
 
   #indexOpenTxns(): void {
@@ -429,14 +429,14 @@ export class Producers {
     this.#evicted = null
     this.#snapshotOffset = 0
     this.#writeTimeLowerBoundMs = -1
-    this.#graceEndMs = null
+    this.#expiryCutoffMsMin = null
   }
 
   /**
    * Removes the producers that have no open transaction and were last seen before `lastSeenMsMin`.
    */
   expire(lastSeenMsMin: number): void {
-    if (lastSeenMsMin < (this.#graceEndMs ?? -Infinity)) return
+    if (lastSeenMsMin < (this.#expiryCutoffMsMin ?? -Infinity)) return
     for (const entry of this.#entries.values()) {
       if (entry.lastSeenMs >= lastSeenMsMin || entry.currentTxnFirstOffset !== -1) continue
       this.#entries.delete(entry.producerId)

@@ -81,7 +81,7 @@ export class LogBuilder {
   spec: LogSpec
   /** The batches below this offset were already on disk when {@link resume} ran. */
   resumedEnd = 0
-  /** Some offsets have no batch, as after compaction. */
+  /** True if some offsets have no batch, as after compaction. */
   hasOffsetGaps = false
   readonly #disk: Disk
   readonly #path: string

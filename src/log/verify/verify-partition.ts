@@ -1,7 +1,7 @@
 /**
  * Verifies one partition's directory without changing it. A finding's severity is `damage` (corrupt
- * or missing records), `derived` (a wrong index, snapshot or checkpoint, which loses no record) or
- * `note`.
+ * or missing records), `derived` (an error in derived data, such as an index, snapshot or
+ * checkpoint, which loses no record) or `note` (informational).
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'

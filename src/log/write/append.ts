@@ -108,7 +108,7 @@ function checkEvictedProducer(
     refusal === null ? hasBatchInMemory : refusal.reason !== 'outOfOrderSequence'
   if (isCheckConclusive) return null
   searchForEvictedProducer(log, evicted, producerId)
-  const message = `Cannot append to ${log.name} yet: it is being searched for earlier batches of producer ${producerId}`
+  const message = `Cannot append to ${log.name} yet: the state of producer ${producerId} is being reloaded from the log`
   return { kind: 'refused', reason: 'producerStateLoading', message }
 }
 

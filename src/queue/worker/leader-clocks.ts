@@ -25,7 +25,7 @@ export class LeaderClocks {
   readonly #store: JobStore
   readonly #initialMonotonicOriginMs: number
   /** By leader id: how far its clock is ahead, and when that was measured. */
-  readonly #cachedSkews = new Map<number, { aheadMs: number | null; readMs: number }>()
+  readonly #cachedSkews = new Map<number, { aheadMs: number | null; measuredAtMs: number }>()
 
   constructor(store: JobStore) {
     this.#store = store
@@ -49,10 +49,10 @@ export class LeaderClocks {
     const { client } = this.#store
     const startMs = client.nowMs()
     const cached = this.#cachedSkews.get(leaderId)
-    if (cached !== undefined && startMs - cached.readMs < SKEW_TTL_MS) return cached.aheadMs
+    if (cached !== undefined && startMs - cached.measuredAtMs < SKEW_TTL_MS) return cached.aheadMs
     let aheadMs = await this.#probe(leaderId)
     if (client.nowMs() - startMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
-    this.#cachedSkews.set(leaderId, { aheadMs, readMs: client.nowMs() })
+    this.#cachedSkews.set(leaderId, { aheadMs, measuredAtMs: client.nowMs() })
     return aheadMs
   }
 

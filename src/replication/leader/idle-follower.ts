@@ -1,15 +1,16 @@
 /**
- * A follower that has fetched all records of a partition is called idle: its incremental fetch
- * session (KIP-227) skips the partition. The session's fetches then keep the follower in the ISR
- * without listing the partition, and the leader does no per-fetch work for that partition.
+ * Once a follower is caught up on a partition, its incremental fetch session (KIP-227) skips that
+ * partition. The session's fetches then keep the follower in the ISR without listing the partition,
+ * and the leader does no per-fetch work for that partition.
  */
 import type { DataListener, DataSubscription } from '../requests/waiting.ts'
 import type { FetchTimes } from './follower-progress.ts'
 import type { Leader } from './leader.ts'
 
 /**
- * Marks the follower as idle until the partition next changes, and then notifies `session`. Returns
- * null if the follower cannot be idle: see `LeaderState.beginIdle`.
+ * Lets each fetch of `session` count as a caught-up fetch of this partition, until the partition
+ * next changes. Then notifies `session`. Returns null if the session must not skip the partition:
+ * see `LeaderState.beginIdle`.
  *
  * @param sessionTimes the times of the session's fetches
  */
@@ -22,14 +23,14 @@ export function markFollowerIdle(
   const { state, replica } = leader
   const { logEnd } = replica.log
   if (replica.highWatermark < logEnd || !state.beginIdle(nodeId, sessionTimes, logEnd)) return null
-  return new IdleFollower(leader, nodeId, sessionTimes, session)
+  return new SkippedPartitionSubscription(leader, nodeId, sessionTimes, session)
 }
 
 /**
- * Forwards a replica's change notifications to a fetch session. The idle state ends when the
- * replica changes or the session unsubscribes.
+ * Forwards a replica's change notifications to a fetch session. The session's fetches stop counting
+ * for the partition when the replica changes or the session unsubscribes.
  */
-class IdleFollower implements DataListener, DataSubscription {
+class SkippedPartitionSubscription implements DataListener, DataSubscription {
   readonly #leader: Leader
   readonly #nodeId: number
   readonly #sessionTimes: FetchTimes

@@ -88,7 +88,7 @@ export class ResponseMemory {
     return this.#isConnectionClosed
   }
 
-  /** See {@link Reservation.contendedBytes}. */
+  /** The bytes that this response has reserved in pools for which others are waiting. */
   get contendedBytes(): number {
     return (
       (this.#recordsReservation?.contendedBytes ?? 0) +

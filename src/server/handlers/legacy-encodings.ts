@@ -1,7 +1,7 @@
 /**
  * Backward compatibility with Highwater 0.1, which tunnels Highwater's private APIs through
- * standard Kafka APIs. A standard API that is used in this way is called a carrier.
- * The private APIs and their legacy encodings are defined in `protocol/extensions/`.
+ * standard Kafka APIs. As in network tunnelling, the outer, standard API is the carrier. The
+ * private APIs and their legacy encodings are defined in `protocol/extensions/`.
  */
 import { legacyEncodings } from '../../protocol/extensions/index.ts'
 import type { LegacyEncoding } from '../../protocol/extensions/index.ts'

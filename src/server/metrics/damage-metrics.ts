@@ -21,7 +21,7 @@ export function registerDamageMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_log_damaged_bytes',
-    help: 'Bytes in the damaged ranges of a log',
+    help: 'Bytes in the corrupt ranges of a log',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
@@ -31,7 +31,7 @@ export function registerDamageMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_log_damaged_offsets',
-    help: 'Offsets that cannot be read because they lie in damaged ranges',
+    help: 'Offsets that cannot be read because they lie in corrupt ranges',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
@@ -47,7 +47,7 @@ function registerRepair(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_log_repaired_ranges_total',
-    help: 'Damaged ranges that were repaired from another replica',
+    help: 'Corrupt ranges that were repaired from another replica',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.repairCounts.ranges }],
   })
@@ -59,7 +59,7 @@ function registerRepair(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_log_repair_failures_total',
-    help: 'Attempts to repair a damaged range that failed',
+    help: 'Attempts to repair a corrupt range that failed',
     kind: 'counter',
     collect: () => [{ value: broker.partitions.repairCounts.failed }],
   })
