@@ -45,8 +45,8 @@ export class LocalReplica {
   readonly commitWaiters = new CommitWaiters()
   /**
    * Requests with acks=1 that wait for the leader's local write to complete: for an fsync if the
-   * configuration requires one, and otherwise for the page cache. The log's ackable offset is the
-   * end of the completed writes.
+   * configuration requires one, and otherwise for the page cache. The end offset of the completed
+   * writes is `PartitionLog.ackableOffset`.
    */
   readonly localWriteWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
@@ -124,7 +124,8 @@ export class LocalReplica {
     this.commitWaiters.advance(end)
     this.consumerFetchWaiters.notify(bytes, stableBytes)
     // A follower's fetch may have read the old high watermark, and be about to mark the partition
-    // as idle (skipped by its fetch session). This notification makes the session read it again.
+    // as caught up, so that its fetch session skips it. This notification makes the session read
+    // the partition again.
     this.followerFetchWaiters.notify(0)
   }
 

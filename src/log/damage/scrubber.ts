@@ -82,7 +82,7 @@ export class Scrubber {
   }
 
   async #runPass(): Promise<void> {
-    const beganMs = this.#clock.monotonicMs()
+    const startedMs = this.#clock.monotonicMs()
     // Yield to the event loop explicitly: empty logs need no disk read, so a long series of them
     // would block it.
     const timeSlice = new TimeSlice(this.#clock, 'background')
@@ -93,13 +93,13 @@ export class Scrubber {
     }
     const { passes } = this.#status
     this.#status = { ...this.#status, passes: passes + 1, lastPassMs: this.#clock.wallMs() }
-    const tookMs = this.#clock.monotonicMs() - beganMs
+    const tookMs = this.#clock.monotonicMs() - startedMs
     this.#schedulePass(Math.max(0, this.#options.intervalMs - tookMs))
   }
 
-  async #scrub(stored: StoredLog): Promise<void> {
+  async #scrub(storedLog: StoredLog): Promise<void> {
     try {
-      const log = await stored.open()
+      const log = await storedLog.open()
       const problems = await scrub(log, (sizeBytes) => this.#throttleRead(sizeBytes))
       for (const problem of problems) {
         this.#telemetry.log('warn', 'log.rebuilt', `${partitionName(log)}: ${problem}`)

@@ -10,8 +10,8 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /**
  * Makes every producer count as expired, which keeps the producer state small. That is safe,
- * because only open transactions matter here. A producer whose timestamps look expired is called
- * "stale", and `staleProducersMax` limits how many of those stay in memory.
+ * because only open transactions matter here. `staleProducersMax` limits how many of the expired
+ * ("stale") producers stay in memory.
  */
 const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
   monotonicMs: 0,

@@ -73,8 +73,8 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link awaitOrTakeOffline}, for concurrent fsyncs. It waits for all of them, so that an early
-   * retriable error cannot hide a later error that means data loss.
+   * Like {@link awaitOrTakeOffline}, for concurrent fsyncs. It waits for all of them, so that an
+   * early retriable error cannot hide a later error that means data loss.
    */
   async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
     const handledSyncs = syncs.map((sync) => this.awaitOrTakeOffline(sync))

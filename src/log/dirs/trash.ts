@@ -22,19 +22,19 @@ interface PendingRemoval {
  * at a time.
  */
 export class Trash {
-  readonly #logDir: TrashEnv
+  readonly #env: TrashEnv
   /** Ordered by `dueMs`, the monotonic time at which the delay expires. */
   readonly #pendingRemovals: PendingRemoval[] = []
   #timer: Timer | null = null
   #removing: Promise<void> | null = null
 
-  constructor(logDir: TrashEnv) {
-    this.#logDir = logDir
+  constructor(env: TrashEnv) {
+    this.#env = env
   }
 
   scheduleRemoval(paths: readonly string[], delayMs: number, { onlyContents = false } = {}): void {
-    const dueMs = this.#logDir.clock.monotonicMs() + delayMs
-    const renamed = this.#logDir.writer.whenQueueDrained().catch(() => undefined)
+    const dueMs = this.#env.clock.monotonicMs() + delayMs
+    const renamed = this.#env.writer.whenQueueDrained().catch(() => undefined)
     const index = this.#pendingRemovals.findLastIndex((other) => other.dueMs <= dueMs) + 1
     this.#pendingRemovals.splice(index, 0, { paths, onlyContents, dueMs, renamed })
     if (index === 0) this.#schedule()
@@ -56,7 +56,7 @@ export class Trash {
     this.#timer?.cancel()
     const [first] = this.#pendingRemovals
     if (first === undefined || this.#removing !== null) return
-    const { clock } = this.#logDir
+    const { clock } = this.#env
     this.#timer = clock.after(Math.max(0, first.dueMs - clock.monotonicMs()), () => {
       const item = this.#pendingRemovals.shift()
       if (item === undefined) return
@@ -68,7 +68,7 @@ export class Trash {
   }
 
   async #remove({ paths, onlyContents, renamed }: PendingRemoval): Promise<void> {
-    const { disk, telemetry } = this.#logDir
+    const { disk, telemetry } = this.#env
     await renamed
     for (const path of paths) {
       try {

@@ -41,19 +41,19 @@ export type ReadSteps<T> = Generator<ReadStep, T, Buffer>
  * Reads synchronously as long as the steps are `inPageCache`. From the first step that is not, it
  * does all remaining reads asynchronously and returns a promise.
  *
- * @param restart is called after each asynchronous read. If it returns a result, the generator is
- *   abandoned, and that result is returned instead.
+ * @param maybeRestart is called after each asynchronous read, and returns null to continue. If it
+ *   returns a result, the generator is abandoned, and that result is returned instead.
  */
-export function runReads<T>(steps: ReadSteps<T>, restart?: Restart<T>): T | Promise<T> {
+export function runReads<T>(steps: ReadSteps<T>, maybeRestart?: MaybeRestart<T>): T | Promise<T> {
   let current = steps.next()
   while (current.done !== true) {
-    if (!current.value.inPageCache) return continueAsync(steps, current, restart)
+    if (!current.value.inPageCache) return continueAsync(steps, current, maybeRestart)
     current = readSync(steps, current.value)
   }
   return current.value
 }
 
-type Restart<T> = () => T | Promise<T> | null
+type MaybeRestart<T> = () => T | Promise<T> | null
 
 /** Does all reads on the event loop, even those that must wait for the disk. */
 export function runReadsSync<T>(steps: ReadSteps<T>): T {
@@ -74,14 +74,14 @@ export function runReadsAsync<T>(steps: ReadSteps<T>): Promise<T> {
 function continueAsync<T>(
   steps: ReadSteps<T>,
   start: StepResult<T>,
-  restart?: Restart<T>,
+  maybeRestart?: MaybeRestart<T>,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const advance = (current: StepResult<T>): void =>
       current.done === true ? resolve(current.value) : readAsync(current.value, onRead)
     const onRead = (outcome: ReadOutcome): void => {
       try {
-        const restartResult = restart?.() ?? null
+        const restartResult = maybeRestart?.() ?? null
         if (restartResult === null) advance(resume(steps, outcome))
         else resolve(restartResult)
       } catch (error) {

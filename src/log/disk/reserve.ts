@@ -107,7 +107,7 @@ export class DiskReserve {
    */
   checkFreeSpace(sizeBytes: number, path: string): void {
     if (this.#hasFreeSpace(sizeBytes)) return
-    const reason = `the disk is full, except for the space reserved for deleting data. Delete or trim a topic, lower its retention, or add space`
+    const reason = `the disk is full, except for the space reserved for deleting data. Delete a topic or its old records, lower its retention, or add space`
     throw noSpaceError(path, reason)
   }
 
@@ -166,8 +166,8 @@ export class DiskReserve {
     const { disk, path } = this.#options
     this.#refreshReservedBytes()
     if (this.reservedBytes === 0) return false
-    const { freeFiles, freeBytes } = disk.space(path)
-    const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
+    const { freeFiles: freeInodes, freeBytes } = disk.space(path)
+    const lacksOnlyInodes = freeInodes === 0 && freeBytes >= SPARE_BYTES
     // Removing the file frees only one inode. Save that inode for startup, which must replace
     // files.
     return !lacksOnlyInodes || !this.#isStarted
@@ -186,12 +186,12 @@ export class DiskReserve {
     return true
   }
 
-  /** Records that a write has drawn on the reserved space, and warns once. */
+  /** Records that a write has used reserved space, and warns once. */
   #markNeedsRefill(): void {
     if (this.#needsRefill) return
     this.#needsRefill = true
     const { path, telemetry } = this.#options
-    const message = `The disk of ${path} is full. The node refuses records, and uses its reserved space so that you can delete or trim a topic, or lower its retention`
+    const message = `The disk of ${path} is full. The node rejects appends, and uses its reserved space so that you can delete a topic or its old records, or lower its retention`
     telemetry.log('warn', 'log.reserve.drawn', message, { dir: path })
     this.#scheduleResize(RESIZE_INTERVAL_MS)
   }
@@ -233,8 +233,8 @@ export class DiskReserve {
       return true
     }
     const sizeBytes = Math.min(RESIZE_STEP_BYTES, this.#targetBytes - position)
-    const { freeBytes, freeFiles = Infinity } = disk.space(path)
-    if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
+    const { freeBytes, freeFiles: freeInodes = Infinity } = disk.space(path)
+    if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeInodes < 2)) return false
     try {
       const file = await disk.openAsync(this.#path, 'create')
       await file.writeAsync([this.#nextFiller(sizeBytes)], position).finally(() => file.close())

@@ -238,7 +238,7 @@ export class OpenedLog implements Log {
   }
 
   async truncateBefore(offset: number): Promise<number> {
-    this.#throwIfTruncating('truncate the front of')
+    this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
     return this.#partition.deleteRecordsBefore(offset)
@@ -279,7 +279,7 @@ export class OpenedLog implements Log {
     this.#partitionWithCommitsWritten.roll()
   }
 
-  /** Applies the retention limits now. */
+  /** Deletes the segments that exceed the retention limits, without waiting for the next check. */
   async retain(): Promise<number> {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
@@ -292,7 +292,7 @@ export class OpenedLog implements Log {
     // Copy before the first `await`, because the application may then change its buffer.
     const bytes = encodeSnapshot(state)
     if (options.truncate === true && this.#isBeyondEnd(offset))
-      return this.#restartAt(offset, bytes)
+      return this.#truncateFullyAndStartAt(offset, bytes)
     while (this.#runningSnapshot !== null) await this.#runningSnapshot
     this.#throwIfTruncating('save a snapshot of')
     this.#throwIfBeyondEnd('save a snapshot at', offset)
@@ -374,11 +374,11 @@ export class OpenedLog implements Log {
 
   /**
    * Throws LogError OUT_OF_RANGE, if `offset` is beyond the log end. The message explains how to
-   * restart the log there.
+   * empty the log and start it at that offset.
    */
   #throwIfBeyondEnd(action: string, offset: number): void {
     if (!this.#isBeyondEnd(offset)) return
-    const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and restart at that offset, call saveSnapshot with truncate`
+    const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and start the log at that offset, call saveSnapshot with truncate`
     throw new LogError('OUT_OF_RANGE', message)
   }
 
@@ -468,10 +468,11 @@ export class OpenedLog implements Log {
   }
 
   /**
-   * Empties the log and restarts it at a snapshot beyond its end. Appends are rejected from this
-   * call on: they would get old offsets, and be removed immediately.
+   * Installs a snapshot that lies beyond the log end: removes all records, and starts the log at
+   * the snapshot's offset. Appends are rejected from this call on: they would get old offsets, and
+   * be removed immediately.
    */
-  async #restartAt(offset: number, bytes: Buffer): Promise<void> {
+  async #truncateFullyAndStartAt(offset: number, bytes: Buffer): Promise<void> {
     this.#throwIfTruncating('save a snapshot of')
     this.#isTruncating = true
     const { end } = this
@@ -482,12 +483,12 @@ export class OpenedLog implements Log {
       this.#isTruncating = false
       this.#changeWaiters.wake()
     }
-    const message = `${this.path} ended at offset ${end}, and was emptied to restart from a snapshot at ${offset}`
+    const message = `${this.path} ended at offset ${end}, and was emptied to install a snapshot at ${offset}`
     this.#options.onEvent?.({ level: 'info', event: 'log.restarted', message })
   }
 
   async #installSnapshot(offset: number, bytes: Buffer): Promise<void> {
-    // Flush first, so that earlier commits resolve as usual, and are durable if the restart fails.
+    // Flush first, so that earlier commits resolve as usual, and are durable if the install fails.
     await this.#partition.flush()
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
     // which would be mistaken for new ones.
@@ -500,7 +501,7 @@ export class OpenedLog implements Log {
     } catch (error) {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error
-      // The pending snapshot may be on disk. The next startup would then finish the restart and
+      // The pending snapshot may be on disk. The next startup would then finish the install and
       // remove whatever was appended until then, so fail the log.
       throw this.#failLog(error)
     }
@@ -532,11 +533,11 @@ export class OpenedLog implements Log {
     this.#clock.soon(() => void this.#takeSnapshot(hook))
   }
 
-  async #takeSnapshot({ everyBytes, take }: SnapshotHook): Promise<void> {
+  async #takeSnapshot({ everyBytes, take: captureState }: SnapshotHook): Promise<void> {
     if (this.#closing !== null || this.failure !== null) return
     try {
       this.#throwIfTruncating('take a snapshot of')
-      const state = take()
+      const state = captureState()
       if (state.offset <= this.start) return
       await this.saveSnapshot(state, { truncate: 'toPrevious' })
     } catch (error) {

@@ -30,7 +30,7 @@ import { MovePause } from './relocate.ts'
 /**
  * After the commit point, a step that fails with ENOSPC or EMFILE is retried for 30 seconds.
  */
-const RETRIES = 300
+const RETRIES_MAX = 300
 const RETRY_MS = 100
 
 export interface SwitchContext {
@@ -65,7 +65,8 @@ export class SwitchOver {
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#context
     const hasSwitched = await catalog.runExclusively(stored, async () => {
-      // The directory must not be renamed while its `highwater.lost` file is being written.
+      // The directory must not be renamed while its `highwater.lost` file, the marker of a log that
+      // has lost records, is being written.
       if (!(await stored.withLostMarkerLock(() => this.#pauseAndSwitch(pauseMsMax)))) return false
       // If this fails, the next startup removes the source's checkpoint entries.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
@@ -106,7 +107,7 @@ export class SwitchOver {
 
   /**
    * Step 1. Returns false if appends have resumed meanwhile. `pause.requestGate` is the promise
-   * that blocks them, and is null once the pause has ended.
+   * that blocks them, and is null once they have resumed.
    */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
     const { stored, target, copy } = this.#context
@@ -214,7 +215,7 @@ async function retryOrTakeOffline(dir: LogDir, step: () => Promise<void>): Promi
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       const isRetriable = error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES'
-      if (!isRetriable || retries === RETRIES) throw dir.health.takeOffline(error)
+      if (!isRetriable || retries === RETRIES_MAX) throw dir.health.takeOffline(error)
     }
     await sleep(dir.clock, RETRY_MS)
   }

@@ -36,7 +36,7 @@ export class QuarantineDir {
   async copyTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
     const position = await runReadsAsync(findNextBatch({ file, from, end, baseOffset }))
     if (position === null) return
-    const { disk, writer, path: logDir } = this.#log.env
+    const { disk, writer, path: logDirPath } = this.#log.env
     const buffer = Buffer.allocUnsafe(COPY_CHUNK_BYTES)
     await file.readAsync(buffer.subarray(0, BATCH_HEADER_SIZE), position)
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
@@ -58,7 +58,7 @@ export class QuarantineDir {
       copy.close()
     }
     await disk.syncDirectory(directory)
-    await disk.syncDirectory(logDir)
+    await disk.syncDirectory(logDirPath)
   }
 
   /**
@@ -66,7 +66,7 @@ export class QuarantineDir {
    * Rejects with DiskError.
    */
   async copyBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
-    const { disk, writer, path: logDir } = this.#log.env
+    const { disk, writer, path: logDirPath } = this.#log.env
     const directory = (this.#path ??= this.#createDirectory())
     await writer.whenQueueDrained()
     const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
@@ -87,7 +87,7 @@ export class QuarantineDir {
       if (!isComplete) await disk.removeAsync(path)
     }
     await disk.syncDirectory(directory)
-    await disk.syncDirectory(logDir)
+    await disk.syncDirectory(logDirPath)
     return directory
   }
 

@@ -84,6 +84,6 @@ function readCustomClock(now: () => number): number {
   }
   if (Number.isSafeInteger(nowMs) && nowMs >= 0) return nowMs
   throw invalidArgumentError(
-    `Cannot read the time: now() has returned ${nowMs}, wanted milliseconds since 1970`,
+    `Cannot read the time: now() has returned ${nowMs}, expected milliseconds since 1970`,
   )
 }

@@ -146,9 +146,9 @@ async function rangesOf(
   endsMax?: readonly number[],
 ): Promise<Range[]> {
   const partitions = await partitionsOf(client, [dead], null)
-  const ends = await listStartAndEndOffsets(client, partitions)
+  const offsets = await listStartAndEndOffsets(client, partitions)
   return partitions.map((partition) => {
-    const { start = 0, end = 0 } = ends.get(partitionName(partition)) ?? {}
+    const { start = 0, end = 0 } = offsets.get(partitionName(partition)) ?? {}
     const to = endsMax === undefined ? end : Math.min(end, endsMax[partition.partition] ?? 0)
     return { ...partition, from: start, to: Math.max(start, to) }
   })

@@ -12,7 +12,7 @@ import type { WorkerContext } from './retries.ts'
 /** A write that takes longer is probably being retried. */
 const SLOW_WRITE_MS = 1_000
 /** A topic that is missing for this long was deleted, and is not just unknown to one broker. */
-const MISSING_MS = 1_000
+const TOPIC_MISSING_MS_MAX = 1_000
 
 export class WriteCheck {
   readonly #context: WorkerContext
@@ -114,7 +114,7 @@ export class WriteCheck {
     } catch (error) {
       if (!isTopicMissing(error) || stopping.aborted) throw error
       this.#missingSinceMs ??= client.nowMs()
-      if (client.nowMs() - this.#missingSinceMs < MISSING_MS) throw error
+      if (client.nowMs() - this.#missingSinceMs < TOPIC_MISSING_MS_MAX) throw error
       await setUpQueue(client, layout, this.#setup)
     }
     this.#missingSinceMs = null

@@ -1,10 +1,10 @@
 /**
  * The partitions of one fetch session on the leader, and which of them a request has to read.
  *
- * A partition is either dirty, so that the next request reads it, or idle. It becomes idle when the
- * fetcher has received all its records and offsets. The session then subscribes to the replica, and
- * no request reads the partition until the replica changes or the fetcher lists it again. So the
- * cost of a request depends on the number of changed partitions, not on the size of the session.
+ * A partition is either dirty, so that the next request reads it, or caught up: the fetcher has
+ * received all its records and offsets. The session then subscribes to the replica, and no request
+ * reads the partition until the replica changes or the fetcher lists it again. So the cost of a
+ * request depends on the number of changed partitions, not on the size of the session.
  */
 import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -64,13 +64,13 @@ type OnReplicaChange = (cached: CachedPartition, newBytes: number, stableBytes: 
 
 export class SessionPartitions {
   /**
-   * The times of the session's requests. For a follower, each request counts as a caught-up fetch
-   * of every idle partition.
+   * The times of the session's requests. For a follower, each request counts as a fetch at the log
+   * end of every caught-up partition.
    */
   readonly fetchTimes = initialFetchTimes()
   /**
-   * The session's delayed fetches. They skip the idle partitions, so they learn of new bytes in
-   * those partitions through this list.
+   * The session's delayed fetches. They skip the caught-up partitions, so they learn of new bytes
+   * in those partitions through this list.
    */
   readonly waiters = new DataWaiters()
   readonly #byKey = new Map<string, CachedPartition>()
@@ -199,7 +199,8 @@ export class SessionPartitions {
   }
 
   /**
-   * Makes the partition idle. Call it when the fetcher has received all its records and offsets.
+   * Marks the partition as caught up, so that requests skip it. Call it when the fetcher has
+   * received all its records and offsets.
    */
   beginIdle(params: PartitionFetchParams, subscribe: Subscribe): void {
     const cached = this.#byKey.get(keyOf(params))

@@ -1,9 +1,10 @@
 /**
- * The state of a replica that may have lost records (a "suspect"). When it is elected leader, it
- * first compares its log with those of the other replicas ("vetting"), much like the unclean
- * recovery of KIP-966. It probes them for their log ends, and then decides whether to lead, to
- * transfer the leadership to a replica with a better log, or to withdraw (tell the controller not
- * to elect it). No I/O.
+ * The state of a replica that may have lost records. When it is elected leader, it first compares
+ * its log with those of the other replicas, much like the unclean recovery of KIP-966. Names in
+ * this folder call such a replica a "suspect", and the comparison "vetting". The replica probes its
+ * peers for their log end offsets, and then decides whether to lead, to transfer the leadership to
+ * a replica with a better log, or to withdraw from elections (tell the controller not to elect it).
+ * No I/O.
  */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'

@@ -21,6 +21,7 @@ const DECODED_BYTES_MAX = 10_000_000
 export interface NextRequest {
   readonly apiKey: number
   readonly sizeBytes: number
+  /** The sender is another broker or a controller. */
   readonly isFromNode: boolean
   /** The connection has no other request in flight. */
   readonly isOnlyInFlight: boolean

@@ -42,16 +42,16 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
     })
   },
   async handle(broker, request, context) {
-    const call = new RestoreCall(broker, request, context)
+    const restore = new InFlightRestoreAppend(broker, request, context)
     if (!context.order.isHeadOfLine) await context.order.waitUntilHeadOfLine()
-    await call.append()
+    await restore.append()
     context.order.markApplied()
-    return call.respond()
+    return restore.respond()
   },
 })
 
 /** One RestoreAppend request in flight. */
-class RestoreCall {
+class InFlightRestoreAppend {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
@@ -59,8 +59,8 @@ class RestoreCall {
   readonly #results: PartitionResult[] = []
   /**
    * The log start offsets to set once the appends are committed. Only the last request for a
-   * partition carries one. Its field `ending` describes the partition's final state, and
-   * `ending.start` is the log start offset.
+   * partition carries one, as `start` in its field `ending`, which describes the final state of the
+   * restored partition.
    */
   readonly #pendingLogStarts: Array<{
     partition: Partition
@@ -104,7 +104,7 @@ class RestoreCall {
   }
 
   #appendToPartition(partition: PartitionOrError, data: PartitionData): void {
-    const { partitionIndex, ending } = data
+    const { partitionIndex, ending: finalState } = data
     const result = { partitionIndex, errorCode: 0, errorMessage: null, logEnd: -1 }
     this.#results.push(result)
     if (typeof partition === 'number') return setError(result, partition)
@@ -121,8 +121,8 @@ class RestoreCall {
         done: (code) => setError(result, code),
       })
     }
-    if (ending !== null && ending.start > 0) {
-      this.#pendingLogStarts.push({ partition, start: ending.start, result })
+    if (finalState !== null && finalState.start > 0) {
+      this.#pendingLogStarts.push({ partition, start: finalState.start, result })
     }
   }
 

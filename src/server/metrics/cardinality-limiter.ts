@@ -101,7 +101,10 @@ export class CardinalityLimiter<Item> {
     }
   }
 
-  /** Yields this limiter's sample of `highwater_metrics_omitted_series`. */
+  /**
+   * Yields this limiter's sample of `highwater_metrics_omitted_series`. The label `list` holds the
+   * limiter's name.
+   */
   *omittedSeriesSamples(): Samples {
     const { omittedSeries } = yield* this.#selection.result()
     yield { labels: { list: this.name }, value: omittedSeries }

@@ -24,7 +24,7 @@ export function registerDurabilityMetrics(broker: Broker): void {
   })
   metrics.register({
     name: 'highwater_durability_last_flush_timestamp_seconds',
-    help: 'When a flush of the partition last succeeded; missing until one has',
+    help: 'Time of the last successful flush of the partition; absent before the first',
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>

@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../../io/index.ts'
 /** An address may have this many failed or unfinished handshakes before it is slowed down. */
 const BURST = 100
 /** Beyond the burst, an address is allowed one handshake per this interval. */
-const COST_MS = 50
+const HANDSHAKE_COST_MS = 50
 
 export class HandshakeRateLimiter {
   readonly #clock: Clock
@@ -16,7 +16,7 @@ export class HandshakeRateLimiter {
   readonly #queuesByHost = new Map<string, Set<() => void>>()
   /**
    * A leaky bucket per address, stored as the time at which it will be empty. Each handshake adds
-   * {@link COST_MS}.
+   * {@link HANDSHAKE_COST_MS}.
    */
   readonly #bucketEmptyAtMs = new Map<string, number>()
   #isScheduled = false
@@ -42,13 +42,16 @@ export class HandshakeRateLimiter {
     // The cap lets an address recover within seconds after it has stopped failing.
     this.#setBucketLevel(
       host,
-      Math.min(this.#bucketLevelMs(host) + handshakes * COST_MS, 2 * BURST * COST_MS),
+      Math.min(
+        this.#bucketLevelMs(host) + handshakes * HANDSHAKE_COST_MS,
+        2 * BURST * HANDSHAKE_COST_MS,
+      ),
     )
   }
 
   /** Refunds the charge for a handshake that has succeeded. */
   refund(host: string): void {
-    this.#setBucketLevel(host, this.#bucketLevelMs(host) - COST_MS)
+    this.#setBucketLevel(host, this.#bucketLevelMs(host) - HANDSHAKE_COST_MS)
     this.#schedule()
   }
 
@@ -74,14 +77,14 @@ export class HandshakeRateLimiter {
     this.#clock.soon(() => {
       this.#isScheduled = false
       if (this.#startNext()) this.#schedule()
-      else this.#timer = this.#clock.after(COST_MS, () => this.#schedule())
+      else this.#timer = this.#clock.after(HANDSHAKE_COST_MS, () => this.#schedule())
     })
   }
 
   #startNext(): boolean {
     for (const [host, queue] of this.#queuesByHost) {
       const [start] = queue
-      if (start === undefined || this.#bucketLevelMs(host) >= BURST * COST_MS) continue
+      if (start === undefined || this.#bucketLevelMs(host) >= BURST * HANDSHAKE_COST_MS) continue
       queue.delete(start)
       this.#queuesByHost.delete(host)
       if (queue.size > 0) this.#queuesByHost.set(host, queue)

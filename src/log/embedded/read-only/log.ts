@@ -38,7 +38,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #files: LogFiles
-  readonly #syncTask = new CoalescingTask(() =>
+  readonly #refreshTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
   )
   #start = 0
@@ -85,7 +85,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   sync(): Promise<void> {
-    return this.#syncTask.request()
+    return this.#refreshTask.request()
   }
 
   async read(offset: number, { maxBytes }: ReadOptions = {}): Promise<LogRecord[]> {
@@ -160,7 +160,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   async close(): Promise<void> {
     this.#failure = new LogError('CLOSED', `Cannot read ${this.path}: it is closed`)
-    await this.#syncTask.idle()
+    await this.#refreshTask.idle()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -16,6 +16,7 @@ import { registerTopicMetrics } from './topic-metrics.ts'
  * polling for consumer lag.
  */
 export function registerExporterMetrics(broker: Broker, connectTo: ConnectTo): () => void {
+  // A position is a group's committed offset in one partition.
   const limiters = createGroupLimiters(broker, (position) => lagMeter.approximateLagOf(position))
   const lagMeter: LagMeter = new LagMeter(broker, connectTo, () =>
     reportedPositions(broker, limiters),
