@@ -407,8 +407,8 @@ export class PartitionLog {
   }
 
   /**
-   * Retention may have deleted the records below this offset. Those from here to the log start were
-   * deleted by DeleteRecords.
+   * The end offset of the records that retention may have deleted. It is the log start offset,
+   * unless a DeleteRecords request has deleted the records from here to the log start.
    */
   get retentionDeletedEnd(): number {
     return retentionDeletedEndOf(this.#state)
@@ -461,10 +461,10 @@ export class PartitionLog {
     this.#state.env.health.takeOffline(bug)
   }
 
-  /** Expires the producers that have not written since `lastSeenMsMin` (monotonic). */
-  expireProducers(lastSeenMsMin: number): void {
+  /** Expires the producers that have not written since `cutoffMs` (monotonic). */
+  expireProducers(cutoffMs: number): void {
     const { producers, env } = this.#state
-    producers.expire(lastSeenMsMin)
+    producers.expire(cutoffMs)
     // Evict stale producers (whose batch timestamps are past the expiration time) above this log's
     // limit. All logs of the node share one limit, so this log's share shrinks when logs are added.
     producers.evictExcess(env.staleProducersMax())

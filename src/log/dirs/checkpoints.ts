@@ -66,7 +66,7 @@ interface CheckpointFile {
 }
 
 export class Checkpoints {
-  readonly #logDir: CheckpointsEnv
+  readonly #env: CheckpointsEnv
   readonly #highWatermarkIntervalMs: number
   readonly #files: Record<CheckpointKind, CheckpointFile>
   /** The open log of each partition that has a directory here; null until the log is opened. */
@@ -80,13 +80,11 @@ export class Checkpoints {
   #usesCleanerCheckpoint = false
   #isStopped = false
 
-  constructor(logDir: CheckpointsEnv, highWatermarkIntervalMs: number) {
-    this.#logDir = logDir
+  constructor(env: CheckpointsEnv, highWatermarkIntervalMs: number) {
+    this.#env = env
     this.#highWatermarkIntervalMs = highWatermarkIntervalMs
     const file = (kind: CheckpointKind): CheckpointFile => {
-      const task = new CoalescingTask(() =>
-        logDir.health.withErrorHandling(() => this.#write(kind)),
-      )
+      const task = new CoalescingTask(() => env.health.withErrorHandling(() => this.#write(kind)))
       return { loaded: null, written: null, timer: null, task }
     }
     this.#files = {
@@ -107,9 +105,9 @@ export class Checkpoints {
 
   /** Reads the files. A malformed one is ignored, as in Kafka. Throws DiskError. */
   load(): void {
-    const { disk, telemetry } = this.#logDir
+    const { disk, telemetry } = this.#env
     for (const kind of KINDS) {
-      const path = `${this.#logDir.path}/${FILE_NAMES[kind]}`
+      const path = `${this.#env.path}/${FILE_NAMES[kind]}`
       if (!disk.exists(path)) continue
       this.#usesCleanerCheckpoint ||= kind === 'firstDirtyOffset'
       const text = disk.readFile(path).toString('utf8')
@@ -197,14 +195,14 @@ export class Checkpoints {
    */
   retryRemoval(onRemoved: () => void): void {
     if (this.#isStopped || this.#removalCallbacks.push(onRemoved) > 1) return
-    this.#removalTimer = this.#logDir.clock.after(REMOVAL_RETRY_MS, () => {
+    this.#removalTimer = this.#env.clock.after(REMOVAL_RETRY_MS, () => {
       const callbacks = this.#removalCallbacks.splice(0)
       Promise.all(this.#usedKinds.map((kind) => this.write(kind))).then(
         () => {
           if (!this.#isStopped) for (const callback of callbacks) callback()
         },
         (error: unknown) => {
-          if (this.#logDir.health.handleError(error).code === 'FAILED') return
+          if (this.#env.health.handleError(error).code === 'FAILED') return
           for (const callback of callbacks) this.retryRemoval(callback)
         },
       )
@@ -232,7 +230,7 @@ export class Checkpoints {
   scheduleWrite(kind: 'recoveryPoint' | 'highWatermark'): void {
     const file = this.#files[kind]
     if (file.timer !== null || this.#isStopped) return
-    const { clock, health, telemetry } = this.#logDir
+    const { clock, health, telemetry } = this.#env
     let delayMs = this.#highWatermarkIntervalMs
     if (kind === 'recoveryPoint') {
       const nowMs = clock.monotonicMs()
@@ -269,7 +267,7 @@ export class Checkpoints {
    * write.
    */
   async #write(kind: CheckpointKind): Promise<void> {
-    const { disk, path, health, clock } = this.#logDir
+    const { disk, path, health, clock } = this.#env
     health.throwIfFailed()
     const file = this.#files[kind]
     file.written = null

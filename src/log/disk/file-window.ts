@@ -13,7 +13,11 @@ export class FileWindow {
   readonly #inPageCache: boolean
   readonly #buffer: Buffer
 
-  /** The window never reads past the position `end`. */
+  /**
+   * @param end the window never reads past this position
+   * @param inPageCache true if the bytes are known to be in the page cache, so that they may be
+   *   read synchronously instead of in the thread pool
+   */
   constructor(file: ReadableFile, end: number, chunkBytes: number, inPageCache: boolean) {
     this.#file = file
     this.#end = end

@@ -38,7 +38,7 @@ export class SnapshotStore {
   readonly #onEvent: OpenLogOptions['onEvent']
   /** The offsets of the snapshots, in descending order. */
   #offsets: number[] = []
-  #pending: number | null = null
+  #pendingOffset: number | null = null
   /**
    * True until the removals of {@link dropAbove} are fsynced, and so also after it has failed.
    * Meanwhile a power cut could bring a snapshot back.
@@ -56,8 +56,8 @@ export class SnapshotStore {
     withLogErrors(() => {
       const names = this.#disk.list(this.#path).map(({ name }) => name)
       this.#offsets = offsetsIn(names, '')
-      this.#pending = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
-      if (this.#pending !== null) this.#register(this.#pending)
+      this.#pendingOffset = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
+      if (this.#pendingOffset !== null) this.#register(this.#pendingOffset)
       for (const name of names) {
         const isLeftover = name.startsWith(PREFIX) && name.endsWith('.tmp')
         if (isLeftover) this.#disk.removeFile(`${this.#path}/${name}`)
@@ -72,18 +72,18 @@ export class SnapshotStore {
 
   /** The offset of the snapshot whose installation is unfinished; null when there is none. */
   get pending(): number | null {
-    return this.#pending
+    return this.#pendingOffset
   }
 
   /**
-   * Returns the offset and data (`StateAt`) of the newest uncorrupted snapshot within
-   * `[offsetMin, offsetMax]`; null when there is none. Throws LogError.
+   * Returns the newest uncorrupted snapshot within `[offsetMin, offsetMax]`; null when there is
+   * none. `StateAt` is the public type of a snapshot: its offset and data. Throws LogError.
    */
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
       if (offset < offsetMin || offset > offsetMax) continue
-      const state = this.#readSnapshot(offset)
-      if (state !== null) return state
+      const snapshot = this.#readSnapshot(offset)
+      if (snapshot !== null) return snapshot
       const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
       this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
     }
@@ -99,7 +99,7 @@ export class SnapshotStore {
     const temporary = this.#pathOf(offset, '.tmp')
     try {
       await this.#writeFile(temporary, bytes)
-      if (isPending) this.#pending = offset
+      if (isPending) this.#pendingOffset = offset
       this.#disk.rename(temporary, this.#pathOf(offset))
       // Register the snapshot before the directory fsync, which may fail: a later truncation must
       // still find and remove it.
@@ -114,9 +114,9 @@ export class SnapshotStore {
 
   /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
   async promotePending(): Promise<void> {
-    const offset = present(this.#pending, 'a snapshot is pending')
+    const offset = present(this.#pendingOffset, 'a snapshot is pending')
     withLogErrors(() => this.#disk.rename(this.#pathOf(offset), this.#pathOf(offset, '')))
-    this.#pending = null
+    this.#pendingOffset = null
     await this.sync()
   }
 
@@ -191,7 +191,7 @@ export class SnapshotStore {
     }
   }
 
-  #pathOf(offset: number, suffix = offset === this.#pending ? PENDING_SUFFIX : ''): string {
+  #pathOf(offset: number, suffix = offset === this.#pendingOffset ? PENDING_SUFFIX : ''): string {
     return `${this.#path}/${PREFIX}${offsetFileName(offset, suffix)}`
   }
 }
@@ -258,8 +258,7 @@ function asLogError(error: unknown): unknown {
 }
 
 // Installs a snapshot beyond the log's end, as a Raft follower must with its leader's snapshot. The
-// public API calls this "restarting" the log. The snapshot and the records are separate files, so
-// it takes three durable steps:
+// snapshot and the records are separate files, so it takes three durable steps:
 //
 // 1. Store the snapshot as pending. This is the commit point.
 // 2. Remove all records, and start the log at the snapshot's offset.

@@ -2,7 +2,8 @@
  * Plans and applies the truncation of one segment. All reads come before the first change, so that
  * a failed read leaves the segment unchanged and the truncation can be retried. "Damage" is a range
  * of flushed bytes that fail validation. The generator functions yield file reads
- * (disk/read-steps.ts).
+ * (disk/read-steps.ts). The `true` or `false` passed to them is `inPageCache`: whether the bytes
+ * are known to be in the page cache, and so may be read synchronously.
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'

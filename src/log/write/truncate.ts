@@ -220,6 +220,7 @@ function truncateDerivedState(log: LogState, offset: number): void {
   log.flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
   log.pageCacheRange = null
   log.readHints = null
+  // `pageCacheEnd` tracks the offset up to which appends are written, but not necessarily fsynced.
   log.pageCacheEnd.recordTruncation(offset)
   log.epochs.truncateFromEnd(offset)
   log.snapshots.remove((snapshot) => snapshot > offset)
