@@ -15,33 +15,34 @@ const RENEWAL_INTERVAL_MS = 3_000
 const POLL_INTERVAL_MS = 100
 
 export class DeadLetterLock {
-  readonly #shared: SharedState
+  readonly #sharedState: SharedState
   readonly #owner: string
   readonly #renewal: { cancel(): void }
 
-  private constructor(shared: SharedState, owner: string) {
-    this.#shared = shared
+  private constructor(sharedState: SharedState, owner: string) {
+    this.#sharedState = sharedState
     this.#owner = owner
     // Ignore a failed renewal: the holder's next call of `renewOrThrow` reports a lost lock.
     const renew = (): void => void this.renewOrThrow().catch(() => {})
-    this.#renewal = repeat(shared.client.io.clock, RENEWAL_INTERVAL_MS, renew)
+    this.#renewal = repeat(sharedState.client.io.clock, RENEWAL_INTERVAL_MS, renew)
   }
 
   /** Waits for as long as another caller holds the lock and renews it. Throws QueueError. */
-  static async acquire(shared: SharedState): Promise<DeadLetterLock> {
-    const { client } = shared
+  static async acquire(sharedState: SharedState): Promise<DeadLetterLock> {
+    const { client } = sharedState
     const owner = randomUuid((size) => client.io.entropy.randomBytes(size))
     // The version of an expired lock to take over; null to acquire only a free lock.
     let version: number | null = null
-    while (!(await shared.commit('lockLetters', { owner, version }))) {
-      const observedVersion = shared.current?.letterLock?.version
+    while (!(await sharedState.commit('lockLetters', { owner, version }))) {
+      const observedVersion = sharedState.current?.letterLock?.version
       const takeoverAtMs = client.nowMs() + TAKEOVER_MS
       const isUnrenewed = () =>
-        observedVersion !== undefined && shared.current?.letterLock?.version === observedVersion
+        observedVersion !== undefined &&
+        sharedState.current?.letterLock?.version === observedVersion
       while (isUnrenewed() && client.nowMs() < takeoverAtMs) await client.sleep(POLL_INTERVAL_MS)
       version = isUnrenewed() ? (observedVersion ?? null) : null
     }
-    return new DeadLetterLock(shared, owner)
+    return new DeadLetterLock(sharedState, owner)
   }
 
   /**
@@ -49,14 +50,17 @@ export class DeadLetterLock {
    * is no longer open, for example because another client has deleted it.
    */
   async renewOrThrow(): Promise<void> {
-    if (await this.#shared.commitIfMachineOpen('renewLetterLock', { owner: this.#owner })) return
-    const message = `Cannot continue with the dead letters of queue '${this.#shared.layout.name}': this call has lost the dead-letter lock`
+    if (await this.#sharedState.commitIfMachineOpen('renewLetterLock', { owner: this.#owner }))
+      return
+    const message = `Cannot continue with the dead letters of queue '${this.#sharedState.layout.name}': this call has lost the dead-letter lock`
     throw new QueueError('UNAVAILABLE', message)
   }
 
   /** Never rejects: if the release fails, the next caller takes the lock over after the timeout. */
   async release(): Promise<void> {
     this.#renewal.cancel()
-    await this.#shared.commitIfMachineOpen('unlockLetters', { owner: this.#owner }).catch(() => {})
+    await this.#sharedState
+      .commitIfMachineOpen('unlockLetters', { owner: this.#owner })
+      .catch(() => {})
   }
 }

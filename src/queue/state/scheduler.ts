@@ -25,7 +25,7 @@ const CLOCK_SYNC_INTERVAL_MS = 600_000
 
 export class Scheduler {
   readonly #context: WorkerContext
-  readonly #shared: SharedState
+  readonly #sharedState: SharedState
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
   /** By name: schedules that this worker skips until `endMs`, unless their version changes. */
@@ -33,27 +33,27 @@ export class Scheduler {
   /** The state's `schedulesVersion` when the schedules were last checked. */
   #seenVersion: number | undefined
   /** Null if the application supplies its own clock with the option `now`. */
-  #clocks: LeaderClocks | null
+  #leaderClocks: LeaderClocks | null
   /** How far the broker's clock is ahead of the local one, and when that was measured. */
-  #clockSkew = { aheadMs: 0, readMs: -Infinity }
+  #clockSkew = { aheadMs: 0, measuredAtMs: -Infinity }
 
-  constructor(context: WorkerContext, shared: SharedState, hasCustomClock: boolean) {
-    this.#clocks = hasCustomClock ? null : new LeaderClocks(context.store)
+  constructor(context: WorkerContext, sharedState: SharedState, hasCustomClock: boolean) {
+    this.#leaderClocks = hasCustomClock ? null : new LeaderClocks(context.store)
     this.#context = context
-    this.#shared = shared
+    this.#sharedState = sharedState
     this.#retries = new RetryTracker(
       context,
-      `add a scheduled job to queue '${shared.layout.name}'`,
+      `add a scheduled job to queue '${sharedState.layout.name}'`,
     )
-    this.#wakeup = new Wakeup(shared.client.io.clock)
+    this.#wakeup = new Wakeup(sharedState.client.io.clock)
   }
 
   /** Runs until the queue closes, or throws. It sets no timer while there are no schedules. */
   async run(): Promise<void> {
     const { stopping } = this.#context
-    const { listeners } = this.#shared
+    const { listeners } = this.#sharedState
     const onChange = (): void => {
-      if (this.#shared.current?.schedulesVersion !== this.#seenVersion) this.#wakeup.wake()
+      if (this.#sharedState.current?.schedulesVersion !== this.#seenVersion) this.#wakeup.wake()
     }
     listeners.add(onChange)
     stopping.addEventListener('abort', this.#wakeup.wake)
@@ -67,7 +67,7 @@ export class Scheduler {
 
   /** Returns how long to sleep. */
   async #addDueJobs(): Promise<number> {
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     this.#seenVersion = state?.schedulesVersion
     for (const [name, { version }] of this.#backoffs) {
       if (state?.schedules.get(name)?.version !== version) this.#backoffs.delete(name)
@@ -96,29 +96,30 @@ export class Scheduler {
    * @param dueMs once it is reached, the broker's clock is checked again before a job is added
    */
   async #nowMs(dueMs: number): Promise<number> {
-    const { client, layout } = this.#shared
+    const { client, layout } = this.#sharedState
     const estimate = (): number => client.io.clock.wallMs() + this.#clockSkew.aheadMs
-    if (this.#clocks === null) return estimate()
-    const isSkewStale = client.nowMs() - this.#clockSkew.readMs > CLOCK_SYNC_INTERVAL_MS
-    if (this.#clocks.hasLocalClockJumped) this.#clocks = new LeaderClocks(this.#context.store)
+    if (this.#leaderClocks === null) return estimate()
+    const isSkewStale = client.nowMs() - this.#clockSkew.measuredAtMs > CLOCK_SYNC_INTERVAL_MS
+    if (this.#leaderClocks.hasLocalClockJumped)
+      this.#leaderClocks = new LeaderClocks(this.#context.store)
     else if (!isSkewStale && estimate() < dueMs) return estimate()
     const { partitions } = await client.topic(layout.delayed)
     const withLeader = partitions.filter(({ leaderId }) => leaderId >= 0)
     // Reading a broker's clock writes a probe record to the topic of delayed jobs. Use the leader
     // of the lowest partition, which holds its records for the shortest time.
     const [lowest] = withLeader.sort((one, other) => one.partitionIndex - other.partitionIndex)
-    const aheadMs = (await this.#clocks.measureSkewMs(lowest?.leaderId ?? -1)) ?? 0
-    this.#clockSkew = { aheadMs, readMs: client.nowMs() }
+    const aheadMs = (await this.#leaderClocks.measureSkewMs(lowest?.leaderId ?? -1)) ?? 0
+    this.#clockSkew = { aheadMs, measuredAtMs: client.nowMs() }
     return estimate()
   }
 
   #mayAddJob(name: string, { isReserved, version }: StoredSchedule): boolean {
     if (isReserved && !this.#backoffs.has(name)) this.#backOff(name, version, TAKEOVER_MS)
-    return (this.#backoffs.get(name)?.endMs ?? -Infinity) <= this.#shared.client.nowMs()
+    return (this.#backoffs.get(name)?.endMs ?? -Infinity) <= this.#sharedState.client.nowMs()
   }
 
   #backOff(name: string, version: number, waitMs: number): void {
-    this.#backoffs.set(name, { version, endMs: this.#shared.client.nowMs() + waitMs })
+    this.#backoffs.set(name, { version, endMs: this.#sharedState.client.nowMs() + waitMs })
   }
 
   /**
@@ -137,16 +138,19 @@ export class Scheduler {
       // times, and use the latest.
       const dueMs = isReserved ? storedDueMs : latestDueTime(timing, storedDueMs, nowMs)
       const nextDueMs = dueTimeAfter(timing, dueMs)
-      if (!(await this.#shared.commitIfMachineOpen('reserveDueTime', { name, version, dueMs })))
+      if (
+        !(await this.#sharedState.commitIfMachineOpen('reserveDueTime', { name, version, dueMs }))
+      )
         return
       const id = `${name}@${new Date(dueMs).toISOString()}`
       // A job's `claim` is its deduplication key and window.
       const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
       const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
+      // `requeue` also enqueues a new job. If the job is too large, it writes a dead letter.
       await store.requeue(job)
-      // The job is stored, so advance the schedule to its next due time.
+      // The job is stored, so advance the schedule to its next due time (command `passDueTime`).
       const change = { name, timingVersion, job: toJobRef(job), dueMs, nextDueMs }
-      await this.#shared.commitIfMachineOpen('passDueTime', change)
+      await this.#sharedState.commitIfMachineOpen('passDueTime', change)
     } catch (error) {
       if (!stopping.aborted) this.#backOff(name, version, this.#retries.onFailure(error))
     }

@@ -22,7 +22,7 @@ export interface StoredJob {
   readonly job: JobRecord
   /** When this record was written. Each retry or move of a job writes a new record. */
   readonly timestampMs: number
-  /** The same as {@link Backlog.partitionLabel}. */
+  /** Identifies the job's partition: see {@link Backlog.partitionLabel}. */
   readonly partitionLabel: string
   readonly offset: number
 }
@@ -32,7 +32,8 @@ export interface Backlog extends Range {
   /** The log start offset. */
   readonly start: number
   /**
-   * Identifies the partition. Workers use the same text in the ids of jobs that have no id header.
+   * Identifies the partition: the topic's id (its name for delayed jobs) and the partition number.
+   * A job without an id header gets the id `partitionLabel@offset`.
    */
   readonly partitionLabel: string
 }

@@ -95,16 +95,16 @@ const WRITE = 1 << 4
 /**
  * Throws QueueError.
  *
- * @param connectMs how long to retry while no broker answers
+ * @param connectTimeoutMs how long to retry while no broker answers
  */
 export async function setUpQueue(
   client: ClusterClient,
   layout: QueueLayout,
   options: SetupOptions,
-  connectMs = 0,
+  connectTimeoutMs = 0,
 ): Promise<QueueLimits> {
   try {
-    await waitForCluster(client, connectMs)
+    await waitForCluster(client, connectTimeoutMs)
     const backoff = new Backoff(client, client.timeoutMs)
     for (;;) {
       try {
@@ -113,13 +113,13 @@ export async function setUpQueue(
         await checkGroupKinds(client, layout)
         // Configure the group before creating topics. Otherwise a worker that is still running from
         // before the queue was deleted would start the group at the latest offset.
-        const group = await setUpGroup(client, layout)
+        const groupConfigs = await setUpGroup(client, layout)
         const limits = await setUpTopics(client, layout, options, topics)
-        await tryOptional(() => enableBrokerDeadLetters(client, layout, group, shareVersion))
-        const sessionMs = Math.min(
-          ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(group, key))),
+        await tryOptional(() => enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion))
+        const sessionTimeoutMs = Math.min(
+          ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(groupConfigs, key))),
         )
-        return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
+        return { ...limits, heartbeatMsMax: sessionTimeoutMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
         if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
@@ -388,7 +388,7 @@ async function setUpGroup(client: ClusterClient, layout: QueueLayout): Promise<C
   )
   if (optionalChanges.length > 0)
     await tryOptional(() => alterConfigs(client, group, optionalChanges, false))
-  await checkGroup(client, layout)
+  await checkGroupConfigs(client, layout)
   return current
 }
 
@@ -399,7 +399,7 @@ async function setUpGroup(client: ClusterClient, layout: QueueLayout): Promise<C
 async function enableBrokerDeadLetters(
   client: ClusterClient,
   { name, dead }: QueueLayout,
-  group: readonly ConfigValue[],
+  groupConfigs: readonly ConfigValue[],
   shareVersion: number,
 ): Promise<void> {
   if (shareVersion < 2) {
@@ -409,7 +409,7 @@ async function enableBrokerDeadLetters(
     'errors.deadletterqueue.topic.name': dead,
     'errors.deadletterqueue.copy.record.enable': 'true',
   }
-  const changes = defaultsToOverride(settings, group)
+  const changes = defaultsToOverride(settings, groupConfigs)
   if (changes.length === 0) return
   const enable = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
   await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
@@ -443,7 +443,7 @@ async function tryOptional<T>(request: () => Promise<T>): Promise<T | null> {
  * Verifies the group's configs on every broker. A broker that has not received them yet would start
  * the group at the latest offset.
  */
-async function checkGroup(client: ClusterClient, layout: QueueLayout): Promise<void> {
+async function checkGroupConfigs(client: ClusterClient, layout: QueueLayout): Promise<void> {
   const { name } = layout
   const unsafeConfigError = (
     key: string,

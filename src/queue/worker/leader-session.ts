@@ -34,7 +34,7 @@ const SHORT_WAIT_MS = 100
  * The backoff after an empty fetch with a max wait of 0. Also the delay before retrying the
  * interrupt of a long poll, if the interrupt reached the broker before the fetch did.
  */
-const IDLE_MS = 50
+const BACKOFF_MS = 50
 /**
  * Locks are renewed after this fraction of their duration, which leaves room for a slow response.
  */
@@ -107,18 +107,18 @@ export class LeaderSession implements Fetcher {
   readonly #wakeup: Wakeup
   /** By {@link keyOf}. Contains only partitions with running jobs or unsent acknowledgements. */
   readonly #locks = new Map<string, PartitionLocks>()
-  #node: NodeConnection | null = null
+  #connection: NodeConnection | null = null
   #assigned: readonly AssignedPartition[] = []
   #lastFetchHadJobs = false
   /** Resolves with whether the request that carries the entries of `done` has succeeded. */
   #nextAckResult = Promise.withResolvers<boolean>()
   /** A lower bound for when the locks of the running jobs were acquired or last renewed. */
-  #lockedMs = 0
+  #lockedAtMs = 0
   #lockTimer: Timer | null = null
-  #idleUntilMs = 0
+  #backoffUntilMs = 0
   #lastEmptyFetchMs = -Infinity
   /** The session while it has a long poll in flight, otherwise null. */
-  #longPolling: ShareSession | null = null
+  #longPollingSession: ShareSession | null = null
   #pendingInterrupt: Promise<void> | null = null
 
   constructor(options: SessionOptions) {
@@ -132,12 +132,12 @@ export class LeaderSession implements Fetcher {
   }
 
   get isLongPolling(): boolean {
-    return this.#longPolling !== null
+    return this.#longPollingSession !== null
   }
 
   interrupt(): void {
-    if (this.#longPolling !== null)
-      this.#pendingInterrupt ??= this.#interruptLongPoll(this.#longPolling)
+    if (this.#longPollingSession !== null)
+      this.#pendingInterrupt ??= this.#interruptLongPoll(this.#longPollingSession)
   }
 
   wake(): void {
@@ -160,14 +160,14 @@ export class LeaderSession implements Fetcher {
    */
   async run(): Promise<void> {
     const { client, groupId, memberId, leaderId, slots } = this.#options
-    const node = await client.node(leaderId, `share ${memberId}`)
-    const session = new ShareSession(node, groupId, memberId)
-    this.#node = node
-    node.onClosed(() => this.wake())
+    const connection = await client.node(leaderId, `share ${memberId}`)
+    const session = new ShareSession(connection, groupId, memberId)
+    this.#connection = connection
+    connection.onClosed(() => this.wake())
     slots.join(this)
     try {
       while (this.#assigned.length > 0 || this.#locks.size > 0) {
-        node.checkOpen()
+        connection.checkOpen()
         await this.#sendNextRequest(session)
         await this.#pendingInterrupt
         this.#pendingInterrupt = null
@@ -187,16 +187,16 @@ export class LeaderSession implements Fetcher {
   async #sendNextRequest(session: ShareSession): Promise<void> {
     const { client, slots } = this.#options
     const nowMs = client.nowMs()
-    const renewalMs = this.#hasRunningJobs
-      ? this.#lockedMs + session.lockMs * RENEWAL_FRACTION
+    const renewAtMs = this.#hasRunningJobs
+      ? this.#lockedAtMs + session.lockMs * RENEWAL_FRACTION
       : Infinity
-    const isRenewing = nowMs >= renewalMs
-    const isIdle = nowMs < this.#idleUntilMs
+    const isRenewing = nowMs >= renewAtMs
+    const isBackingOff = nowMs < this.#backoffUntilMs
     const locksToAck = [...this.#locks.values()].filter((locks) => locks.done.size > 0)
     // Acknowledge revoked partitions separately: a ShareFetch would add them to the session again.
     const mayFetch =
       !isRenewing &&
-      !isIdle &&
+      !isBackingOff &&
       this.#assigned.length > 0 &&
       locksToAck.every(({ partition }) =>
         this.#assigned.some((it) => keyOf(it) === keyOf(partition)),
@@ -207,7 +207,9 @@ export class LeaderSession implements Fetcher {
     // Leave the wait queue for slots, because this session will not fetch now.
     if (isAcknowledging || !mayFetch) slots.stopWaiting(this)
     if (isAcknowledging) return this.#acknowledge(session, isRenewing)
-    await this.#wakeup.sleep(Math.min(renewalMs, isIdle ? this.#idleUntilMs : Infinity) - nowMs)
+    await this.#wakeup.sleep(
+      Math.min(renewAtMs, isBackingOff ? this.#backoffUntilMs : Infinity) - nowMs,
+    )
   }
 
   get #hasRunningJobs(): boolean {
@@ -220,11 +222,11 @@ export class LeaderSession implements Fetcher {
     const sentMs = client.nowMs()
     const { acknowledgements, resolveAcks } = this.#takeAcknowledgements(false)
     const waitMs = this.#waitMsFor(reservation, acknowledgements.length > 0)
-    if (waitMs > LONG_WAIT_MS) this.#longPolling = session
+    if (waitMs > LONG_WAIT_MS) this.#longPollingSession = session
     let deliveries: readonly Delivery[] = []
     try {
       const fetched = await session.fetch(this.#assigned, count, waitMs, acknowledgements)
-      this.#longPolling = null
+      this.#longPollingSession = null
       resolveAcks(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
       const hadRunningJobs = this.#hasRunningJobs
@@ -232,15 +234,15 @@ export class LeaderSession implements Fetcher {
       this.#lastFetchHadJobs = deliveries.length > 0
       if (!this.#lastFetchHadJobs) {
         this.#lastEmptyFetchMs = client.nowMs()
-        if (!mayWait) this.#idleUntilMs = this.#lastEmptyFetchMs + IDLE_MS
+        if (!mayWait) this.#backoffUntilMs = this.#lastEmptyFetchMs + BACKOFF_MS
         return
       }
       // A long poll acquires its locks just before it returns, not when it is sent.
-      const lockedMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
-      if (!hadRunningJobs) this.#resetLockTimer(session, Math.max(sentMs, lockedMs))
+      const lockedAtMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
+      if (!hadRunningJobs) this.#resetLockTimer(session, Math.max(sentMs, lockedAtMs))
       receive(deliveries)
     } finally {
-      this.#longPolling = null
+      this.#longPollingSession = null
       slots.release(count - deliveries.length)
       resolveAcks(false)
     }
@@ -249,7 +251,7 @@ export class LeaderSession implements Fetcher {
   #waitMsFor({ mayWait, mayLongPoll }: SlotReservation, isAcknowledging: boolean): number {
     if (!mayWait) return 0
     if (!mayLongPoll || this.#hasRunningJobs) return SHORT_WAIT_MS
-    if (this.#node?.isHighwater !== true) return LONG_WAIT_MS
+    if (this.#connection?.isHighwater !== true) return LONG_WAIT_MS
     return isAcknowledging ? SHORT_WAIT_MS : this.#options.client.timeoutMs / 2
   }
 
@@ -258,11 +260,11 @@ export class LeaderSession implements Fetcher {
     try {
       const interruptConnection = await client.node(leaderId, 'interrupt')
       while (this.isLongPolling && !(await session.interrupt(interruptConnection))) {
-        await sleep(client.io.clock, IDLE_MS)
+        await sleep(client.io.clock, BACKOFF_MS)
       }
     } catch {
       // The session's next epoch is unknown now, so close its connection. `run` then rejects.
-      this.#node?.close()
+      this.#connection?.close()
     }
   }
 
@@ -277,7 +279,7 @@ export class LeaderSession implements Fetcher {
         if (error !== null) this.#failPartition(partition, error, true)
       }
       if (!isRenewing) return
-      if (this.#lastEmptyFetchMs > this.#lockedMs) this.#reportBlockingJobs()
+      if (this.#lastEmptyFetchMs > this.#lockedAtMs) this.#reportBlockingJobs()
       this.#resetLockTimer(session, sentMs)
     } finally {
       resolveAcks(false)
@@ -285,7 +287,7 @@ export class LeaderSession implements Fetcher {
   }
 
   #reportBlockingJobs(): void {
-    if (this.#node?.isHighwater === true) return
+    if (this.#connection?.isHighwater === true) return
     for (const { running } of this.#locks.values()) {
       const oldest = running.get(Math.min(...running.keys()))
       if (oldest !== undefined) this.#options.onBlockedByLongJob(oldest)
@@ -309,19 +311,19 @@ export class LeaderSession implements Fetcher {
   }
 
   /** Ends the session if the locks expire before the leader has confirmed their renewal. */
-  #resetLockTimer(session: ShareSession, lockedMs: number): void {
+  #resetLockTimer(session: ShareSession, lockedAtMs: number): void {
     const { client } = this.#options
     const { clock } = client.io
-    const endMs = lockedMs + session.lockMs
+    const lockExpiryMs = lockedAtMs + session.lockMs
     const closeIfJobsRunning = (): void => {
-      if (this.#hasRunningJobs) this.#node?.close()
+      if (this.#hasRunningJobs) this.#connection?.close()
     }
-    this.#lockedMs = lockedMs
+    this.#lockedAtMs = lockedAtMs
     this.#lockTimer?.cancel()
-    this.#lockTimer = clock.after(endMs - client.nowMs(), () => {
+    this.#lockTimer = clock.after(lockExpiryMs - client.nowMs(), () => {
       // Highwater accepts a late renewal, unless another member has acquired the record since.
-      const wasBlocked = client.nowMs() - endMs > SHORT_WAIT_MS
-      if (wasBlocked && this.#node?.isHighwater)
+      const wasBlocked = client.nowMs() - lockExpiryMs > SHORT_WAIT_MS
+      if (wasBlocked && this.#connection?.isHighwater)
         this.#lockTimer = clock.after(LATE_RENEWAL_MS, closeIfJobsRunning)
       else closeIfJobsRunning()
     })
@@ -374,6 +376,7 @@ export class LeaderSession implements Fetcher {
     this.#locks.set(keyOf(partition), locks)
     const deliveries: Delivery[] = []
     for (const acquired of acquiredOffsets(fetched, this.#options.leaderId)) {
+      // `unreadable` is the error from decoding the record's batch, or null.
       const { offset, deliveryCount, unreadable } = acquired
       // If the offset is still running here, its earlier lock has expired unnoticed.
       const earlier = locks.running.get(offset)
@@ -393,9 +396,9 @@ export class LeaderSession implements Fetcher {
         // An ACCEPT after the lock's expiry proves nothing: it also succeeds if another member has
         // meanwhile requeued the job.
         const { client } = this.#options
-        const endMs = this.#lockedMs + session.lockMs
+        const lockExpiryMs = this.#lockedAtMs + session.lockMs
         return this.#nextAckResult.promise.then(
-          (isAccepted) => isAccepted && client.nowMs() < endMs,
+          (isAccepted) => isAccepted && client.nowMs() < lockExpiryMs,
         )
       }
       const delivery: Delivery = {
