@@ -364,12 +364,12 @@ export class Listener {
   #scheduleSweep(): void {
     const { clock } = this.#options.io
     this.#sweepTimer = clock.after(SWEEP_MS, () => {
-      const now = clock.monotonicMs()
+      const nowMs = clock.monotonicMs()
       for (const [client, previousStall] of this.#clients) {
         const { awaitedResource } = client
         if (awaitedResource !== null) this.#options.admission.saturation.record(awaitedResource)
         const stall = updateStall(client, previousStall)
-        const reason = this.#evictionReason(client, now, stall)
+        const reason = this.#evictionReason(client, nowMs, stall)
         if (reason !== null) this.#evict(client, reason)
         else if (stall !== previousStall) this.#clients.set(client, stall)
       }
@@ -379,11 +379,11 @@ export class Listener {
   }
 
   /** Returns why the connection must close (empty if it is just idle), or null to keep it. */
-  #evictionReason(client: ClientConnection, now: number, stall: Stall | null): string | null {
+  #evictionReason(client: ClientConnection, nowMs: number, stall: Stall | null): string | null {
     const { limits } = this.#options
     const { frameStartedMs, reader } = client.stream
     if (frameStartedMs !== null) {
-      const elapsedMs = now - frameStartedMs
+      const elapsedMs = nowMs - frameStartedMs
       const expectedBytes = (elapsedMs / 1000) * FRAME_BYTES_PER_SECOND_MIN
       if (elapsedMs > FRAME_MS_MAX && reader.frameBytes < expectedBytes) {
         return 'its request is arriving too slowly'
@@ -393,11 +393,11 @@ export class Listener {
       return `it is stalled, and holds ${client.contendedBytesHeldByClient} bytes of memory that other connections wait for`
     }
     if (client.throttle.isDelayingRequest) {
-      const isAbandoned = now - client.lastActiveMs > THROTTLED_MS_MAX
+      const isAbandoned = nowMs - client.lastActiveMs > THROTTLED_MS_MAX
       return isAbandoned ? `a quota has throttled its request for ${THROTTLED_MS_MAX} ms` : null
     }
-    if (client.throttle.hasActiveDelay) client.lastActiveMs = now
-    return now - client.lastActiveMs > limits.idleMsMax ? '' : null
+    if (client.throttle.hasActiveDelay) client.lastActiveMs = nowMs
+    return nowMs - client.lastActiveMs > limits.idleMsMax ? '' : null
   }
 
   /** Closes the connection, and logs a warning unless `reason` is empty. */

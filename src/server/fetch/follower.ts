@@ -11,6 +11,7 @@ import type { FetchStrategy } from './state.ts'
 export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): FetchStrategy {
   return {
     findPartition({ broker, context: { apiVersion, authorizeTopic } }, params) {
+      // Followers also replicate a partition that is being restored from a backup.
       const partitionOrError = findLeaderEvenIfRestoring(
         broker,
         topicRefOf(params, apiVersion),

@@ -46,7 +46,7 @@ function registerGroups(broker: Broker): void {
   }
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_group_count',
-    help: 'Groups that this node coordinates, by kind',
+    help: 'Groups that this node coordinates, by group type',
     kind: 'gauge',
     labels: ['protocol'],
     collect: byGroupType,

@@ -45,7 +45,7 @@ export class QuotaMeter {
   run<T>(frameBytes: number, context: RequestContext, handle: (context: RequestContext) => T): T {
     this.#isSubjectToQuotas = true
     // Charge before handling: Produce requests are pipelined, so the next one must be throttled
-    // before this one completes.
+    // before this one completes. RestoreAppend, which restores a backup, counts as a Produce.
     const hasRecords = isProduceOrRestore(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
     if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#computeFetchBytesMax()
