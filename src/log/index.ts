@@ -65,6 +65,7 @@ export { Throttler } from './tasks/throttler.ts'
 export { copyToStrayDir } from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
 export type { FetchBatches } from './damage/replacement.ts'
+// `CutTail` describes the torn or corrupt end of a log that recovery truncated.
 export type {
   AbortedTransaction,
   ActiveProducer,

@@ -48,7 +48,7 @@ export function reportDamage(log: LogState, segment: Segment, damage: Damage): v
   log.env.telemetry.log(
     'error',
     'log.damaged',
-    `${log.name}: flushed records are damaged: offsets ${offset} to ${offsetEnd - 1}, bytes ${position} to ${positionEnd - 1} of ${file}: ${problem}. They are not served; all other records are`,
+    `${log.name}: flushed records are corrupt: offsets ${offset} to ${offsetEnd - 1}, bytes ${position} to ${positionEnd - 1} of ${file}: ${problem}. They are not served; all other records are`,
     { partition: log.name, offset, offsetEnd, file, position, positionEnd },
   )
 }

@@ -16,8 +16,8 @@ export class IndexCheck {
   readonly #offsetEntries: readonly OffsetPosition[]
   readonly #timeEntries: readonly TimestampOffset[]
   /** How many entries of each index have been matched. */
-  #offsetsMatched = 0
-  #timesMatched = 0
+  #matchedOffsetEntryCount = 0
+  #matchedTimeEntryCount = 0
   /** The offset index entry whose position the scan has reached, but whose offset it has not. */
   #pendingEntry: OffsetPosition | null = null
   #lastIndexedPosition = 0
@@ -43,10 +43,10 @@ export class IndexCheck {
    * @param isSealed the segment takes no more appends, so the time index must have its final entry
    */
   problems(isSealed: boolean): IndexProblems {
-    const unmatched = this.#pendingEntry ?? this.#offsetEntries[this.#offsetsMatched]
+    const unmatched = this.#pendingEntry ?? this.#offsetEntries[this.#matchedOffsetEntryCount]
     if (unmatched !== undefined) this.#addProblem('offsetIndex', describeMismatch(unmatched))
     // Each time index entry must match a batch that raised the segment's max timestamp.
-    const unmatchedTimeEntry = this.#timeEntries[this.#timesMatched]
+    const unmatchedTimeEntry = this.#timeEntries[this.#matchedTimeEntryCount]
     if (unmatchedTimeEntry !== undefined) {
       const { timestampMs, offset } = unmatchedTimeEntry
       this.#addProblem(
@@ -80,12 +80,12 @@ export class IndexCheck {
    * append may span several batches; a leader appends one batch at a time.
    */
   #checkOffsetIndex(lastOffset: number, position: number): void {
-    const next = this.#offsetEntries[this.#offsetsMatched]
+    const next = this.#offsetEntries[this.#matchedOffsetEntryCount]
     if (next?.position === position) {
       if (this.#pendingEntry !== null)
         this.#addProblem('offsetIndex', describeMismatch(this.#pendingEntry))
       this.#pendingEntry = next
-      this.#offsetsMatched += 1
+      this.#matchedOffsetEntryCount += 1
       this.#lastIndexedPosition = position
       if (next.offset !== lastOffset) this.#mayHaveBitFlip = true
     }
@@ -98,8 +98,9 @@ export class IndexCheck {
   #checkTimeIndex(timestampMs: number, lastOffset: number): void {
     if (timestampMs <= this.#maxTimestampMs) return
     this.#maxTimestampMs = timestampMs
-    const next = this.#timeEntries[this.#timesMatched]
-    if (next?.offset === lastOffset && next.timestampMs === timestampMs) this.#timesMatched += 1
+    const next = this.#timeEntries[this.#matchedTimeEntryCount]
+    if (next?.offset === lastOffset && next.timestampMs === timestampMs)
+      this.#matchedTimeEntryCount += 1
   }
 
   #addProblem(index: keyof IndexProblems, problem: string): void {

@@ -41,7 +41,7 @@ export function needsProducerRescan(log: LogState): boolean {
 
 /**
  * Call it after each repair, and when a log opens for which {@link needsProducerRescan} is true;
- * one call at a time per log. Also reports the ranges that are still damaged, which starts their
+ * one call at a time per log. Also reports the ranges that are still corrupt, which starts their
  * repair. Never rejects.
  */
 export async function rescanProducers(log: LogState): Promise<void> {
@@ -64,9 +64,9 @@ function* findFirstRepairedSegment(log: LogState): ReadSteps<Segment | null> {
   for (const segment of log.segments) {
     if (missingRangesIn(log, segment).length === 0) continue
     if (!segment.wasScannedForDamage) yield* checkAndReindex(log, segment)
-    const isDamaged = ({ offset, offsetEnd }: OffsetRange): boolean =>
+    const isStillCorrupt = ({ offset, offsetEnd }: OffsetRange): boolean =>
       segment.damage.some((damage) => damage.offset <= offset && offsetEnd <= damage.offsetEnd)
-    if (!missingRangesIn(log, segment).every(isDamaged)) return segment
+    if (!missingRangesIn(log, segment).every(isStillCorrupt)) return segment
   }
   return null
 }
@@ -125,7 +125,11 @@ class ProducerStateRebuild {
     directorySync.markDirty()
     await env.health.awaitOrTakeOffline(segment.indexes.txns.file.sync())
     await env.health.awaitOrTakeOffline(directorySync.sync())
-    if (!this.#isUnchanged([segment])) throw new LogError('CLOSED', `${log.name} has changed`)
+    if (!this.#isUnchanged([segment]))
+      throw new LogError(
+        'CLOSED',
+        `${log.name} has changed during the rebuild of its producer state`,
+      )
     const end = segmentAfter(log, segment)?.baseOffset ?? Infinity
     snapshots.remove(
       (offset) => Math.max(segment.baseOffset, this.#snapshotOffset) < offset && offset < end,
@@ -150,7 +154,7 @@ class ProducerStateRebuild {
       if (txn !== null) aborted.push(txn)
       return true
     }
-    const storedTxns = yield* txns.entries(false)
+    const storedTxns = yield* txns.entries(/* inPageCache */ false)
     let from = segment.sizeBytes
     const isScanValid = yield* scanAndRecordDamage(log, segment, apply)
     if (!isScanValid) return false
@@ -164,7 +168,7 @@ class ProducerStateRebuild {
 
     // Nothing may yield from here on, or the replay could miss an append.
     if (!this.#isUnchanged([segment])) return false
-    // If an earlier range is still damaged, keep the stored index: it may list aborts that this
+    // If an earlier range is still corrupt, keep the stored index: it may list aborts that this
     // replay could not see. The repair of that range starts another replay.
     const isComplete = this.#rebuiltProducers.missingRanges.every(
       ({ offsetEnd }) => offsetEnd <= log.offsets.logStart,

@@ -44,11 +44,11 @@ export class Segment {
    * This process has checked the whole segment once; everything outside {@link damage} was valid.
    */
   wasScannedForDamage = false
-  /** Known damaged ranges, ascending. */
+  /** Known corrupt ranges, ascending. */
   damage: readonly Damage[] = NO_ITEMS
   /**
-   * Counts the writes that repair damage with bytes from another replica, so that a damage scan can
-   * detect that the file changed while it ran.
+   * Counts the writes that repair corrupt ranges with bytes from another replica, so that a scan
+   * for corruption can detect that the file changed while it ran.
    */
   repairWriteCount = 0
   /**
@@ -223,7 +223,7 @@ export class Segment {
   }
 
   /**
-   * Overwrites damaged bytes with repaired ones. This extends a sealed segment that had lost its
+   * Overwrites corrupt bytes with repaired ones. This extends a sealed segment that had lost its
    * tail.
    */
   overwriteDamage(bytes: Buffer, position: number): void {
@@ -240,7 +240,7 @@ export class Segment {
   /**
    * Like {@link syncAppends}, and also makes the file's length durable. The file may once have been
    * longer, by preallocation or a failed write. If a power loss brought those bytes back, readers
-   * would mistake them for damage, and Apache Kafka's recovery would drop all later segments.
+   * would mistake them for corruption, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
     return this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()

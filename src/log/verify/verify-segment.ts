@@ -18,7 +18,7 @@ import { decodeOffsetEntries } from '../segments/offset-index.ts'
 import { decodeTimeEntries } from '../segments/time-index.ts'
 import { decodeAbortedTxns } from '../segments/txn-index.ts'
 
-/** One result of verifying a log dir. */
+/** One problem or remark that the verification of a log dir reports. */
 export interface Finding {
   /**
    * - `damage`: records or an essential file are corrupt.
@@ -30,10 +30,10 @@ export interface Finding {
   /** Path of the file or directory. */
   readonly file: string
   readonly message: string
-  /** The position of the damaged records in the file. */
+  /** The position of the corrupt records in the file. */
   readonly position?: number
   readonly positionEnd?: number
-  /** The offsets of the damaged records (`offsetEnd` is exclusive). */
+  /** The offsets of the corrupt records (`offsetEnd` is exclusive). */
   readonly offset?: number
   readonly offsetEnd?: number
 }
@@ -101,7 +101,7 @@ export async function verifySegment(
       mayHaveGaps: true,
       epochs,
     }
-    const damage = await runReadsAsync(
+    const corruptRanges = await runReadsAsync(
       scanForDamage(range, (header, position, buffer) => {
         indexCheck.addBatch(header, position)
         txnCheck?.addBatch(header, buffer)
@@ -113,21 +113,21 @@ export async function verifySegment(
     totals.segments += 1
     totals.bytes += sizeBytes
     const findings: Finding[] = []
-    for (const damagedRange of damage) {
-      const isTail = nextBaseOffset === null && damagedRange.positionEnd === sizeBytes
+    for (const corruptRange of corruptRanges) {
+      const isTail = nextBaseOffset === null && corruptRange.positionEnd === sizeBytes
       const severity =
-        isTail && damagedRange.offset >= segment.recoveryPoint
+        isTail && corruptRange.offset >= segment.recoveryPoint
           ? ('note' as const)
           : ('damage' as const)
-      if (isTail && isAllZeros(file, damagedRange.position, sizeBytes)) continue
+      if (isTail && isAllZeros(file, corruptRange.position, sizeBytes)) continue
       const message =
         severity === 'note'
-          ? `a tail that may never have been flushed: ${damagedRange.problem}`
-          : `records are damaged: ${damagedRange.problem}`
-      findings.push({ severity, file: file.path, ...damagedRange, message })
+          ? `a tail that may never have been flushed: ${corruptRange.problem}`
+          : `records are corrupt: ${corruptRange.problem}`
+      findings.push({ severity, file: file.path, ...corruptRange, message })
     }
-    // Indexes can be compared only if all damage lies after the last valid batch.
-    const isValidBeforeTail = damage.every(({ position }) => position === positionEnd)
+    // Indexes can be compared only if all corrupt ranges lie after the last valid batch.
+    const isValidBeforeTail = corruptRanges.every(({ position }) => position === positionEnd)
     if (!isValidBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
     const reportIndexProblem = (suffix: string, message: string): void =>
       void findings.push({ severity: 'derived', file: path(suffix), message })
