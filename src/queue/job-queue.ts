@@ -101,7 +101,7 @@ export class JobQueue<T> implements Queue<T> {
       const layout = layoutOf(name)
       if (options.topic !== undefined && topicsOf(layout).includes(options.topic)) {
         throw invalidArgumentError(
-          `Cannot give queue '${name}' the topic '${options.topic}': the queue needs that name for an internal topic. Give the queue another name`,
+          `Cannot use the topic '${options.topic}' for queue '${name}': the queue needs that name for an internal topic. Give the queue another name`,
         )
       }
       const limits = await setUpQueue(client, layout, options, CONNECT_MS)
@@ -143,18 +143,18 @@ export class JobQueue<T> implements Queue<T> {
     const action = `work on queue '${this.name}'`
     if (this.#isClosing) throw closedError(action)
     if (typeof handler !== 'function')
-      throw invalidArgumentError(`Cannot ${action}: wanted a function`)
+      throw invalidArgumentError(`Cannot ${action}: the handler must be a function`)
     checkOptions(action, options, WORK_OPTIONS)
     // `pauseMs` is the initial retry backoff of a failed job. It is unrelated to `pause()`.
     const { concurrency = 1, attempts = 10, pauseMs = 1_000, timeoutMs = 300_000 } = options
-    const queue = this.#options
+    const queueOptions = this.#options
     const rateLimit = options.rateLimit && { ...options.rateLimit }
     const limits = { concurrency, attempts, pauseMs, timeoutMs, rateLimit }
     this.#workers.push(
-      new Worker(this.#store, this.#sharedState, queue.report, {
+      new Worker(this.#store, this.#sharedState, queueOptions.report, {
         handler,
         codec: this.#codec,
-        queue,
+        queue: queueOptions,
         ...limits,
       }),
     )
@@ -297,7 +297,9 @@ export class JobQueue<T> implements Queue<T> {
   #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
     return this.#call(`${operation} dead letters of`, async (action) => {
       if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
-        throw invalidArgumentError(`Cannot ${action}: wanted an array of ids, or nothing for all`)
+        throw invalidArgumentError(
+          `Cannot ${action}: ids must be an array of strings, or omitted for all`,
+        )
       }
       const selection = { ids: ids === undefined ? null : [...ids] }
       // Serialize the calls here too, because ACLs may deny access to the distributed lock in the

@@ -6,11 +6,11 @@
  * machine on a topic (machine.ts). The check is always needed for a job with a deduplication key
  * (`job.claim`). Other jobs skip it, unless the queue was ever paused or a job cancelled.
  *
- * The first call of `pause` or `cancel` sets a flag that makes workers check all jobs (stored as
- * `asksForAll`). The call then waits until each member of the share group has registered in the
- * state, which acknowledges the flag. A member that joins later reads the state before its first
- * job. A member without a recent heartbeat may have been removed from the group, and then nobody
- * waits for it, so it reads the state before each job.
+ * The first call of `pause` or `cancel` sets a flag that makes workers check all jobs. Its stored
+ * name is `asksForAll`: workers ask for permission for all jobs. The call then waits until each
+ * member of the share group has registered in the state, which acknowledges the flag. A member that
+ * joins later reads the state before its first job. A member without a recent heartbeat may have
+ * been removed from the group, and then nobody waits for it, so it reads the state before each job.
  */
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
@@ -55,7 +55,7 @@ interface DeliveryPosition {
 
 export class AdmissionGate {
   readonly #context: WorkerContext
-  readonly #shared: SharedState
+  readonly #sharedState: SharedState
   readonly #onPausedOrResumed: () => void
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
@@ -65,7 +65,7 @@ export class AdmissionGate {
   /**
    * By partition of the queue's own topic: the offset after the last job that this worker received.
    */
-  readonly #deliveredEnds = new Map<
+  readonly #deliveredEndOffsets = new Map<
     number,
     { readonly topicId: AssignedPartition['topicId']; end: number }
   >()
@@ -84,17 +84,21 @@ export class AdmissionGate {
    */
   #evictedKeyCount: number | null = null
 
-  constructor(context: WorkerContext, shared: SharedState, onPausedOrResumed: () => void) {
-    const { client, layout } = shared
+  constructor(context: WorkerContext, sharedState: SharedState, onPausedOrResumed: () => void) {
+    const { client, layout } = sharedState
     this.#context = context
-    this.#shared = shared
+    this.#sharedState = sharedState
     this.#onPausedOrResumed = onPausedOrResumed
     this.#retries = new RetryTracker(context, `read the shared state of queue '${layout.name}'`)
     this.#wakeup = new Wakeup(client.io.clock)
     this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
       // The `take` command requests permission to start the jobs, and returns a verdict for each.
-      return shared.commitIfMachineOpen('take', { jobs, ends: this.#listDeliveredEnds(), nowMs })
+      return sharedState.commitIfMachineOpen('take', {
+        jobs,
+        ends: this.#listDeliveredEndOffsets(),
+        nowMs,
+      })
     })
   }
 
@@ -114,10 +118,10 @@ export class AdmissionGate {
    */
   async run(): Promise<void> {
     const { stopping } = this.#context
-    const { client, listeners } = this.#shared
+    const { client, listeners } = this.#sharedState
     listeners.add(this.#onChange)
     // Another worker of this program may have opened the state already.
-    this.#isPaused = this.#shared.current?.isPaused ?? false
+    this.#isPaused = this.#sharedState.current?.isPaused ?? false
     stopping.addEventListener('abort', this.#wakeup.wake)
     for (let refreshedRound = -1; !stopping.aborted;) {
       // Align the refreshes to multiples of the interval, so that all queues of a process refresh
@@ -146,7 +150,7 @@ export class AdmissionGate {
     this.#recordDelivery(position)
     this.#renewMembership(position)
     const needsCheck =
-      job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(position)
+      job.claim !== null || this.#sharedState.current?.asksForAll || this.#mustRefresh(position)
     return needsCheck ? this.#checkWithRetries(job, position) : 'run'
   }
 
@@ -155,14 +159,14 @@ export class AdmissionGate {
    * another worker runs the job again.
    */
   async reportDone(job: JobRecord): Promise<void> {
-    const nowMs = this.#shared.client.io.clock.wallMs()
-    await this.#shared.commit('finish', { job: toFinishedJobRef(job), nowMs }).catch(() => {})
+    const nowMs = this.#sharedState.client.io.clock.wallMs()
+    await this.#sharedState.commit('finish', { job: toFinishedJobRef(job), nowMs }).catch(() => {})
   }
 
   /** True if a worker has called {@link reportDone} for the job. Never rejects. */
   async isReportedDone(job: JobRecord): Promise<boolean> {
     if (!this.#isAccessDenied) await this.#refreshFromAllBrokers().catch(() => {})
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     return state !== null && isFinished(state, job)
   }
 
@@ -175,7 +179,7 @@ export class AdmissionGate {
       } catch (error) {
         if (stopping.aborted) break
         await sleepUnlessAborted(
-          this.#shared.client.io.clock,
+          this.#sharedState.client.io.clock,
           this.#retries.onFailure(error),
           stopping,
         )
@@ -189,10 +193,10 @@ export class AdmissionGate {
    * caller must then retry.
    */
   async #check(job: JobRecord, position: DeliveryPosition): Promise<Verdict | null> {
-    const mustLoadState = job.claim !== null && this.#shared.current === null
+    const mustLoadState = job.claim !== null && this.#sharedState.current === null
     if (this.#mustRefresh(position) || (mustLoadState && !this.#isAccessDenied))
       await this.#refreshFromAllBrokers()
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     if (state === null && this.#isAccessDenied && job.claim?.key === job.id)
       this.#reportSkippedDeduplication(job)
     if (state === null) return this.#isFresh() ? 'run' : null
@@ -212,7 +216,7 @@ export class AdmissionGate {
    */
   #mustRefresh({ partition: { topic } }: DeliveryPosition): boolean {
     if (!this.#isFresh()) return true
-    if (this.#isAccessDenied || this.#shared.current?.asksForAll) return false
+    if (this.#isAccessDenied || this.#sharedState.current?.asksForAll) return false
     const member = this.#members.get(topic)
     if (member === undefined || this.#heartbeatAgeMs(member) > MEMBERSHIP_LEASE_MS) return true
     // Refresh once after the member has joined, or has reconnected to its coordinator.
@@ -224,7 +228,7 @@ export class AdmissionGate {
    * Otherwise each job would have to wait for a refresh.
    */
   #renewMembership({ partition: { topic } }: DeliveryPosition): void {
-    if (this.#isAccessDenied || this.#shared.current?.asksForAll) return
+    if (this.#isAccessDenied || this.#sharedState.current?.asksForAll) return
     const member = this.#members.get(topic)
     if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_LEASE_MS / 2) {
       member.heartbeatNow()
@@ -232,17 +236,17 @@ export class AdmissionGate {
   }
 
   #heartbeatAgeMs({ heartbeatMs }: Membership): number {
-    return this.#shared.client.nowMs() - heartbeatMs
+    return this.#sharedState.client.nowMs() - heartbeatMs
   }
 
   #isFresh(): boolean {
     if (this.#refreshedFromAllBrokersAtMs === null) return false
-    return this.#isAccessDenied || this.#shared.client.nowMs() - this.#refreshedAtMs < STALE_MS
+    return this.#isAccessDenied || this.#sharedState.client.nowMs() - this.#refreshedAtMs < STALE_MS
   }
 
   /** Concurrent callers share one refresh, but never one that began before their call. */
   async #refreshFromAllBrokers(): Promise<void> {
-    const calledMs = this.#shared.client.nowMs()
+    const calledMs = this.#sharedState.client.nowMs()
     // Ignore a failure of the earlier refresh: its own callers handle it.
     await this.#refreshing?.catch(() => {})
     this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = null))
@@ -254,9 +258,9 @@ export class AdmissionGate {
   }
 
   async #refresh(round?: number): Promise<void> {
-    const beganMs = this.#shared.client.nowMs()
+    const beganMs = this.#sharedState.client.nowMs()
     try {
-      this.#isAccessDenied = !(await this.#shared.refresh(round))
+      this.#isAccessDenied = !(await this.#sharedState.refresh(round))
     } catch (error) {
       // A worker whose ACLs cover only the queue's three main topics runs without the shared state.
       if (!(error instanceof QueueError) || error.code !== 'NOT_ALLOWED') throw error
@@ -266,7 +270,7 @@ export class AdmissionGate {
   }
 
   readonly #onChange = (): void => {
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     // The state machine was unloaded, because it failed or its topic was deleted. Force a refresh
     // to find out the cause.
     if (state === null) this.#refreshedFromAllBrokersAtMs = null
@@ -280,7 +284,7 @@ export class AdmissionGate {
   }
 
   #unregisteredMemberIds(): string[] {
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     if (!state?.asksForAll) return []
     const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
     return ids.filter((id) => !state.members.has(id))
@@ -290,28 +294,31 @@ export class AdmissionGate {
   async #registerMembers(): Promise<void> {
     const members = this.#unregisteredMemberIds()
     if (members.length === 0) return
-    await this.#shared.commitIfMachineOpen('enrol', { members, ends: this.#listDeliveredEnds() })
+    await this.#sharedState.commitIfMachineOpen('enrol', {
+      members,
+      ends: this.#listDeliveredEndOffsets(),
+    })
   }
 
   #recordDelivery({
     partition: { topic, topicId, partition },
     record: { offset },
   }: DeliveryPosition): void {
-    if (topic !== this.#shared.layout.name) return
-    const delivered = this.#deliveredEnds.get(partition)
+    if (topic !== this.#sharedState.layout.name) return
+    const delivered = this.#deliveredEndOffsets.get(partition)
     if (delivered?.topicId === topicId) delivered.end = Math.max(delivered.end, offset + 1)
-    else this.#deliveredEnds.set(partition, { topicId, end: offset + 1 })
+    else this.#deliveredEndOffsets.set(partition, { topicId, end: offset + 1 })
   }
 
-  #listDeliveredEnds(): AcquiredEndOffsets {
-    return Array.from(this.#deliveredEnds, ([index, it]) => [
+  #listDeliveredEndOffsets(): AcquiredEndOffsets {
+    return Array.from(this.#deliveredEndOffsets, ([index, it]) => [
       partitionName(it.topicId, index),
       it.end,
     ])
   }
 
   #reportSkippedDeduplication({ id: jobId }: JobRecord): void {
-    const { name, state } = this.#shared.layout
+    const { name, state } = this.#sharedState.layout
     const message = `Job ${jobId} of queue '${name}' runs although it may be a duplicate: this worker needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     this.#context.report(new QueueError('NOT_ALLOWED', message, { jobId }))
   }
@@ -321,7 +328,7 @@ export class AdmissionGate {
     const hasGrown = evictedCount !== null && evictedCount > (this.#evictedKeyCount ?? evictedCount)
     this.#evictedKeyCount = evictedCount
     if (!hasGrown) return
-    const message = `Queue '${this.#shared.layout.name}' has over ${DEDUP_KEYS_MAX} custom job ids to deduplicate, and evicts the oldest before they expire. Lower uniqueForMs, or use several queues`
+    const message = `Queue '${this.#sharedState.layout.name}' has over ${DEDUP_KEYS_MAX} custom job ids to deduplicate, and evicts the oldest before they expire. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))
   }
 }
