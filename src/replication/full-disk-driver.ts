@@ -67,7 +67,7 @@ export class FullDiskHandler {
   onDiskFull(topicId: Uuid, index: number): void {
     const { nodeId, clock } = this.#env
     const key = partitionKey(topicId, index)
-    const image = this.#timers.has(key) ? null : this.#imageIfMayLeaveIsr(topicId, index)
+    const image = this.#timers.has(key) ? null : this.#partitionImageIfMayLeaveIsr(topicId, index)
     if (image === null) return
     const progress = this.#progressKeyOf(topicId, image)
     if (this.#progressAtLastExit.get(key) === progress) return
@@ -90,7 +90,7 @@ export class FullDiskHandler {
   }
 
   #leaveIsr(topicId: Uuid, index: number, progress: string): void {
-    const image = this.#imageIfMayLeaveIsr(topicId, index)
+    const image = this.#partitionImageIfMayLeaveIsr(topicId, index)
     if (image === null || this.#progressKeyOf(topicId, image) !== progress) return
     this.#progressAtLastExit.set(partitionKey(topicId, index), progress)
     this.#owner.reportDiskFull(topicId, index)
@@ -103,7 +103,7 @@ export class FullDiskHandler {
    * Returns the partition's metadata if this replica is in the ISR, and the ISR would still meet
    * `min.insync.replicas` without it. Otherwise returns null.
    */
-  #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
+  #partitionImageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
     // Without `detectsFollowerFailures` (fast failure detection of followers), a leader lets a
     // removed follower rejoin the ISR without any delay, so its high watermark would keep waiting

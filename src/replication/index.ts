@@ -8,6 +8,7 @@ export {
 export { FetchSessions } from './requests/fetch-session.ts'
 export type { FetchPlan } from './requests/fetch-session.ts'
 export type { PartitionFetchParams } from './requests/session-partitions.ts'
+// An abandoned append is not committed yet, and its request has timed out or its client has left.
 export { AbandonedAppends, awaitBytes } from './requests/waiting.ts'
 export type { Acks, AppendOutcome } from './leader/append.ts'
 export { markFollowerIdle } from './leader/idle-follower.ts'

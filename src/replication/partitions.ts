@@ -128,7 +128,7 @@ export class Partitions {
   readonly #stalePartitions = new Set<Partition>()
   /** How many partitions the latest metadata delta has affected so far. */
   #refreshCount = 0
-  #timer: Timer | null = null
+  #periodicCheckTimer: Timer | null = null
   #isClosed = false
 
   constructor(options: PartitionsOptions) {
@@ -340,7 +340,7 @@ export class Partitions {
     this.#vetting.start()
     this.#directories.reportMoves(image)
     this.#markStrayLogs(image.topics)
-    this.#scheduleCheck()
+    this.#schedulePeriodicCheck()
     for (const topic of image.topics) {
       for (const { index } of topic.partitions) this.#scheduleRefresh(topic.id, index)
     }
@@ -416,7 +416,7 @@ export class Partitions {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#opener.close()
-    this.#timer?.cancel()
+    this.#periodicCheckTimer?.cancel()
     this.#alterPartitionManager.close()
     this.#vetting.close()
     this.#fullDiskHandler.close()
@@ -426,12 +426,15 @@ export class Partitions {
     this.#logTaskQueue.finish()
   }
 
-  #scheduleCheck(): void {
+  #schedulePeriodicCheck(): void {
     const intervalMs = this.#leaderEnv.lagMsMax() / 2
-    this.#timer = this.#options.clock.after(intervalMs, () => void this.#checkAll())
+    this.#periodicCheckTimer = this.#options.clock.after(
+      intervalMs,
+      () => void this.#checkAllReplicas(),
+    )
   }
 
-  async #checkAll(): Promise<void> {
+  async #checkAllReplicas(): Promise<void> {
     this.#opener.startAllIfStalled()
     const timeSlice = new TimeSlice(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
@@ -441,7 +444,7 @@ export class Partitions {
         this.#checkReplica(id, index)
       }
     }
-    this.#scheduleCheck()
+    this.#schedulePeriodicCheck()
   }
 
   /**

@@ -14,8 +14,8 @@ interface UnsupportedTopicsEnv {
 export class UnsupportedTopics {
   readonly #env: UnsupportedTopicsEnv
   /**
-   * The topic configurations whose refusal has been logged, by object identity. A configuration
-   * change creates a new object, so the refusal is then logged again.
+   * The topic configurations that were logged as unsupported, by object identity. A configuration
+   * change creates a new object, so the error is then logged again.
    */
   readonly #loggedConfigs = new WeakSet<object>()
 
@@ -23,10 +23,10 @@ export class UnsupportedTopics {
     this.#env = env
   }
 
-  /** Returns why the topic is refused and what the operator can do, or null if it is supported. */
+  /** Returns why the topic is unsupported and what the operator can do; null if it is supported. */
   refusalReason(topic: string): string | null {
-    const refusal = topicRefusal(this.#env.image().configs.ofTopic(topic))
-    return refusal && `Cannot lead or follow the topic ${topic}: ${refusal}`
+    const reason = topicRefusal(this.#env.image().configs.ofTopic(topic))
+    return reason && `Cannot lead or follow the topic ${topic}: ${reason}`
   }
 
   has(topic: string): boolean {

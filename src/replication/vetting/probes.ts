@@ -22,10 +22,10 @@ import type { PeerLog, LogSummary } from './rules.ts'
 
 /**
  * A summary of the peer's log, or why there is none. `opening`: the peer is still opening and
- * recovering its log, so a later probe may succeed. `refused`: it responded, but with another error
+ * recovering its log, so a later probe may succeed. `failed`: it responded, but with another error
  * or without a usable result.
  */
-export type ProbeResult = Omit<PeerLog, 'nodeId'> | 'opening' | 'refused'
+export type ProbeResult = Omit<PeerLog, 'nodeId'> | 'opening' | 'failed'
 
 export interface ProbeTarget {
   readonly partition: Partition
@@ -130,7 +130,7 @@ function* probeLog({ partition, leaderEpoch, localLog }: ProbeTarget): ProbeSequ
       }
     } else if (errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER)
       return yield* probeAsConsumer(localLog)
-    else return LOG_OPENING_ERRORS.has(errorCode) ? 'opening' : 'refused'
+    else return LOG_OPENING_ERRORS.has(errorCode) ? 'opening' : 'failed'
     if (unreachedEpoch - reachedEpoch <= 1) return peerLog
   }
 }
@@ -149,7 +149,7 @@ function* probeAsConsumer({ lastEpoch, logEnd: commonPrefixEnd }: LogSummary): P
   const response = yield { fetchOffset: commonPrefixEnd, lastFetchedEpoch: lastEpoch }
   const { errorCode, divergingEpoch, highWatermark, logStartOffset: logStart } = response
   if (errorCode !== 0 || divergingEpoch.epoch >= 0 || highWatermark <= commonPrefixEnd)
-    return 'refused'
+    return 'failed'
   const logEnd = highWatermark
   return { lastEpoch: Math.max(0, lastEpoch), logStart, logEnd, highWatermark, commonPrefixEnd }
 }
