@@ -135,7 +135,7 @@ export class MemoryPool {
   adjustUsage(sizeBytes: number): void {
     const borrowedBefore = this.#borrowedBytes
     this.#usedBytes += sizeBytes
-    assert(this.#usedBytes >= 0, 'No more memory is released to a pool than it has granted')
+    assert(this.#usedBytes >= 0, 'The used bytes of a memory pool are never negative')
     const returnedBytes = borrowedBefore - this.#borrowedBytes
     this.#sharedPool.freeBytes += returnedBytes
     if (sizeBytes < 0) this.#grantWaiters()

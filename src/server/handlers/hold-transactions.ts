@@ -24,15 +24,15 @@ const TOPIC = { name: TRANSACTIONS_TOPIC }
 export const holdTransactions = defineHandler(HoldTransactionsApi, {
   authorize: requireClusterAcl('CLUSTER_ACTION'),
   async handle(broker, request, { scheduler }) {
-    const { hold } = broker.transactions.options
+    const { hold: appendPause } = broker.transactions.options
     if (request.holdMs > 0) {
-      hold.begin(request.holdMs)
+      appendPause.begin(request.holdMs)
       await awaitReplication(broker, request)
     }
     const partitions = await new Yielder(scheduler).map(request.partitions, (requested) =>
       highWatermarkOf(broker, requested),
     )
-    if (request.holdMs <= 0) hold.end()
+    if (request.holdMs <= 0) appendPause.end()
     return { partitions }
   },
 })

@@ -25,14 +25,14 @@ export function registerQuotaMetrics(node: NodeServices, rates: ConnectionRates)
     })
   metrics.register({
     name: 'highwater_quota_used_total',
-    help: 'What clients have used of a quota. Its rate per second has the unit of the quota',
+    help: 'Total usage of a quota by clients. Its rate per second has the unit of the quota',
     kind: 'counter',
     labels: ['quota', 'user', 'client_id', 'ip'],
     collect: () => byBucket(({ used }) => used),
   })
   metrics.register({
     name: 'highwater_quota_throttle_seconds_total',
-    help: 'Delays that a quota has imposed on clients',
+    help: 'Total time for which a quota has throttled clients',
     kind: 'counter',
     labels: ['quota', 'user', 'client_id', 'ip'],
     collect: () => byBucket(({ throttledMs }) => throttledMs / 1000),

@@ -19,55 +19,57 @@ function registerCluster(broker: Broker): void {
     name: 'kafka_brokers',
     help: 'Brokers that are alive',
     kind: 'gauge',
-    collect: () => ifReporter(broker, ({ cluster }) => [{ value: cluster.aliveBrokers().length }]),
+    collect: () =>
+      ifReportingBroker(broker, ({ cluster }) => [{ value: cluster.aliveBrokers().length }]),
   })
   metrics.register({
     name: 'kafka_broker_info',
     help: '1 for each broker that is alive, with its first advertised address',
     kind: 'gauge',
     labels: ['id', 'address'],
-    collect: () => ifReporter(broker, brokerInfos),
+    collect: () => ifReportingBroker(broker, brokerInfos),
   })
   metrics.register({
     name: 'kafka_topic_partitions',
     help: 'Partitions, by topic',
     kind: 'gauge',
     labels: ['topic'],
-    collect: () => ifReporter(broker, partitionCounts),
+    collect: () => ifReportingBroker(broker, partitionCounts),
   })
 }
 
 function registerReplicas(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const byPartitionIfReporter = (valueOf: PartitionGauge) =>
-    ifReporter(broker, (image) => byPartition(image, valueOf))
+  const byPartitionIfReportingBroker = (valueOf: PartitionGauge) =>
+    ifReportingBroker(broker, (image) => byPartition(image, valueOf))
   metrics.register({
     name: 'kafka_topic_partition_leader',
     help: 'Broker id of the leader; absent if the partition has no leader',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartitionIfReporter(({ leader }) => (leader < 0 ? null : leader)),
+    collect: () => byPartitionIfReportingBroker(({ leader }) => (leader < 0 ? null : leader)),
   })
   metrics.register({
     name: 'kafka_topic_partition_leader_is_preferred',
     help: '1 if the leader is the preferred replica',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartitionIfReporter(({ leader, replicas }) => Number(leader === replicas[0])),
+    collect: () =>
+      byPartitionIfReportingBroker(({ leader, replicas }) => Number(leader === replicas[0])),
   })
   metrics.register({
     name: 'kafka_topic_partition_replicas',
     help: 'Replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartitionIfReporter(({ replicas }) => replicas.length),
+    collect: () => byPartitionIfReportingBroker(({ replicas }) => replicas.length),
   })
   metrics.register({
     name: 'kafka_topic_partition_in_sync_replica',
     help: 'Replicas that are in sync',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartitionIfReporter(({ isr }) => isr.length),
+    collect: () => byPartitionIfReportingBroker(({ isr }) => isr.length),
   })
   metrics.register({
     name: 'kafka_topic_partition_under_replicated_partition',
@@ -75,7 +77,7 @@ function registerReplicas(broker: Broker): void {
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      byPartitionIfReporter(({ isr, replicas }) => Number(isr.length < replicas.length)),
+      byPartitionIfReportingBroker(({ isr, replicas }) => Number(isr.length < replicas.length)),
   })
 }
 
@@ -107,7 +109,7 @@ function registerOffsets(broker: Broker): void {
  * controller, its lease (the controller's recent confirmation that it is unfenced) expires. So it
  * stops reporting before the controller fences it and the next broker takes over.
  */
-function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
+function ifReportingBroker(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
   const image = broker.image()
   const hasLowestId = image.cluster.aliveBrokers()[0]?.id === broker.nodeId
   return hasLowestId && broker.partitions.hasControllerLease ? samplesOf(image) : []
