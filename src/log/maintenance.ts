@@ -4,8 +4,7 @@
  * serves), and closing. `partition-log.ts` has the operations that serve requests.
  *
  * If the log is paused for a move to another log dir, work that changes files waits until the log
- * resumes. Closing takes the log's lock in the mode `exclusive`. Functions reject with
- * LogError.
+ * resumes. Closing takes the log's exclusive lock. Functions reject with LogError.
  */
 import { compact } from './compaction/round.ts'
 import type { RoundOptions, RoundResult } from './compaction/round.ts'

@@ -56,7 +56,8 @@ export class StoredLog {
   /** Cached until the log opens, because its files do not change before that. */
   #offsetsAndSizeWhileClosed: LogOffsetsAndSize | null = null
   #isClosed = false
-  #lostMarkerWrites: Promise<void> = NO_PENDING_WRITES
+  /** Serializes the writes of the data loss marker. */
+  #dataLossMarkerWrites: Promise<void> = NO_PENDING_WRITES
 
   constructor(
     parentDir: LogDir,
@@ -87,8 +88,8 @@ export class StoredLog {
   }
 
   /**
-   * The {@link logEndBeforeLoss} in the `highwater.lost` file, available without opening the log. 0
-   * if it cannot be read.
+   * The {@link logEndBeforeLoss} in the data loss marker (the file `highwater.lost`), available
+   * without opening the log. 0 if it cannot be read.
    */
   get persistedLogEndBeforeLoss(): number {
     try {
@@ -210,7 +211,7 @@ export class StoredLog {
   async #closeWith(close: (log: PartitionLog) => Promise<void>): Promise<void> {
     this.cancelOpening()
     if (this.openedLog === null) await this.#opening?.catch(() => undefined)
-    if (this.#lostMarkerWrites !== NO_PENDING_WRITES) await this.#lostMarkerWrites
+    if (this.#dataLossMarkerWrites !== NO_PENDING_WRITES) await this.#dataLossMarkerWrites
     if (this.openedLog !== null) await close(this.openedLog)
   }
 
@@ -245,7 +246,7 @@ export class StoredLog {
     const topicId = topicIdOf(this.topic, this.partition)
     if (topicId === null) throw closedError(this.name)
     if (this.belongsTo(topicId)) return topicId
-    const message = `Cannot open ${this.dir}: its topic id is ${this.topicId ?? 'not readable'}, but topic ${this.topic} has id ${topicId}`
+    const message = `Cannot open ${this.dir}: its topic id is ${this.topicId ?? 'unreadable'}, but topic ${this.topic} has id ${topicId}`
     this.parentDir.addStray(this.name, message)
     throw new LogError('WRONG_IDENTITY', message)
   }
@@ -277,8 +278,8 @@ export class StoredLog {
     // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const lostMarkerEnd = readLostMarker(parentDir.disk, path)
-    const previousEnd = Math.max(this.#checkpointedEnd, lostMarkerEnd)
+    const markerLogEnd = readLostMarker(parentDir.disk, path)
+    const previousEnd = Math.max(this.#checkpointedEnd, markerLogEnd)
     const loaded = await loadLog({
       env: parentDir,
       path,
@@ -300,7 +301,7 @@ export class StoredLog {
     this.#offsetsAndSizeWhileClosed = null
     if (this.openedLog.logEnd < previousEnd)
       this.#reportLostRecords(this.openedLog.logEnd, previousEnd)
-    if (this.logEndBeforeLoss !== lostMarkerEnd) await this.#persistLostMarker()
+    if (this.logEndBeforeLoss !== markerLogEnd) await this.#persistDataLossMarker()
     this.#checkUsable()
     // `damage` lists the ranges of flushed records that were found corrupt.
     if (this.openedLog.damage.length > 0) parentDir.notifyDamage(name)
@@ -313,7 +314,7 @@ export class StoredLog {
    */
   clearLoss(): void {
     this.logEndBeforeLoss = 0
-    if (!this.#isClosed) void this.#persistLostMarker()
+    if (!this.#isClosed) void this.#persistDataLossMarker()
   }
 
   /**
@@ -321,8 +322,8 @@ export class StoredLog {
    * is running.
    */
   withLostMarkerLock<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#lostMarkerWrites.then(work)
-    this.#lostMarkerWrites = Promise.allSettled([done]).then(() => {})
+    const done = this.#dataLossMarkerWrites.then(work)
+    this.#dataLossMarkerWrites = Promise.allSettled([done]).then(() => {})
     return done
   }
 
@@ -330,11 +331,11 @@ export class StoredLog {
    * Writes or removes `highwater.lost`. Never rejects: on a full disk, the loss is recorded only in
    * memory, until this process exits.
    */
-  #persistLostMarker(): Promise<void> {
+  #persistDataLossMarker(): Promise<void> {
     // The marker only serves replication, so an embedded log and the metadata log have none.
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
-      return this.#lostMarkerWrites
-    return (this.#lostMarkerWrites = this.#lostMarkerWrites
+      return this.#dataLossMarkerWrites
+    return (this.#dataLossMarkerWrites = this.#dataLossMarkerWrites
       .then(() => writeLostMarker(this.parentDir.disk, this.dir, this.logEndBeforeLoss))
       .catch((error: unknown) => void this.parentDir.health.handleError(error)))
   }

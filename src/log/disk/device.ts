@@ -115,8 +115,8 @@ export class Device {
  */
 export function withDeviceLimits(disk: Disk, device: Device): AsyncDisk {
   const { writePermits } = device
-  // On Windows, a rename or removal blocks while another program has the file open. It takes no
-  // permit there, or it would block all other writes.
+  // `holdsFiles` is true on Windows, where a rename or removal blocks while another program has the
+  // file open. Such a call takes no permit, or it would block all other writes.
   const renameOrRemove = (change: () => Promise<void>): Promise<void> =>
     disk.holdsFiles === true ? change() : writePermits.run(change)
   const wrapFile = (file: DiskFile): AsyncFile => ({

@@ -42,6 +42,7 @@ export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
     read: (target, position) => file.read(target, position),
     readAsync: (target, position) => file.readAsync(target, position),
     sync: () => file.sync(),
+    // The blocking form of `sync`.
     syncNow: () => file.syncNow(),
     close: () => file.close(),
     // Not retried: a direct (O_DIRECT) write also acts as an fsync.

@@ -54,13 +54,13 @@ const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
  * `declined`: the frame was not written, for example because the ring is full, so the logs must
  * fsync their own segments.
  */
-type CommitOutcome = 'durable' | 'declined' | LogError
+type FrameWriteOutcome = 'durable' | 'declined' | LogError
 
 export class Journal implements CommitJournal {
   /** Called whenever {@link isIdle} may have become true. */
   onIdle = (): void => {}
   readonly #logDir: LogEnv
-  readonly #isBlocking: boolean
+  readonly #usesBlockingFlush: boolean
   readonly #entryBytesMax: number
   readonly #ringBytesMax: number
   readonly #segments = new JournaledSegments()
@@ -108,7 +108,7 @@ export class Journal implements CommitJournal {
     options: Pick<LogManagerOptions, 'journalEntryBytesMax' | 'blockingFlush'>,
   ) {
     this.#logDir = logDir
-    this.#isBlocking = options.blockingFlush ?? false
+    this.#usesBlockingFlush = options.blockingFlush ?? false
     this.#entryBytesMax = options.journalEntryBytesMax ?? ENTRY_BYTES_MAX
     this.#ringBytesMax = Math.ceil(sizeBytesMax / PAGE_BYTES) * PAGE_BYTES
     this.#ringBytes = initialRingBytes(this.#ringBytesMax)
@@ -149,10 +149,10 @@ export class Journal implements CommitJournal {
    * method returns. `done` is a callback because this is the hot path of every small commit, where
    * a promise per layer would be most of the cost.
    */
-  commit(builder: FrameBuilder, done: (outcome: CommitOutcome) => void): void {
+  commit(builder: FrameBuilder, done: (outcome: FrameWriteOutcome) => void): void {
     const file = present(this.#file, 'a frame is committed only to a journal that is ready')
     this.#fileLock.take()
-    this.#writeFrame(file, builder, this.#isBlocking, (isDurable) => {
+    this.#writeFrame(file, builder, this.#usesBlockingFlush, (isDurable) => {
       this.#fileLock.release()
       this.onIdle()
       if (isDurable) return done('durable')
@@ -292,7 +292,7 @@ export class Journal implements CommitJournal {
       for (const { log, segment, positionEnd, target } of logs) {
         if (!this.#segments.isDurableUpTo(segment, positionEnd, ring.replayStart)) {
           throw log.offsets.failAssertion(
-            `count ${positionEnd} bytes as durable that a journal replay would not restore`,
+            `mark ${positionEnd} bytes as durable when a journal replay would not restore them`,
           )
         }
         if (target.logEnd > log.offsets.durableEnd) log.flushState.flushedAtMs = flushedAtMs
@@ -402,7 +402,7 @@ export class Journal implements CommitJournal {
       this.#isStopped = true
       const failure = health.handleError(error)
       if (failure.code === 'FAILED') return
-      telemetry.log('warn', 'log.journal.none', `${failure.message}; going on without a journal`)
+      telemetry.log('warn', 'log.journal.none', `${failure.message}; continuing without a journal`)
       await removeJournal(disk, path)
     }
   }

@@ -70,8 +70,8 @@ export interface RecoveryInput {
    */
   readonly isContiguous: boolean
   /**
-   * If set, the segments that recovery removes are not deleted, but moved to this `…-stray`
-   * directory, where an operator can inspect them.
+   * If set, the segments that recovery removes are not deleted, but moved to this directory, where
+   * an operator can inspect them. Its name ends in `-stray`, so it is never loaded as a log.
    */
   readonly quarantineDir: QuarantineDir | null
   /** Called before any record is removed from the end. It may throw to prevent the truncation. */

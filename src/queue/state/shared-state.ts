@@ -23,7 +23,8 @@ import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { TopicFinder } from './topic-finder.ts'
 import type { TopicPresence } from './topic-finder.ts'
 
-type Machine = ReplicatedMachine<QueueState, Change, unknown>
+/** A `Change` is a command of the state machine. */
+type StateMachine = ReplicatedMachine<QueueState, Change, unknown>
 
 /** A call that takes this long may be waiting for a topic that has been deleted. */
 const DELETION_CHECK_MS = 1_000
@@ -40,24 +41,35 @@ export class SharedState {
   readonly layout: QueueLayout
   /** Called when the state has changed, or was loaded or unloaded. Listeners must not throw. */
   readonly listeners = new Set<() => void>()
-  readonly #finder: TopicFinder
-  readonly #machine: LazyHandle<Machine>
+  readonly #topicFinder: TopicFinder
+  readonly #machine: LazyHandle<StateMachine>
   readonly #log: LazyHandle<ReplicatedLog>
   /** Batches `claim` changes, each of which reserves jobs' deduplication keys for a time window. */
   readonly #dedupBatcher: Batcher<JobRef, unknown>
   #isClosed = false
 
-  /** @param report called with errors that concern snapshots */
-  constructor(client: ClusterClient, layout: QueueLayout, report?: (error: QueueError) => void) {
+  /**
+   * @param onSnapshotError called with errors that concern snapshots. They have the code REFUSED,
+   * the catch-all code of QueueError.
+   */
+  constructor(
+    client: ClusterClient,
+    layout: QueueLayout,
+    onSnapshotError?: (error: QueueError) => void,
+  ) {
     this.client = client
     this.layout = layout
-    this.#finder = new TopicFinder(client, layout.state)
+    this.#topicFinder = new TopicFinder(client, layout.state)
     const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
-      if (event !== 'log.machine.stopped') report?.(new QueueError('REFUSED', message))
+      if (event !== 'log.machine.stopped') onSnapshotError?.(new QueueError('REFUSED', message))
     }
-    this.#machine = new LazyHandle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
+    this.#machine = new LazyHandle(
+      client,
+      (fork) => this.#openMachine(fork, onEvent),
+      this.#notifyListeners,
+    )
     this.#log = new LazyHandle(client, async (fork) => {
       const { ReplicatedLog } = await loadReplicatedLog()
       return ReplicatedLog.open(fork, layout.state, { onEvent })
@@ -83,13 +95,13 @@ export class SharedState {
    * Brings {@link current} up to date, and creates nothing. Resolves with false if ACLs hide the
    * state's topic. Throws QueueError and the client's errors.
    *
-   * @param round for a periodic check: while the state is not loaded, only one broker is asked
-   * whether its topic exists, chosen round-robin by this number
+   * @param pollCount passed by a periodic check. While the state is not loaded, only one broker is
+   * then asked whether the state's topic exists, chosen round-robin by this number.
    */
-  async refresh(round?: number): Promise<boolean> {
-    const queriesOneBroker = round !== undefined && this.#machine.value === null
+  async refresh(pollCount?: number): Promise<boolean> {
+    const queriesOneBroker = pollCount !== undefined && this.#machine.value === null
     const presence = queriesOneBroker
-      ? await this.#finder.queryOneBroker(round)
+      ? await this.#topicFinder.queryOneBroker(pollCount)
       : await this.#dropIfDeleted()
     if (typeof presence === 'string') return presence === 'absent'
     await this.#use(this.#machine, (machine) => machine.sync())
@@ -144,11 +156,14 @@ export class SharedState {
     await Promise.all([this.#machine.close(graceMs), this.#log.close(graceMs)])
   }
 
-  readonly #notify = (): void => {
+  readonly #notifyListeners = (): void => {
     for (const listener of this.listeners) listener()
   }
 
-  async #openMachine(client: ClusterClient, onEvent: LogSettings['onEvent']): Promise<Machine> {
+  async #openMachine(
+    client: ClusterClient,
+    onEvent: LogSettings['onEvent'],
+  ): Promise<StateMachine> {
     const { ReplicatedMachine } = await loadReplicatedLog()
     const machine = await ReplicatedMachine.open(client, this.layout.state, {
       initial: initialState,
@@ -158,7 +173,7 @@ export class SharedState {
       onEvent,
     })
     const notifyAndKeepWaiting = (): boolean => {
-      this.#notify()
+      this.#notifyListeners()
       return false
     }
     machine.waitFor(notifyAndKeepWaiting).catch(() => this.#machine.drop(machine))
@@ -171,7 +186,7 @@ export class SharedState {
    */
   async #dropIfDeleted(): Promise<TopicPresence> {
     const [machine, log] = [this.#machine.value, this.#log.value]
-    const presence = await this.#finder.queryAllBrokers()
+    const presence = await this.#topicFinder.queryAllBrokers()
     const isDeleted = (topicId: Uuid) =>
       typeof presence === 'string' || presence.topicId !== topicId
     if (machine !== null && isDeleted(machine.log.topicId)) this.#machine.drop(machine)

@@ -15,7 +15,10 @@ export interface JobRecord {
   readonly headers: readonly RecordHeader[]
   /** How many times its handler has failed. */
   readonly attempts: number
-  /** How many times it was delivered to a worker that never acknowledged it, as after a crash. */
+  /**
+   * How many times the job has stalled: it was delivered to a worker that never acknowledged it, as
+   * after a crash.
+   */
   readonly interruptions: number
   /** The wall time before which it must not run; 0 for none. */
   readonly dueMs: number

@@ -45,7 +45,7 @@ const POLL_INTERVAL_MS = 2 * PRECISION_MS
 /** How often to read the system clock, which jumps when the machine resumes from sleep. */
 const CLOCK_CHECK_MS = 5_000
 /** Highwater reassigns a member's partitions this long after its connection has closed. */
-const REBALANCE_MS = 2_000
+const REBALANCE_TIMEOUT_MS = 2_000
 
 interface DelayedJob {
   readonly job: JobRecord
@@ -61,7 +61,7 @@ interface DelayLevel extends TopicPartition {
   /** The log start offset when the mover started. */
   readonly start: number
   /** The fetched jobs that are still in the level. Nothing more is fetched until all have left. */
-  head: readonly DelayedJob[]
+  bufferedJobs: readonly DelayedJob[]
   /** The offset to fetch next. */
   position: number
 }
@@ -81,10 +81,13 @@ export async function moveDelayedJobs(
   const member = new Membership(client, 'consumer', {
     groupId: layout.delayed,
     topics: [layout.delayed],
-    rebalanceMs: REBALANCE_MS,
+    rebalanceMs: REBALANCE_TIMEOUT_MS,
     // A mover that has all levels can heartbeat rarely: revoking some is never urgent.
-    intervalMsMin: (count) =>
-      Math.min(limits.heartbeatMsMax ?? 0, count < DELAY_LEVEL_COUNT ? REBALANCE_MS : Infinity),
+    intervalMsMin: (levelCount) =>
+      Math.min(
+        limits.heartbeatMsMax ?? 0,
+        levelCount < DELAY_LEVEL_COUNT ? REBALANCE_TIMEOUT_MS : Infinity,
+      ),
     warn: () => {},
   })
   const retries = new RetryTracker(context, `move the delayed jobs of queue '${layout.name}'`)
@@ -143,10 +146,10 @@ class DelayMover {
     try {
       while (!this.#mustStop) {
         await this.#move(levels)
-        const empty = levels.filter(({ head }) => head.length === 0)
+        const empty = levels.filter(({ bufferedJobs }) => bufferedJobs.length === 0)
         const fetchSucceeded = await this.#fetch(empty)
         if (!fetchSucceeded && !(await this.#hasSameLeaders(levels))) return
-        if (empty.some(({ head }) => head.length > 0)) continue
+        if (empty.some(({ bufferedJobs }) => bufferedJobs.length > 0)) continue
         if (fetchSucceeded) await this.#waitForWork(levels, empty)
         else await this.#wakeup.sleep(Math.min(this.#msUntilNextMove(levels), POLL_INTERVAL_MS))
       }
@@ -167,7 +170,9 @@ class DelayMover {
   }
 
   #msUntilNextMove(levels: readonly DelayLevel[]): number {
-    const nextMs = Math.min(...levels.map(({ head }) => head[0]?.exitTimeMs ?? Infinity))
+    const nextMs = Math.min(
+      ...levels.map(({ bufferedJobs }) => bufferedJobs[0]?.exitTimeMs ?? Infinity),
+    )
     return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
   }
 
@@ -225,7 +230,7 @@ class DelayMover {
       // A committed offset beyond the log end means that the log has since lost records.
       const position = offset > end ? start : Math.max(offset, start)
       const { leaderId = -1, leaderEpoch: currentLeaderEpoch = -1 } = leaders.get(partition) ?? {}
-      return { topic, partition, leaderId, currentLeaderEpoch, start, head: [], position }
+      return { topic, partition, leaderId, currentLeaderEpoch, start, bufferedJobs: [], position }
     })
   }
 
@@ -259,14 +264,16 @@ class DelayMover {
     const { store } = this.#context
     const { client, layout } = store
     const nowMs = client.io.clock.wallMs()
-    const moving = levels.filter(({ head }) => (head[0]?.exitTimeMs ?? Infinity) <= nowMs)
+    const moving = levels.filter(
+      ({ bufferedJobs }) => (bufferedJobs[0]?.exitTimeMs ?? Infinity) <= nowMs,
+    )
     if (moving.length === 0) return
     const commits: Commit[] = []
     const writes = moving.flatMap((level) => {
-      const firstStayingIndex = level.head.findIndex((it) => it.exitTimeMs > nowMs)
-      const count = firstStayingIndex < 0 ? level.head.length : firstStayingIndex
-      const leaving = level.head.slice(0, count)
-      level.head = level.head.slice(count)
+      const firstStayingIndex = level.bufferedJobs.findIndex((it) => it.exitTimeMs > nowMs)
+      const count = firstStayingIndex < 0 ? level.bufferedJobs.length : firstStayingIndex
+      const leaving = level.bufferedJobs.slice(0, count)
+      level.bufferedJobs = level.bufferedJobs.slice(count)
       const leaderEpoch = leaving.at(-1)?.leaderEpoch ?? -1
       commits.push({ ...level, offset: firstUnmovedOffset(level), leaderEpoch })
       return leaving.filter(({ job }) => !isClockProbe(job)).map(({ job }) => store.requeue(job))
@@ -321,7 +328,7 @@ class DelayMover {
     const skewMs = needsClock ? ((await this.#clocks?.measureSkewMs(level.leaderId)) ?? null) : null
     const nowMs = this.#context.store.client.io.clock.wallMs()
     level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
-    level.head = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, skewMs))
+    level.bufferedJobs = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, skewMs))
   }
 }
 
@@ -357,6 +364,6 @@ function delayedJobsOf(
   })
 }
 
-function firstUnmovedOffset({ head, position }: DelayLevel): number {
-  return head[0]?.offset ?? position
+function firstUnmovedOffset({ bufferedJobs, position }: DelayLevel): number {
+  return bufferedJobs[0]?.offset ?? position
 }

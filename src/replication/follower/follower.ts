@@ -229,7 +229,7 @@ export class Follower {
       const action = actionForOutOfRange({ logStart, logEnd }, leaderRange)
       if (action.kind === 'none') return 'ok'
       const { kind, offset } = action
-      const message = `${name} ${kind === 'truncateTo' ? 'is truncated to' : 'is emptied and restarts at'} offset ${offset}: the leader has offsets ${leaderRange.logStart} to ${leaderRange.logEnd}, this replica had ${logStart} to ${logEnd}`
+      const message = `${name} ${kind === 'truncateTo' ? 'is truncated to' : 'is fully truncated and now starts at'} offset ${offset}: the leader has offsets ${leaderRange.logStart} to ${leaderRange.logEnd}, this replica had ${logStart} to ${logEnd}`
       this.#runTruncation(message, offset, () =>
         kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
       )
@@ -249,7 +249,7 @@ export class Follower {
     if (action === 'backOff' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
       this.#loggedErrorCode = errorCode
       const fields = { partition: this.replica.name, leader: this.leaderId }
-      const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} answers ${errorName(errorCode)}`
+      const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} returned ${errorName(errorCode)}`
       this.#telemetry.log('warn', 'replica.fetch.error', message, fields)
     }
     return action
@@ -374,7 +374,7 @@ export class Follower {
   #resetLogToFirstBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
-    const message = `${name} restarts its empty log at offset ${offset}: the leader's log start offset is inside the batch at that offset`
+    const message = `${name} resets its empty log to start at offset ${offset}: the leader's log start offset is inside the batch at that offset`
     this.#runTruncation(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'Cannot append validated batches')
@@ -427,13 +427,13 @@ export class Follower {
   async #copyToStrayDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
     const copyResult = await copyToStrayDir(log, offset).then(
-      (path) => `They are kept in ${path}`,
+      (path) => `They were copied to ${path}`,
       (error: unknown) => {
         if (!(error instanceof LogError) || !log.isUsable) throw error
-        return `They cannot be kept: ${error.message}`
+        return `They cannot be copied: ${error.message}`
       },
     )
-    const message = `${name} must drop its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${copyResult}`
+    const message = `${name} must truncate its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${copyResult}`
     this.#telemetry.log('error', 'log.lost', message, { partition: name })
   }
 

@@ -91,7 +91,10 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     const { header, api } = request
     const handler = this.#handlers.get(header.apiKey)
     if (handler === undefined)
-      throw new UnsupportedRequest(header, `Cannot serve ${api.name}: it is not served here`)
+      throw new UnsupportedRequest(
+        header,
+        `Cannot serve ${api.name}: this listener does not serve that API`,
+      )
     return new RequestExecution(this.#dependencies, handler, request, origin).start()
   }
 }

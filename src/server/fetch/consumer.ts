@@ -38,8 +38,8 @@ export const consumerStrategy: FetchStrategy = {
       leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, params) : leaderOrError
     if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
     // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
-    // (KIP-207). If so, the fetch waits for the high watermark to catch up (its "recovery"), and
-    // then reads the partition again.
+    // (KIP-207). If so, the fetch waits for the high watermark to catch up, and then reads the
+    // partition again.
     read.highWatermarkRecovery = fetch.hasWaited
       ? null
       : partitionOrError.awaitHighWatermarkRecovery(fetch.broker.io.clock)
@@ -68,10 +68,12 @@ export const consumerStrategy: FetchStrategy = {
   waitMs: ({ request }) => request.maxWaitMs,
 
   onResponse(fetch, read, { traffic, replica }) {
-    const session = fetch.plan.sessionPartitions
-    if (session !== null && isUpToDate(fetch, read)) {
+    const { sessionPartitions } = fetch.plan
+    if (sessionPartitions !== null && isUpToDate(fetch, read)) {
       // The consumer is caught up, so the fetch session skips the partition until it changes.
-      session.beginIdle(read.params, (listener) => replica.consumerFetchWaiters.add(listener))
+      sessionPartitions.beginIdle(read.params, (listener) =>
+        replica.consumerFetchWaiters.add(listener),
+      )
     }
     const sizeBytes = read.outcome.records.length
     if (sizeBytes === 0) return

@@ -85,10 +85,10 @@ function respondOrWait(fetch: FetchState): FetchResult {
     return Promise.all(highWatermarkWaits).then(() => readAgain(fetch))
   }
   if (!shouldWait(fetch)) return buildFetchResponse(fetch)
-  const session = fetch.plan.sessionPartitions
-  const waiterLists: DataWaiters[] = session === null ? [] : [session.waiters]
+  const { sessionPartitions } = fetch.plan
+  const waiterLists: DataWaiters[] = sessionPartitions === null ? [] : [sessionPartitions.waiters]
   // Records may have been appended during the disk reads, before this fetch registered as a waiter.
-  let hasNewData = session?.hasChanged === true
+  let hasNewData = sessionPartitions?.hasChanged === true
   for (const { partition, waiters, endOffsetAtRead } of reads) {
     hasNewData ||= partition?.isUsable === true && strategy.hasNewData(partition, endOffsetAtRead)
     if (waiters !== null) waiterLists.push(waiters)
@@ -158,14 +158,16 @@ function dropRecords(fetch: FetchState): void {
 
 function readAgain(fetch: FetchState): FetchResult {
   const { broker, context, strategy } = fetch
-  const session = fetch.plan.sessionPartitions
+  const { sessionPartitions } = fetch.plan
   // A new metadata image may change leaders or ACLs, so all partitions must then be read again.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
   fetch.yielder = new Yielder(context.scheduler)
-  session?.recordDelayedFetchRead(context.session, broker.io.clock.monotonicMs())
-  if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
-  else fetch.reads = session.takeDirtyPartitions().map((params) => new PartitionRead(params))
+  sessionPartitions?.recordDelayedFetchRead(context.session, broker.io.clock.monotonicMs())
+  if (sessionPartitions === null)
+    resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
+  else
+    fetch.reads = sessionPartitions.takeDirtyPartitions().map((params) => new PartitionRead(params))
   return readPartitionsFrom(fetch, 0)
 }
 

@@ -51,13 +51,13 @@ function registerCpuAndMemory(io: Io, usage: Usage): void {
   const { metrics } = io.telemetry
   metrics.register({
     name: 'process_start_time_seconds',
-    help: 'When the process started, in seconds since 1970',
+    help: 'When the process started, in seconds since the Unix epoch',
     kind: 'gauge',
     collect: () => inSeconds(usage.startedMs),
   })
   metrics.register({
     name: 'process_cpu_seconds_total',
-    help: 'User and system time of all threads',
+    help: 'User and system CPU time of all threads',
     kind: 'counter',
     collect: () => inSeconds(usage.cpuMs()),
   })
@@ -69,7 +69,7 @@ function registerCpuAndMemory(io: Io, usage: Usage): void {
   })
   metrics.register({
     name: 'nodejs_heap_size_used_bytes',
-    help: 'Memory of JavaScript objects, garbage included',
+    help: 'Used JavaScript heap, including uncollected garbage',
     kind: 'gauge',
     collect: () => singleSample(usage.heapUsedBytes()),
   })
@@ -98,13 +98,13 @@ function registerFiles(metrics: Metrics, usage: Usage): void {
   })
   metrics.register({
     name: 'kafka_server_kafkaserver_linux_disk_read_bytes',
-    help: 'Bytes read from storage devices since the start, on Linux. Reads of the page cache do not count',
+    help: 'Bytes read from storage devices since process start, on Linux. Page cache hits do not count',
     kind: 'gauge',
     collect: () => singleSample(usage.deviceBytes()?.read),
   })
   metrics.register({
     name: 'kafka_server_kafkaserver_linux_disk_write_bytes',
-    help: 'Bytes written for storage devices since the start, on Linux',
+    help: 'Bytes written to storage devices since process start, on Linux',
     kind: 'gauge',
     collect: () => singleSample(usage.deviceBytes()?.written),
   })

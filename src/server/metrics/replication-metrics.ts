@@ -34,7 +34,7 @@ function registerReplicas(broker: Broker): void {
   })
   metrics.register({
     name: 'kafka_server_replicamanager_partitioncount',
-    help: 'Partitions of the cluster that this node has a replica of',
+    help: 'Partitions that have a replica on this node',
     kind: 'gauge',
     collect: () => countLocalReplicas(broker, () => true),
   })

@@ -33,14 +33,14 @@ export function* committedPositions(
   groupTopic: ConsumedTopic,
   image: MetadataImage,
 ): Generator<GroupPosition> {
-  const { groupId, offsets: cacheKey } = groupTopic
+  const { groupId, offsets } = groupTopic
   const topic = image.topics.byName(groupTopic.topic)
   if (topic === undefined) return
-  for (const index of Array.from(cacheKey.keys())) {
+  for (const index of Array.from(offsets.keys())) {
     const partition = topic.partitions[index]
-    const committed = cacheKey.get(index)?.offset ?? -1
+    const committed = offsets.get(index)?.offset ?? -1
     if (partition !== undefined && committed >= 0)
-      yield { groupId, cacheKey, topic, partition, committed }
+      yield { groupId, cacheKey: offsets, topic, partition, committed }
   }
 }
 
