@@ -16,6 +16,7 @@ const DRIFT_TOLERANCE_MS = 60_000
  */
 const JUMPS_MAX = 1000
 
+/** A reading of the wall clock, and how far that clock has jumped ahead. */
 export interface WallTime {
   readonly nowMs: number
   /** The part of `nowMs` that comes from forward jumps since the process started. Default 0. */
@@ -28,9 +29,16 @@ export interface WallTime {
  *
  * @param msSinceLastAppend the monotonic time since this process last appended to the segment
  */
-export function ageOf(timestampMs: number, msSinceLastAppend: number, now: WallTime): number {
-  const wallAgeMs = now.nowMs - timestampMs
-  return Math.min(wallAgeMs, Math.max(wallAgeMs - (now.clockJumpMs ?? 0), msSinceLastAppend))
+export function ageOf(
+  timestampMs: number,
+  msSinceLastAppend: number,
+  clockReading: WallTime,
+): number {
+  const wallAgeMs = clockReading.nowMs - timestampMs
+  return Math.min(
+    wallAgeMs,
+    Math.max(wallAgeMs - (clockReading.clockJumpMs ?? 0), msSinceLastAppend),
+  )
 }
 
 export class RetentionClock {

@@ -101,8 +101,9 @@ export class RecordFilter {
    */
   #mustRetainEmptyBatch(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#leaderEpochStartOffsets.has(header.baseOffset)) return true
-    const range = this.#producers.evicted?.rangeOf(header.producerId)
-    if (range && range.offset <= header.baseOffset && header.baseOffset < range.offsetEnd)
+    // If the producer's state may have been evicted, these offsets contain its last batches.
+    const evicted = this.#producers.evicted?.rangeOf(header.producerId)
+    if (evicted && evicted.offset <= header.baseOffset && header.baseOffset < evicted.offsetEnd)
       return true
     if (isControl(header))
       return this.#markerOnlyProducerEpochs.get(header.producerId) === header.producerEpoch

@@ -79,8 +79,9 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   }
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
-  const offsets = yield* segment.indexes.offsets.entries(false)
-  const indexCheck = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
+  const inPageCache = false
+  const offsets = yield* segment.indexes.offsets.entries(inPageCache)
+  const indexCheck = new IndexCheck(offsets, yield* segment.indexes.times.entries(inPageCache))
   const txnCheck = TxnIndexCheck.of(
     producersWithOpenTxnsAt(log, segment.baseOffset),
     segment.baseOffset < (log.compaction.firstDirtyOffset ?? 0),
@@ -96,13 +97,14 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
     yield* reindex(log, segment, builder, end)
     return []
   }
-  const { offsetIndex, timeIndex } = indexCheck.problems(true)
+  const isSealed = true
+  const { offsetIndex, timeIndex } = indexCheck.problems(isSealed)
   const problems: string[] = []
   if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
   // An index that may have a bit flip, but is not provably wrong, is rebuilt without a report.
   if (problems.length > 0 || indexCheck.mayHaveBitFlip) yield* reindex(log, segment, builder, end)
-  const entries = yield* segment.indexes.txns.entries(false)
+  const entries = yield* segment.indexes.txns.entries(inPageCache)
   const txnIndexProblem = txnCheck?.findMismatch(entries) ?? null
   if (txnIndexProblem === null || txnCheck === null) return problems
   // Leave the index alone if the log was closed or the segment removed during the read.

@@ -15,7 +15,7 @@
  * | a future and its renamed source | committed: the future becomes the log |
  * | the log and a renamed source | finished: the node reports the new log dir to the controller |
  * | only a future or a renamed source | the log is in a missing log dir: both stay as they are |
- * | a future in the log's own log dir, or without topic id and records | leftover: it is removed |
+ * | a future in the log's own log dir, or without topic id and records | obsolete: it is removed |
  *
  * Call the mutating methods from the per-partition task queue of the `Catalog` (the node's registry
  * of logs), which serializes them.
@@ -61,7 +61,7 @@ export class MoveDirRegistry {
    */
   #futures: MoveLeftoverDir[] = []
   #interruptedFutures: MoveLeftoverDir[] = []
-  #leftoverFutures: MoveLeftoverDir[] = []
+  #obsoleteFutures: MoveLeftoverDir[] = []
 
   /**
    * Registers a directory of a log dir if it is a future or a renamed source. Returns false for any
@@ -118,15 +118,15 @@ export class MoveDirRegistry {
   }
 
   /**
-   * Classifies the remaining futures: leftovers, futures without a log, interrupted moves, and
+   * Classifies the remaining futures: obsolete ones, futures without a log, interrupted moves, and
    * strays (directories that belong to no replica).
    */
   classifyFutures(logOf: (name: string) => StoredLogView | null): void {
-    this.#leftoverFutures = this.#futures.filter(
+    this.#obsoleteFutures = this.#futures.filter(
       (future) =>
-        this.#renamedSourceOf(future) === undefined && isLeftOver(future, logOf(future.name)),
+        this.#renamedSourceOf(future) === undefined && isObsoleteFuture(future, logOf(future.name)),
     )
-    this.#futures = this.#futures.filter((future) => !this.#leftoverFutures.includes(future))
+    this.#futures = this.#futures.filter((future) => !this.#obsoleteFutures.includes(future))
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
       const log = logOf(name)
@@ -146,7 +146,7 @@ export class MoveDirRegistry {
   }
 
   takeLeftoverFutureDirs(): MoveLeftoverDir[] {
-    return this.#leftoverFutures.splice(0)
+    return this.#obsoleteFutures.splice(0)
   }
 
   /** The partitions that have renamed sources. */
@@ -204,9 +204,9 @@ export class MoveDirRegistry {
  * - The future has no topic id. `partition.metadata` is written first and deleted last, so the
  *   future's creation or removal was interrupted. It may belong to a deleted topic, and must not
  *   make a new topic of that name look lost. But if the checkpoints show records for it, it may be
- *   a committed copy with a corrupt `partition.metadata`, and is no leftover.
+ *   a committed copy with a corrupt `partition.metadata`, and is not obsolete.
  */
-function isLeftOver(
+function isObsoleteFuture(
   { name, dir, topicId, moveId }: MoveLeftoverDir,
   log: StoredLogView | null,
 ): boolean {

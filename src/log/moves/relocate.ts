@@ -70,7 +70,7 @@ export function relocate(oldState: LogState, env: LogEnv): LogState {
   const { name, flushState } = oldState
   const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.offsets
   if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('exclusive'))
-    throw oldState.offsets.failAssertion('move a log in use')
+    throw oldState.offsets.failAssertion('move a locked or unflushed log')
   const path = `${env.path}/${name}`
   const offsets = new LogOffsets(name, env.health, {
     logStart,

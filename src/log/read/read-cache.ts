@@ -337,12 +337,12 @@ export class ReadCache {
    * read-ahead. Returns false if the memory is not available.
    */
   #reserveMemory(neededBytes: number): boolean {
-    const heldBytesMax = this.#memory.sizeBytesMax - neededBytes
+    const cachedBytesMax = this.#memory.sizeBytesMax - neededBytes
     for (const range of this.#ranges) {
-      if (this.#sizeBytes <= heldBytesMax) break
+      if (this.#sizeBytes <= cachedBytesMax) break
       if (range.origin !== 'readAhead') this.#evict(range)
     }
-    if (this.#sizeBytes > heldBytesMax) return false
+    if (this.#sizeBytes > cachedBytesMax) return false
     if (!this.#memory.resize(this.#sizeBytes + neededBytes)) return false
     this.#sizeBytes += neededBytes
     return true

@@ -13,7 +13,10 @@ import type { Segment } from '../segments/segment.ts'
 import { deleteOldestSegments } from './log-start.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
-export async function deleteExpiredSegments(log: LogState, now: WallTime): Promise<number> {
+export async function deleteExpiredSegments(
+  log: LogState,
+  clockReading: WallTime,
+): Promise<number> {
   // An empty active segment is never deleted. Return early, because inspecting it would allocate
   // its lazily created file objects.
   if (log.segments.length === 1 && sizeOfSegments(log) === 0) return 0
@@ -35,7 +38,7 @@ export async function deleteExpiredSegments(log: LogState, now: WallTime): Promi
     const segmentInfos = oldestSegments.map((segment) => retentionInfoOf(log, segment))
     const count = countExpired(
       segmentInfos,
-      { ...now, logStart, highWatermark, laterSegmentsBytes },
+      { ...clockReading, logStart, highWatermark, laterSegmentsBytes },
       log.config,
     )
     const firstRetained = oldestSegments[count]

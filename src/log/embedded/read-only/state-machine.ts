@@ -18,6 +18,7 @@ export class ReadOnlyMachine<
   readonly #definition: MachineDefinition<State, Change, Result>
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
   #state: State
+  /** The offset of the next change to apply (Raft's `lastApplied` + 1). */
   #appliedEnd = 0
   /** True at the start, and when the writer has deleted changes that were not applied here yet. */
   #needsSnapshot = true
