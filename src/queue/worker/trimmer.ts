@@ -43,16 +43,16 @@ export class Trimmer {
   async #run(): Promise<void> {
     const { store, report } = this.#context
     const { signal } = this.#stop
-    let idleCount = 0
+    let unchangedPollCount = 0
     for (let intervalMs = FIRST_INTERVAL_MS; !signal.aborted; intervalMs = INTERVAL_MS) {
       try {
         const previousOffsets = this.#lastOffsets
         await this.#trim()
-        const isIdle = [...this.#lastOffsets].every(
+        const isUnchanged = [...this.#lastOffsets].every(
           ([name, offset]) => previousOffsets.get(name) === offset,
         )
-        idleCount = isIdle ? idleCount + 1 : 0
-        if (idleCount > 2) intervalMs = IDLE_INTERVAL_MS
+        unchangedPollCount = isUnchanged ? unchangedPollCount + 1 : 0
+        if (unchangedPollCount > 2) intervalMs = IDLE_INTERVAL_MS
       } catch (error) {
         this.#lastOffsets.clear()
         // The share group does not exist before its first member has joined.

@@ -6,8 +6,8 @@
  * it.
  *
  * A broker drops a record at its delivery limit. So a job runs only at the first delivery of its
- * record. A redelivery means that the job was interrupted, as by a crash: the worker writes a new
- * copy with `interruptions` incremented.
+ * record. A redelivery means that the job was interrupted, as by a crash ("stalled" in BullMQ). The
+ * worker then writes a new copy, and increments the job's stored count of `interruptions`.
  */
 import { setMaxListeners } from 'node:events'
 import { partitionName, retryDelayMs } from '../../base/index.ts'
@@ -39,8 +39,8 @@ export interface WorkerOptions<T> {
   readonly handler: Handler<T>
   readonly codec: Codec<T>
   /**
-   * The options that the queue was opened with. If `now` is set, delays are measured by the
-   * client's clock instead of the brokers'.
+   * The options that the queue was opened with. `now` is the user's custom clock: if it is set,
+   * delays are measured by the client's clock instead of the brokers'.
    */
   readonly queue: SetupOptions & { readonly now?: unknown }
   readonly concurrency: number
@@ -69,6 +69,7 @@ export class Worker<T> {
   readonly #options: WorkerOptions<T> & AttemptOptions<T>
   /** The worker's concurrency: one slot for each job that may be acquired. */
   readonly #slots: Slots
+  /** Retries the worker's writes, and stops the fetching while the topics are not writable. */
   readonly #writeCheck: WriteCheck
   readonly #finished: FinishedJobs
   /** Decides whether a job may start, given cancellations, duplicates and a paused queue. */
@@ -80,12 +81,13 @@ export class Worker<T> {
   readonly #waiting: Task[] = []
   readonly #attempts = new Set<Attempt<T>>()
   /** Each returns one permit of the rate limit when it fires. */
-  readonly #rateTimers = new Set<Timer>()
+  readonly #rateLimitTimers = new Set<Timer>()
   /** The deliveries whose handler has started, and so has used a rate-limit permit. */
   readonly #startedDeliveries = new WeakSet<Delivery>()
   /** The long jobs that were already reported for head-of-line blocking (error code HELD_UP). */
   readonly #reportedAsBlocking = new WeakSet<Delivery>()
-  #pendingDoneReports: Promise<void> = Promise.resolve()
+  /** Resolves when all calls of `#publishCompletion` so far have finished. */
+  #completionsPublished: Promise<void> = Promise.resolve()
   /** Tasks that wait for {@link AdmissionGate.admit}. */
   #admittingCount = 0
   /** Tasks that have started, and whose ACCEPT the leader has not confirmed yet. */
@@ -117,6 +119,7 @@ export class Worker<T> {
       onJoining: this.#gate.addMember,
     }
     const { topic: externalTopic, now } = options.queue
+    const hasCustomClock = now !== undefined
     const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
     this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
@@ -125,10 +128,10 @@ export class Worker<T> {
         ),
       ),
       runWithRestarts(context, `move the delayed jobs of queue '${layout.name}'`, () =>
-        moveDelayedJobs(context, now !== undefined),
+        moveDelayedJobs(context, hasCustomClock),
       ),
       runWithRestarts(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
-        new Scheduler(context, shared, now !== undefined).run(),
+        new Scheduler(context, shared, hasCustomClock).run(),
       ),
       this.#gate.run(),
     ])
@@ -138,14 +141,14 @@ export class Worker<T> {
    * Resolves when the worker no longer needs the cluster. Read it after {@link stop} has resolved.
    */
   get stopped(): Promise<unknown> {
-    return this.#loopsStopped.then(() => this.#pendingDoneReports)
+    return this.#loopsStopped.then(() => this.#completionsPublished)
   }
 
   /** Starts no more handlers. Resolves when the running ones have ended, or have timed out. */
   async stop(): Promise<void> {
     this.#stop.abort()
     this.#dispatch()
-    for (const timer of this.#rateTimers) timer.cancel()
+    for (const timer of this.#rateLimitTimers) timer.cancel()
     await Promise.all(Array.from(this.#attempts, ({ outcome }) => outcome))
   }
 
@@ -228,9 +231,10 @@ export class Worker<T> {
     void work().then(async () => {
       const accepted = delivery.accept()
       // Free the slot now, so that the next fetch can carry the ACCEPT.
-      this.#slots.release(1, this.#startedDeliveries.has(delivery) ? 0 : 1)
+      const unusedPermitCount = this.#startedDeliveries.has(delivery) ? 0 : 1
+      this.#slots.release(1, unusedPermitCount)
       if (await accepted) this.#finished.confirm(task)
-      else if (isPoisonSuspect(task) && this.#finished.isDone(task)) this.#reportDone(task)
+      else if (isPoisonSuspect(task) && this.#finished.isDone(task)) this.#publishCompletion(task)
       this.#activeCount -= 1
       if (isExclusive) this.#exclusiveCount -= 1
       this.#dispatch()
@@ -242,8 +246,8 @@ export class Worker<T> {
    * that blocks for longer than the lock would run on one worker after another, and end as a dead
    * letter.
    */
-  #reportDone({ job }: Task): void {
-    this.#pendingDoneReports = this.#pendingDoneReports.then(() => this.#gate.reportDone(job))
+  #publishCompletion({ job }: Task): void {
+    this.#completionsPublished = this.#completionsPublished.then(() => this.#gate.reportDone(job))
   }
 
   async #runJob(task: Task): Promise<void> {
@@ -260,7 +264,7 @@ export class Worker<T> {
     }
     const attempt = new Attempt(job, delivery, this.#options)
     this.#attempts.add(attempt)
-    this.#usePermit(delivery)
+    this.#useRateLimitPermit(delivery)
     const outcome = await attempt.outcome
     this.#attempts.delete(attempt)
     if (outcome.kind === 'done') this.#finished.add(task, true)
@@ -270,15 +274,16 @@ export class Worker<T> {
     if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
   }
 
-  #usePermit(delivery: Delivery): void {
+  #useRateLimitPermit(delivery: Delivery): void {
     const { rateLimit, clock } = this.#options
     if (rateLimit === undefined) return
     this.#startedDeliveries.add(delivery)
     const timer = clock.after(rateLimit.perMs, () => {
-      this.#rateTimers.delete(timer)
+      this.#rateLimitTimers.delete(timer)
+      // Release only the rate-limit permit. `#startTask` releases the concurrency slot.
       this.#slots.release(0, 1)
     })
-    this.#rateTimers.add(timer)
+    this.#rateLimitTimers.add(timer)
   }
 
   /**
