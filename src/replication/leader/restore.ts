@@ -1,9 +1,8 @@
 /**
  * The leader's side of restoring a topic from a backup. The batches arrive in a series of
- * RestoreAppend requests. A "step" is one partition's part of one such request. The final content
- * of a partition depends only on the point in time to which it is restored, so each replica always
- * holds a prefix of the same bytes. That makes a step idempotent, on any leader: it appends only
- * the batches that the log lacks.
+ * RestoreAppend requests. The final content of a partition depends only on the point in time to
+ * which it is restored, so each replica always holds a prefix of the same bytes. That makes a
+ * request idempotent, on any leader: it appends only the batches that the log lacks.
  */
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -21,29 +20,30 @@ import type { Leader } from './leader.ts'
 /**
  * One partition's data in a RestoreAppend request.
  *
- * - `after`: the minimum log end offset that the step requires. If the log is shorter, an earlier
- *   step was lost.
- * - `ending`: the parameters that finalize the restore. Only the last step has them, and that step
- *   has no batches. `start` and `end` are the log start and log end offsets at the restored point
- *   in time. `committing` lists the producer ids whose open transactions must be committed.
+ * - `after`: the minimum log end offset that the batches require. If the log is shorter, the
+ *   batches of an earlier request were lost.
+ * - `ending`: the parameters that finalize the restore. Only the last request has them, and it has
+ *   no batches. `start` and `end` are the log start and log end offsets at the restored point in
+ *   time. `committing` lists the producer ids whose open transactions must be committed.
  */
 export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
 type FinalizeParams = NonNullable<RestoreStep['ending']>
 
 /**
- * Appends the step's batches that the log lacks, with acks=all semantics. The outcome's `offsetEnd`
- * is the log end offset.
+ * Appends the request's batches that the log lacks, with acks=all semantics. The outcome's
+ * `offsetEnd` is the log end offset.
  */
-export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcome {
+export function restoreAsLeader(leader: Leader, request: RestoreStep): AppendOutcome {
+  const { after: logEndMin, ending: finalizeParams } = request
   const { log } = leader.replica
-  if (log.logEnd < step.after) {
-    const reason = `its log end offset is ${log.logEnd}, but these batches require at least ${step.after}`
+  if (log.logEnd < logEndMin) {
+    const reason = `its log end offset is ${log.logEnd}, but these batches require at least ${logEndMin}`
     return restoreError(leader, errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER, reason)
   }
-  if (step.ending !== null && !isValidFinalStep(step.ending, step.batches)) {
+  if (finalizeParams !== null && !isValidFinalRequest(finalizeParams, request.batches)) {
     return restoreError(leader, errorCodes.INVALID_REQUEST, 'the final request is malformed')
   }
-  const batches = step.ending === null ? step.batches : buildFinalBatches(log, step.ending)
+  const batches = finalizeParams === null ? request.batches : buildFinalBatches(log, finalizeParams)
   const skipBytesOrError = bytesAlreadyInLog(batches, log.logEnd)
   if (typeof skipBytesOrError === 'string')
     return restoreError(leader, errorCodes.INVALID_RECORD, skipBytesOrError)
@@ -67,8 +67,8 @@ function appendBackupBatches(leader: Leader, batches: Buffer): AppendOutcome {
     if (log.isUsable && log.logEnd > baseOffset) leader.onAppend(batches.length)
   }
   if (problem !== null) return restoreError(leader, errorCodes.INVALID_RECORD, problem)
-  // The restore may be repeating a step because a flush has failed. Nothing was appended then, but
-  // this call starts another flush.
+  // The request may be a retry after a failed flush. Nothing was appended then, but this call
+  // starts another flush.
   leader.advanceHighWatermark()
   const offsetEnd = log.logEnd
   const isAcked = replica.highWatermark >= offsetEnd
@@ -95,7 +95,10 @@ function validateEpochs(batches: Buffer, latestEpoch: number, currentEpoch: numb
   return null
 }
 
-function isValidFinalStep({ start, end, timestampMs }: FinalizeParams, batches: Buffer): boolean {
+function isValidFinalRequest(
+  { start, end, timestampMs }: FinalizeParams,
+  batches: Buffer,
+): boolean {
   const isInRange = [start, end, timestampMs].every((value) => value >= 0 && value < 2 ** 52)
   return isInRange && start <= end && batches.length === 0
 }

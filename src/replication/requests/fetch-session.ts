@@ -86,7 +86,7 @@ export class FetchSessions {
    *
    * @param nowMs the monotonic time
    * @param randomId returns a random positive int32, for the id of a new session
-   * @returns the plan, or a top-level error code
+   * @returns the fetch context, or a top-level error code
    */
   planFetch(
     request: FetchSessionRequest,
@@ -105,7 +105,7 @@ export class FetchSessions {
     if (session.epoch !== sessionEpoch) return errorCodes.INVALID_FETCH_SESSION_EPOCH
     if (session.usesTopicIds !== request.usesTopicIds)
       return errorCodes.FETCH_SESSION_TOPIC_ID_ERROR
-    return this.#planIncrementalFetch(session, request, nowMs)
+    return this.#newIncrementalContext(session, request, nowMs)
   }
 
   /** If the cache is full, no session is created and the fetcher keeps sending full requests. */
@@ -187,7 +187,7 @@ export class FetchSessions {
     session.partitions.clear()
   }
 
-  #planIncrementalFetch(
+  #newIncrementalContext(
     session: Session,
     request: FetchSessionRequest,
     nowMs: number,

@@ -34,8 +34,8 @@ interface VettingEnv extends HandoverEnv {
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
-/** What vetting needs from `Partitions`. */
-interface PartitionOwner {
+/** What vetting needs from `Partitions` (ReplicaManager in Apache Kafka). */
+interface ReplicaManagerOperations {
   /** The open partition, in the role that the newest metadata gives it. */
   getUpToDate(topicId: Uuid, index: number): Partition | undefined
   /** Assigns the partition's role again, from the newest metadata. */
@@ -77,7 +77,7 @@ const OPERATOR_HINT =
 
 export class Vetting {
   readonly #env: VettingEnv
-  readonly #owner: PartitionOwner
+  readonly #replicaManager: ReplicaManagerOperations
   readonly #handovers: Handovers
   readonly #suspects = new Map<string, SuspectEntry>()
   readonly #connections = new Map<number, NodeConnection>()
@@ -91,10 +91,12 @@ export class Vetting {
   #runningRound: Promise<void> | null = null
   #isClosed = false
 
-  constructor(env: VettingEnv, owner: PartitionOwner) {
+  constructor(env: VettingEnv, replicaManager: ReplicaManagerOperations) {
     this.#env = env
-    this.#owner = owner
-    this.#handovers = new Handovers(env, (partition) => owner.withdrawFromElection(partition))
+    this.#replicaManager = replicaManager
+    this.#handovers = new Handovers(env, (partition) =>
+      replicaManager.withdrawFromElection(partition),
+    )
     this.#firstControllerContactMs = env.clock.monotonicMs()
   }
 
@@ -140,6 +142,7 @@ export class Vetting {
           (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
         )
           continue
+        // Infinity means that the log end offset before the loss is unknown.
         suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
         suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
       }
@@ -174,8 +177,8 @@ export class Vetting {
   }
 
   /**
-   * Returns false if the elected replica must be vetted first. `PartitionOwner.refreshRole` is
-   * called once the replica may lead. Throws LogError.
+   * Returns false if the elected replica must be vetted first. The replica manager's `refreshRole`
+   * is called once the replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
@@ -296,7 +299,7 @@ export class Vetting {
       if (topic === undefined || image === undefined) continue
       if (image.leader < 0 && this.#shouldEndWithdrawal(entry.suspect, topic, image)) {
         entry.suspect.endWithdrawal()
-        this.#owner.offerForElection(topic, image)
+        this.#replicaManager.offerForElection(topic, image)
       }
       const candidate =
         elected.length < PARTITIONS_PER_ROUND_MAX ? this.#electedSuspectOf(entry) : null
@@ -338,7 +341,7 @@ export class Vetting {
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image?.leader !== this.#env.nodeId) return null
-    const partition = this.#owner.getUpToDate(topicId, index)
+    const partition = this.#replicaManager.getUpToDate(topicId, index)
     if (partition?.isUsable !== true || !partition.hasNoRole) return null
     const { leaderEpoch } = image
     if (suspect.leaderEpoch !== leaderEpoch || this.#findSuspect(topicId, index) !== suspect)
@@ -394,10 +397,10 @@ export class Vetting {
         return this.#handovers.propose(partition, image, decision.to.nodeId)
       case 'withdraw':
         entry.suspect.withdraw(decision.awaited, cluster, nowMs)
-        return this.#owner.withdrawFromElection(partition)
+        return this.#replicaManager.withdrawFromElection(partition)
       case 'lead':
         this.#allowToLead(entry, partition, image.leaderEpoch)
-        return this.#owner.refreshRole(entry.topicId, entry.index)
+        return this.#replicaManager.refreshRole(entry.topicId, entry.index)
     }
   }
 
@@ -412,7 +415,7 @@ export class Vetting {
     const isLossCertain = suspect.highestKnownEnd < Infinity || log.logEnd > 0
     if (isLossCertain && log.logEnd < suspect.highestKnownEnd)
       this.#logDataLoss(replica.name, log.logEnd, suspect)
-    this.#owner.clearLossMarker(partition)
+    this.#replicaManager.clearLossMarker(partition)
     partition.possibleLossEpoch = leaderEpoch
     this.clearSuspect(topicId, index)
   }
