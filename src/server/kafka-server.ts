@@ -18,7 +18,7 @@ import { RequestMetrics } from './metrics/request-metrics.ts'
 import { RefusedWrites } from './refusals/refused-writes.ts'
 import type { ListenerAddress, NodeServices } from './services.ts'
 
-/** Listeners that serve the same APIs to the same kind of client. */
+/** A group of listeners that serve the same APIs to the same kind of client. */
 export interface Endpoint<Services extends NodeServices = NodeServices> {
   /**
    * Creates a middleware for each connection, which sees its requests before the dispatcher does.
@@ -36,6 +36,7 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
   readonly isControllerListener?: boolean
 }
 
+/** A group of listeners whose ports are bound. */
 export interface OpenEndpoint {
   /** Bound ports by listener name. */
   readonly ports: ReadonlyMap<string, number>
@@ -176,17 +177,16 @@ export class KafkaServer {
   }
 
   /**
-   * Binds the listeners of an endpoint. If one fails, closes the others and rejects with
-   * NetworkError.
+   * Binds a group of listeners. If one fails, closes the others and rejects with NetworkError.
    *
    * @param deferUntilServing if true, requests are queued until {@link serve} is called
    */
   async open<Services extends NodeServices>(
-    endpoint: Endpoint<Services>,
+    listenerGroup: Endpoint<Services>,
     { deferUntilServing }: { deferUntilServing: boolean },
   ): Promise<OpenEndpoint> {
-    const { listeners, handlers, services, quotas, middleware = (next) => next } = endpoint
-    const { isControllerListener = false } = endpoint
+    const { listeners, handlers, services, quotas, middleware = (next) => next } = listenerGroup
+    const { isControllerListener = false } = listenerGroup
     const dispatcher = new Dispatcher(services, handlers, this.#metrics, this.admission, quotas)
     const newDispatch = () =>
       deferUntilServing ? this.#deferUntilServing(middleware(dispatcher)) : middleware(dispatcher)

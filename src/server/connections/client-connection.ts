@@ -59,7 +59,7 @@ type StartRequest = (frame: Buffer, request: InFlightRequest) => StartedRequest
 export interface ClientConnectionOptions extends StreamOptions {
   /** The session before any SASL authentication. */
   readonly session: Session
-  /** Only on SASL listeners. */
+  /** Creates the connection's authenticator. Only on SASL listeners. */
   readonly authenticate?: ((connection: SaslConnection) => Authenticator) | null | undefined
   /** The connection came in on a controller's listener. */
   readonly isControllerListener: boolean

@@ -14,14 +14,14 @@ type TopicResponse = { topic: string; topicId: string; partitions: PartitionResp
 export function buildFetchResponse(fetch: FetchState): Response {
   const { broker, context, reads, strategy } = fetch
   const { apiVersion } = context
-  const { sessionId, sessionPartitions: session, isFull } = fetch.plan
+  const { sessionId, sessionPartitions, isFull } = fetch.plan
   const responses: TopicResponse[] = []
   const byTopic = new Map<string, TopicResponse>()
   let hints: LeaderHints | null = null
   for (const read of reads) {
     const { params, partition, outcome, preferredReplica } = read
     const hasChanged =
-      session?.mustIncludeInResponse(params, outcome, preferredReplica >= 0) ?? true
+      sessionPartitions?.mustIncludeInResponse(params, outcome, preferredReplica >= 0) ?? true
     if (partition !== null) {
       partition.traffic.fetches += 1
       // As in Kafka, an offset out of range, an epoch mismatch and an offline log dir do not count

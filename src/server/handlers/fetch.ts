@@ -50,17 +50,17 @@ export const fetch = defineHandler(FetchApi, {
     // Clients expect a throttled full fetch to create no session, and a throttled incremental fetch
     // to keep its session.
     if (isThrottled && request.sessionEpoch <= 0) return { responses: [] }
-    const { apiVersion, session: connection } = context
+    const { apiVersion, session: clientSession } = context
     const { clock, entropy } = broker.io
     const follower = fetchingReplica(request, apiVersion)
     if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
     const requestedPartitions = requestedPartitionsOf(request)
     const nowMs = clock.monotonicMs()
-    const plan = broker.fetchSessions.planFetch(
+    const fetchContext = broker.fetchSessions.planFetch(
       {
         sessionId: request.sessionId,
         sessionEpoch: request.sessionEpoch,
-        principal: connection.principal,
+        principal: clientSession.principal,
         usesTopicIds: apiVersion >= TOPIC_IDS_SINCE,
         followerId: follower?.nodeId ?? null,
         requestedPartitions,
@@ -71,10 +71,11 @@ export const fetch = defineHandler(FetchApi, {
       nowMs,
       () => 1 + Math.floor(entropy.random() * 0x7fff_fffe),
     )
-    if (typeof plan === 'number') return { errorCode: plan, responses: [] }
-    if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
-    plan.sessionPartitions?.beginFetch(
-      connection,
+    if (typeof fetchContext === 'number') return { errorCode: fetchContext, responses: [] }
+    if (isThrottled) return { sessionId: fetchContext.sessionId, responses: [] }
+    // Each connection has its own `clientSession` object, which thus identifies the connection.
+    fetchContext.sessionPartitions?.beginFetch(
+      clientSession,
       nowMs,
       sessionInvalidationKey(broker, request, apiVersion, follower),
     )
@@ -85,11 +86,11 @@ export const fetch = defineHandler(FetchApi, {
       broker,
       request,
       context,
-      plan,
+      plan: fetchContext,
       strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
       yielder: new Yielder(context.scheduler),
       image: broker.image(),
-      reads: (plan.sessionPartitions?.takeDirtyPartitions() ?? requestedPartitions).map(
+      reads: (fetchContext.sessionPartitions?.takeDirtyPartitions() ?? requestedPartitions).map(
         (params) => new PartitionRead(params),
       ),
       readBytes: 0,

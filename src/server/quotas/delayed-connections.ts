@@ -28,8 +28,8 @@ export class DelayedConnections {
     plaintext?.pause()
     plaintext?.onClose(() => this.#drop(peer))
     const timer = this.#clock.after(delayMs, () => {
-      // `exceededLimit` is set only if the connection must be closed after the delay.
-      if (exceededLimit !== null) return this.#drop(peer)
+      const mustCloseAfterDelay = exceededLimit !== null
+      if (mustCloseAfterDelay) return this.#drop(peer)
       this.#timers.delete(peer)
       serve()
       plaintext?.resume()

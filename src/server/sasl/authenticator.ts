@@ -1,13 +1,12 @@
 /**
  * The SASL state machine of one connection (SaslServerAuthenticator in Apache Kafka). It sees each
- * frame (a size-prefixed request) before the request dispatcher does. "Login" in this file means a
- * client's authentication or re-authentication.
+ * frame (a size-prefixed request) before the request dispatcher does.
  *
- *     new --SaslHandshake--> exchanging --last message--> open
- *     open --SaslHandshake (KIP-368)--> exchanging
+ *     awaitingHandshake --SaslHandshake--> authenticating --last token--> authenticated
+ *     authenticated --SaslHandshake (re-authentication, KIP-368)--> authenticating
  *
- * Only `open` lets requests pass, apart from one ApiVersions request in `new`. Every failure closes
- * the connection, so a client gets one authentication attempt per connection.
+ * Only `authenticated` lets requests pass, apart from one ApiVersions request before the handshake.
+ * Every failure closes the connection, so a client gets one authentication attempt per connection.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import {
@@ -29,7 +28,7 @@ import {
 } from './sasl-frames.ts'
 import type { SaslMessage } from './sasl-frames.ts'
 
-const LOGIN_MS_MAX = 10_000
+const AUTHENTICATION_TIMEOUT_MS = 10_000
 const REAUTH_INTERVAL_MS_MIN = 1_000
 /**
  * The longest session lifetime. Some clients pass the lifetime to `setTimeout`, which fires at once
@@ -49,8 +48,8 @@ export interface SaslConnection {
   onceClosed(handler: () => void): void
 }
 
-interface ExchangingState {
-  readonly name: 'exchanging'
+interface AuthenticatingState {
+  readonly name: 'authenticating'
   /** The mechanism that the client chose, with the listener's settings for it. */
   readonly mechanism: EnabledMechanism
   /** True after SaslHandshake version 0, whose tokens are not wrapped in SaslAuthenticate. */
@@ -59,7 +58,9 @@ interface ExchangingState {
   readonly step: ServerStep
 }
 
-type State = { readonly name: 'new' | 'open' | 'closing' } | ExchangingState
+type State =
+  | { readonly name: 'awaitingHandshake' | 'authenticated' | 'closing' }
+  | AuthenticatingState
 type EncodedResponse = Buffer[] | null
 
 export class Authenticator {
@@ -67,9 +68,9 @@ export class Authenticator {
   readonly #clock: Clock
   readonly #connection: SaslConnection
   #session: Session
-  #state: State = { name: 'new' }
+  #state: State = { name: 'awaitingHandshake' }
   #apiVersionsLeft = API_VERSIONS_ATTEMPTS_MAX
-  #loginTimer: Timer
+  #authenticationTimer: Timer
   /**
    * This and `#lastReauthMs` use the monotonic clock, so that a clock change cannot extend a
    * session.
@@ -93,11 +94,11 @@ export class Authenticator {
     this.#clock = clock
     this.#connection = connection
     this.#session = anonymousSession
-    this.#loginTimer = this.#beginLogin(acceptedMs)
+    this.#authenticationTimer = this.#beginAuthentication(acceptedMs)
     connection.onceClosed(() => {
       // After a failed authentication the timer keeps running, so that it disconnects a client that
       // leaves its socket half-open.
-      if (this.#state.name !== 'closing') this.#loginTimer.cancel()
+      if (this.#state.name !== 'closing') this.#authenticationTimer.cancel()
     })
   }
 
@@ -106,7 +107,7 @@ export class Authenticator {
   }
 
   get isAuthenticated(): boolean {
-    return this.#state.name === 'open'
+    return this.#state.name === 'authenticated'
   }
 
   /** Returns the response to a frame, or null if the dispatcher may handle the frame. */
@@ -114,11 +115,11 @@ export class Authenticator {
     if (this.#mayDispatch(frame)) return null
     return this.#respond(frame).catch((error: unknown) => {
       if (!(error instanceof WireError)) throw error
-      return this.#failLogin('it sent a malformed request', null)
+      return this.#failAuthentication('it sent a malformed request', null)
     })
   }
 
-  /** Counts and logs a failed login, at most once for a connection. */
+  /** Counts and logs a failed authentication, at most once for a connection. */
   reportFailure(reason: string): void {
     if (this.#isFailureReported) return
     this.#isFailureReported = true
@@ -135,7 +136,7 @@ export class Authenticator {
   #mayDispatch(frame: Buffer): boolean {
     if (this.isAuthenticated)
       return this.#clock.monotonicMs() < this.#sessionEndMs && !this.#startsReauthentication(frame)
-    const isAllowed = this.#state.name === 'new' && this.#apiVersionsLeft > 0
+    const isAllowed = this.#state.name === 'awaitingHandshake' && this.#apiVersionsLeft > 0
     if (!isAllowed || apiKeyOf(frame) !== ApiVersionsRequest.key) return false
     const isVersionTooNew = frame.readInt16BE(2) > ApiVersionsRequest.versions[1]
     this.#apiVersionsLeft = isVersionTooNew ? this.#apiVersionsLeft - 1 : 0
@@ -155,33 +156,33 @@ export class Authenticator {
   async #respond(frame: Buffer): Promise<EncodedResponse> {
     const state = this.#state
     if (state.name === 'closing') return null
-    if (state.name === 'exchanging') {
+    if (state.name === 'authenticating') {
       if (state.usesRawTokens) return this.#exchange(state, rawSaslToken(frame))
       const request = decodeLoginRequest(frame)
       if (request.api.key === SaslAuthenticateRequest.key)
         return this.#exchange(state, saslAuthenticateToken(request))
-      return this.#failLogin(
-        `it sent ${request.api.name} during its login`,
+      return this.#failAuthentication(
+        `it sent ${request.api.name} during the SASL exchange`,
         illegalStateResponse(request),
       )
     }
-    if (state.name === 'open') {
+    if (state.name === 'authenticated') {
       if (!this.#startsReauthentication(frame)) return this.#closeExpiredSession()
       this.#lastReauthMs = this.#clock.monotonicMs()
-      this.#loginTimer = this.#beginLogin(this.#lastReauthMs)
+      this.#authenticationTimer = this.#beginAuthentication(this.#lastReauthMs)
     }
     return this.#handshake(frame)
   }
 
-  #beginLogin(startMs: number): Timer {
+  #beginAuthentication(startMs: number): Timer {
     this.#connection.setLoginFrameLimit(this.#sasl.settings().frameBytesMax)
     return this.#clock.after(
-      Math.max(0, startMs + LOGIN_MS_MAX - this.#clock.monotonicMs()),
+      Math.max(0, startMs + AUTHENTICATION_TIMEOUT_MS - this.#clock.monotonicMs()),
       () => {
         // Do not log a connection that sent nothing: health checks and other nodes open such
         // connections.
         if (this.#connection.transferredBytes > 0)
-          this.reportFailure(`it did not log in within ${LOGIN_MS_MAX} ms`)
+          this.reportFailure(`it did not authenticate within ${AUTHENTICATION_TIMEOUT_MS} ms`)
         this.#connection.destroy()
       },
     )
@@ -190,8 +191,8 @@ export class Authenticator {
   async #handshake(frame: Buffer): Promise<EncodedResponse> {
     const { api, header, body, version } = decodeLoginRequest(frame)
     if (api.key !== SaslHandshakeRequest.key) {
-      return this.#failLogin(
-        `it sent ${api.name} before logging in. Check the client's security.protocol`,
+      return this.#failAuthentication(
+        `it sent ${api.name} before the SASL handshake. Check the client's security.protocol`,
         null,
       )
     }
@@ -206,17 +207,17 @@ export class Authenticator {
     const chosen = enabledMechanisms.find((candidate) => candidate.mechanism === mechanism)
     if (chosen === undefined) {
       const reason = `its sasl.mechanism is not one of ${mechanisms.join(', ')}`
-      return this.#failLogin(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
+      return this.#failAuthentication(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
     }
     if (this.#isReauthentication && mechanism !== this.#session.authMethod) {
-      return this.#failLogin('it changed its mechanism', response(errorCodes.NONE))
+      return this.#failAuthentication('it changed its mechanism', response(errorCodes.NONE))
     }
     // The node has not loaded the credentials yet. Close the connection without an error code,
     // which clients would treat as fatal, so that the client retries.
     if (!this.#sasl.hasLoadedCredentials(chosen.mechanism))
-      return this.#failLogin('this node is still starting', null)
+      return this.#failAuthentication('this node is still starting', null)
     this.#state = {
-      name: 'exchanging',
+      name: 'authenticating',
       mechanism: chosen,
       usesRawTokens: version === 0,
       step: chosen.firstStep,
@@ -224,9 +225,9 @@ export class Authenticator {
     return response(errorCodes.NONE)
   }
 
-  async #exchange(state: ExchangingState, message: SaslMessage): Promise<EncodedResponse> {
+  async #exchange(state: AuthenticatingState, message: SaslMessage): Promise<EncodedResponse> {
     const stepResult = await state.step(message.bytes)
-    if (stepResult.kind === 'unavailable') return this.#failLogin(stepResult.reason, null)
+    if (stepResult.kind === 'unavailable') return this.#failAuthentication(stepResult.reason, null)
     if (stepResult.kind === 'challenge') {
       this.#state = { ...state, step: stepResult.next }
       return message.reply(stepResult.reply)
@@ -234,7 +235,7 @@ export class Authenticator {
     if (stepResult.kind === 'refused') {
       const { reply, ...refusal } = stepResult
       if (reply === undefined)
-        return this.#failLogin(
+        return this.#failAuthentication(
           refusal.reason,
           message.errorResponse(failureMessage(state.mechanism)),
         )
@@ -244,7 +245,7 @@ export class Authenticator {
     }
     if (this.#isReauthentication && stepResult.login.principal !== this.#session.principal) {
       const text = 'Cannot change principals during re-authentication'
-      return this.#failLogin('it changed its principal', message.errorResponse(text))
+      return this.#failAuthentication('it changed its principal', message.errorResponse(text))
     }
     return message.reply(stepResult.reply, this.#openSession(stepResult.login, state.mechanism))
   }
@@ -260,8 +261,8 @@ export class Authenticator {
     const lifetimeMs = remainingMs === Infinity ? Infinity : Math.min(remainingMs, LIFETIME_MS_MAX)
     this.#session = { ...this.#session, ...login, expiresAtMs: wallMs + lifetimeMs }
     this.#sessionEndMs = this.#clock.monotonicMs() + lifetimeMs
-    this.#state = { name: 'open' }
-    this.#loginTimer.cancel()
+    this.#state = { name: 'authenticated' }
+    this.#authenticationTimer.cancel()
     this.#connection.setLoginFrameLimit(null)
     return lifetimeMs === Infinity ? 0 : lifetimeMs
   }
@@ -274,7 +275,7 @@ export class Authenticator {
     return null
   }
 
-  #failLogin(reason: string, response: EncodedResponse): Promise<EncodedResponse> {
+  #failAuthentication(reason: string, response: EncodedResponse): Promise<EncodedResponse> {
     this.reportFailure(reason)
     this.#close()
     return this.#afterFailureDelay(response)

@@ -1,8 +1,8 @@
 /**
  * Measures the lag of the groups that this node coordinates. A coordinator knows the committed
  * offsets, but not the high watermarks of partitions that other brokers lead. While the metrics are
- * being scraped, it polls those leaders with ListOffsets in periodic rounds. A group's "position"
- * in a partition is its committed offset, or the equivalent for a share group.
+ * being scraped, it polls those leaders with ListOffsets in periodic rounds. For a share group,
+ * "committed offset" here means the equivalent measure of its progress.
  *
  * A round caches the lag, not the high watermark: a stale high watermark minus a fresh committed
  * offset would understate the lag of a busy consumer, or be negative. For the same reason a round
@@ -50,20 +50,20 @@ interface Measurement {
 }
 
 /**
- * A partition whose high watermark a round must fetch, and the group positions whose lag depends on
- * it.
+ * A partition whose high watermark a round must fetch, and the committed offsets whose lag depends
+ * on it.
  */
 interface EndOffsetLookup {
   readonly topic: string
   readonly partition: number
   readonly leaderEpoch: number
-  readonly positions: GroupPosition[]
+  readonly groupOffsets: GroupPosition[]
 }
 
 export class LagMeter {
   readonly #broker: Broker
   readonly #connectTo: ConnectTo
-  readonly #reportedPositions: () => Iterable<GroupPosition | null>
+  readonly #reportedGroupOffsets: () => Iterable<GroupPosition | null>
   readonly #connections = new ConnectionCache()
   /** The leaders with a ListOffsets in flight. New rounds skip them. */
   readonly #leadersInFlight = new Set<number>()
@@ -89,11 +89,11 @@ export class LagMeter {
   constructor(
     broker: Broker,
     connectTo: ConnectTo,
-    reportedPositions: () => Iterable<GroupPosition | null>,
+    reportedGroupOffsets: () => Iterable<GroupPosition | null>,
   ) {
     this.#broker = broker
     this.#connectTo = connectTo
-    this.#reportedPositions = reportedPositions
+    this.#reportedGroupOffsets = reportedGroupOffsets
   }
 
   /** Starts the polling, or keeps it from stopping as idle. Call it at each scrape. */
@@ -106,8 +106,8 @@ export class LagMeter {
    * Returns the exact lag if this node leads the partition, otherwise the lag from a recent round,
    * or null if there is none.
    */
-  lagOf(position: GroupPosition, ageMsMax = MEASUREMENT_AGE_MS_MAX): number | null {
-    const { cacheKey, topic, partition, committed } = position
+  lagOf(groupOffset: GroupPosition, ageMsMax = MEASUREMENT_AGE_MS_MAX): number | null {
+    const { cacheKey, topic, partition, committed } = groupOffset
     if (partition.leader < 0) return null
     const localOffsets = leaderOffsets(this.#broker, topic, partition)
     if (localOffsets !== null) return localOffsets.highWatermark - committed
@@ -121,8 +121,8 @@ export class LagMeter {
    * The lag for ranking groups under the cardinality limit. Accepts older measurements, and returns
    * 0 if the lag is unknown.
    */
-  approximateLagOf(position: GroupPosition): number {
-    return this.lagOf(position, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
+  approximateLagOf(groupOffset: GroupPosition): number {
+    return this.lagOf(groupOffset, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
   }
 
   close(): void {
@@ -142,7 +142,7 @@ export class LagMeter {
     const nowMs = this.#nowMs
     if (nowMs - this.#lastScrapeMs > IDLE_TIMEOUT_MS) return this.#stop()
     const { groups, shareCoordinator } = this.#broker
-    // "Confirmed" leaves out the shards that another node may have taken over.
+    // Leave out the shards that another node may have taken over.
     for (const state of [
       ...groups.confirmedShardStates(),
       ...shareCoordinator.confirmedShardStates(),
@@ -181,22 +181,22 @@ export class LagMeter {
     const byLeader = new Map<number, Map<PartitionImage, EndOffsetLookup>>()
     const isFullRound = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
     if (isFullRound) this.#lastFullRoundMs = atMs
-    for (const position of isFullRound ? allPositions(broker) : this.#reportedPositions()) {
+    for (const groupOffset of isFullRound ? allPositions(broker) : this.#reportedGroupOffsets()) {
       if (timeSlice.isSpent()) await timeSlice.yield()
-      if (position === null) continue
-      const { topic, partition } = position
+      if (groupOffset === null) continue
+      const { topic, partition } = groupOffset
       const { leader, leaderEpoch, index } = partition
       const localOffsets = leaderOffsets(broker, topic, partition)
-      if (localOffsets !== null) this.#recordLag(position, localOffsets.highWatermark, atMs)
+      if (localOffsets !== null) this.#recordLag(groupOffset, localOffsets.highWatermark, atMs)
       if (leader >= 0 && leader !== broker.nodeId) {
         const lookups = byLeader.get(leader) ?? new Map<PartitionImage, EndOffsetLookup>()
         const lookup: EndOffsetLookup = lookups.get(partition) ?? {
           topic: topic.name,
           partition: index,
           leaderEpoch,
-          positions: [],
+          groupOffsets: [],
         }
-        lookup.positions.push(position)
+        lookup.groupOffsets.push(groupOffset)
         byLeader.set(leader, lookups.set(partition, lookup))
       }
     }
@@ -252,9 +252,9 @@ export class LagMeter {
     for (const lookup of lookups) {
       const highWatermark = highWatermarks.get(partitionName(lookup))
       if (highWatermark === undefined) continue
-      for (const position of lookup.positions) {
+      for (const groupOffset of lookup.groupOffsets) {
         if (timeSlice.isSpent()) await timeSlice.yield()
-        this.#recordLag(position, highWatermark, atMs)
+        this.#recordLag(groupOffset, highWatermark, atMs)
       }
     }
   }
