@@ -58,7 +58,8 @@ export class Partition {
    * records.
    */
   possibleLossEpoch = -1
-  #policy: TopicPolicy
+  /** The topic's effective configuration. */
+  #topicConfig: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null
   #leaderEpoch = -1
@@ -75,10 +76,10 @@ export class Partition {
    */
   #vetting: PromiseWithResolvers<void> | null = null
 
-  constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
+  constructor(log: PartitionLog, topicId: Uuid, topicConfig: TopicPolicy, traffic?: TopicTraffic) {
     this.replica = new LocalReplica(log, topicId, traffic)
     this.logEndAtOpen = log.logEnd
-    this.#policy = policy
+    this.#topicConfig = topicConfig
     // A bound function needs half the memory of an arrow function, which also retains its scope.
     log.onLogStartChange = this.#onLogStartChanged.bind(this)
   }
@@ -130,20 +131,21 @@ export class Partition {
 
   /** The topic's effective configuration. */
   get policy(): TopicPolicy {
-    return this.#policy
+    return this.#topicConfig
   }
 
   /**
    * True while the topic is being restored from a backup. Only {@link appendFromBackup} may append
-   * then, and `partition-leader/lookup.ts` rejects client requests. It can only be true from the topic's
-   * creation: it never changes from false to true.
+   * then, and `partition-leader/lookup.ts` rejects client requests. It is set only when the topic
+   * is created, so it never changes from false to true.
    */
   get isRestoring(): boolean {
-    return this.#policy.isRestoring === true
+    return this.#topicConfig.isRestoring === true
   }
 
+  /** The topic settings against which produced batches are validated. */
   get produceRules(): TopicProduceRules {
-    return this.#policy.produceRules
+    return this.#topicConfig.produceRules
   }
 
   /** Exclusive end of the committed records, which consumers may read. */
@@ -175,13 +177,13 @@ export class Partition {
    * leader of a single-replica partition only waits for its own flush, so that wait has no timeout.
    */
   awaitHighWatermarkRecovery(clock: Clock): Promise<void> | null {
-    const caughtUp = this.#leader?.highWatermarkRecovery ?? null
-    if (caughtUp === null || this.#leader?.state.followers.length === 0) return caughtUp
+    const recovered = this.#leader?.highWatermarkRecovery ?? null
+    if (recovered === null || this.#leader?.state.followers.length === 0) return recovered
     const waitMs = this.#highWatermarkDeadlineMs - clock.monotonicMs()
     if (waitMs <= 0) return null
     return new Promise((resolve) => {
       const timer = clock.after(Math.ceil(waitMs), resolve)
-      void caughtUp.then(() => timer.cancel()).then(resolve)
+      void recovered.then(() => timer.cancel()).then(resolve)
     })
   }
 
@@ -205,12 +207,12 @@ export class Partition {
    * Becomes leader once any running truncation has finished. If this node already leads that epoch,
    * only applies the newer metadata. Throws LogError.
    */
-  makeLeader(assignment: LeaderAssignment, policy: TopicPolicy, env: LeaderEnv): void {
-    this.#applyPolicy(policy)
+  makeLeader(assignment: LeaderAssignment, topicConfig: TopicPolicy, env: LeaderEnv): void {
+    this.#updateTopicConfig(topicConfig)
     if (assignment.leaderEpoch < this.#leaderEpoch) return
     if (assignment.leaderEpoch === this.#leaderEpoch && this.#leader !== null) {
       this.#assignEpoch(assignment.leaderEpoch)
-      this.#leader.updateAssignment(assignment, policy)
+      this.#leader.updateAssignment(assignment, topicConfig)
       return
     }
     const startRole = (): void => {
@@ -226,7 +228,7 @@ export class Partition {
       this.replica.initialSyncLeaderId = null
       this.#highWatermarkDeadlineMs = env.clock.monotonicMs() + HIGH_WATERMARK_WAIT_MS
       this.#assignEpoch(assignment.leaderEpoch)
-      this.#leader = new Leader(this.replica, assignment, this.#policy, env)
+      this.#leader = new Leader(this.replica, assignment, this.#topicConfig, env)
     }
     this.#changeRole(assignment.leaderEpoch, startRole, true)
   }
@@ -238,10 +240,10 @@ export class Partition {
    */
   makeFollower(
     options: FollowerOptions,
-    policy: TopicPolicy,
+    topicConfig: TopicPolicy,
     onFollower: (follower: Follower) => void,
   ): void {
-    this.#applyPolicy(policy)
+    this.#updateTopicConfig(topicConfig)
     const { leaderEpoch } = options
     if (leaderEpoch < this.#leaderEpoch) return
     const follower = leaderEpoch === this.#leaderEpoch ? this.#follower : null
@@ -261,12 +263,12 @@ export class Partition {
     if (!this.isRestoring) this.log.assignEpoch(leaderEpoch)
   }
 
-  #applyPolicy(policy: TopicPolicy): void {
+  #updateTopicConfig(topicConfig: TopicPolicy): void {
     // A producer that is still running has advanced its sequence since the backup, or has restarted
     // at sequence 0. So the end of a restore expires all producer state, and each producer may
     // start at any sequence number, as in a new topic.
-    if (this.isRestoring && !policy.isRestoring) this.log.expireProducers(Infinity)
-    this.#policy = policy
+    if (this.isRestoring && !topicConfig.isRestoring) this.log.expireProducers(Infinity)
+    this.#topicConfig = topicConfig
     this.replica.invalidateFetchSessions()
   }
 
@@ -281,8 +283,8 @@ export class Partition {
    * without a role during vetting, in which this log is compared with those of the other replicas
    * (see `vetting/`).
    */
-  enterVetting(leaderEpoch: number, policy: TopicPolicy): void {
-    this.#applyPolicy(policy)
+  enterVetting(leaderEpoch: number, topicConfig: TopicPolicy): void {
+    this.#updateTopicConfig(topicConfig)
     this.becomeLeaderless(leaderEpoch)
     this.#vetting ??= Promise.withResolvers()
   }
@@ -300,10 +302,11 @@ export class Partition {
    */
   close(): Promise<void> | null {
     this.#isClosed = true
-    const followerWork = this.#startNextRole === null ? this.#stopRole(false) : this.#truncation
+    const pendingLogOperation =
+      this.#startNextRole === null ? this.#stopRole(false) : this.#truncation
     this.#startNextRole = null
     this.replica.failWaiters('leadershipLost')
-    return followerWork
+    return pendingLogOperation
   }
 
   /**
@@ -313,13 +316,14 @@ export class Partition {
   #changeRole(leaderEpoch: number, startRole: () => void, leadsNextEpoch = false): void {
     assert(leaderEpoch >= this.#leaderEpoch, 'Cannot go back to an older leader epoch')
     this.#leaderEpoch = leaderEpoch
-    const followerWork = this.#stopRole(leadsNextEpoch)
+    const pendingLogOperation = this.#stopRole(leadsNextEpoch)
     if (this.#startNextRole !== null) {
       this.#startNextRole = startRole
       return
     }
     const truncation =
-      followerWork?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
+      pendingLogOperation?.then(() => this.replica.finishTruncation()) ??
+      this.replica.finishTruncation()
     if (truncation === null) return startRole()
     this.#startNextRole = startRole
     this.#truncation = truncation.then(() => {

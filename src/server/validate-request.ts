@@ -24,7 +24,8 @@ const STRING_TOO_LONG = `Cannot accept a string that is not UTF-8, and has more 
  * @param reader the reader that decoded `request`
  */
 export function validateRequest(api: Api, request: unknown, reader: Reader): unknown {
-  if (!reader.hasCutString) return null
+  const { hasCutString: hasTruncatedString } = reader
+  if (!hasTruncatedString) return null
   if (api.key === ProduceApi.key && (request as Decoded<typeof ProduceRequest>).acks === 0) {
     throw new WireError(STRING_TOO_LONG)
   }

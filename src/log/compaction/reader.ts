@@ -72,9 +72,9 @@ export class SegmentReader {
   }
 
   async *#chunksOf(segment: Segment): AsyncGenerator<BatchChunk> {
-    const { baseOffset, sizeBytes: end } = segment
+    const { log: logFile, baseOffset, sizeBytes: end } = segment
     const { chunkBytes, throttle } = this.#limits
-    const window = new FileWindow(segment.log, end, Math.min(chunkBytes, end), false)
+    const window = new FileWindow(logFile, end, Math.min(chunkBytes, end), false)
     const walker = new BatchWalker({
       baseOffset,
       offsetMin: baseOffset,

@@ -82,12 +82,12 @@ export class WriteAdmission {
 
   /**
    * Throws DiskError NO_SPACE unless there is disk space and an inode for a new file, even if each
-   * queued job creates one too.
+   * operation in the write queue creates one too.
    */
-  checkNewFile(path: string, queuedJobs: number): void {
+  checkNewFile(path: string, queuedOperationCount: number): void {
     this.admit(0, path)
     const { freeFiles = Infinity } = this.#disk.space(this.#dirPath)
-    if (freeFiles >= queuedJobs + SPARE_FILES) return
+    if (freeFiles >= queuedOperationCount + SPARE_FILES) return
     throw noSpaceError(path, `the file system has room for ${freeFiles} more files (inodes)`)
   }
 }

@@ -16,7 +16,8 @@ import type { Truncations } from './truncations.ts'
 const COMBINED_WRITE_BYTES_MAX = 256 * 1024
 const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
-interface CommitTarget {
+/** The operations of the embedded log that a commit needs. */
+interface LogCallbacks {
   /** Writes as many batches as fit into one write (at least one), and returns their count. */
   append(batches: readonly Buffer[]): number
   /** Fails the log permanently, and returns the error for its callers. */
@@ -32,12 +33,12 @@ class PendingCommit implements DurabilityWaiter {
   readonly recordCount: number
   /** The offset after the last record; -1 until the batch is written. */
   offsetEnd = -1
-  readonly #target: CommitTarget
+  readonly #callbacks: LogCallbacks
   readonly #resolve: (offset: number) => void
   readonly #reject: (error: unknown) => void
 
   constructor(
-    target: CommitTarget,
+    callbacks: LogCallbacks,
     batch: Buffer,
     recordCount: number,
     resolve: (offset: number) => void,
@@ -45,7 +46,7 @@ class PendingCommit implements DurabilityWaiter {
   ) {
     this.batch = batch
     this.recordCount = recordCount
-    this.#target = target
+    this.#callbacks = callbacks
     this.#resolve = resolve
     this.#reject = reject
   }
@@ -57,7 +58,7 @@ class PendingCommit implements DurabilityWaiter {
   reject(error: unknown): void {
     // ENOSPC and EMFILE tell the caller to retry. If the records are already in the log, a retry
     // would duplicate them, so fail the log instead.
-    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#target.failLog(error) : error)
+    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#callbacks.failLog(error) : error)
   }
 }
 
@@ -69,12 +70,12 @@ class PendingCommit implements DurabilityWaiter {
  */
 export class UnwrittenCommits {
   readonly #partition: PartitionLog
-  readonly #target: CommitTarget
+  readonly #callbacks: LogCallbacks
   #commits: PendingCommit[] = []
 
-  constructor(partition: PartitionLog, target: CommitTarget) {
+  constructor(partition: PartitionLog, callbacks: LogCallbacks) {
     this.#partition = partition
-    this.#target = target
+    this.#callbacks = callbacks
   }
 
   /**
@@ -85,7 +86,7 @@ export class UnwrittenCommits {
     if (this.#commits.length === 0)
       this.#partition.state.env.commitQueue.beforeNextFlush(this.write)
     return new Promise((resolve, reject) => {
-      this.#commits.push(new PendingCommit(this.#target, batch, recordCount, resolve, reject))
+      this.#commits.push(new PendingCommit(this.#callbacks, batch, recordCount, resolve, reject))
     })
   }
 
@@ -100,7 +101,7 @@ export class UnwrittenCommits {
       while (nextIndex < commits.length) {
         let offsetEnd = log.offsets.logEnd
         for (
-          let count = this.#target.append(takeBatchesForOneWrite(commits, nextIndex));
+          let count = this.#callbacks.append(takeBatchesForOneWrite(commits, nextIndex));
           count > 0;
           count--
         ) {
@@ -157,8 +158,11 @@ export class AppendedRecords implements Appended {
   }
 
   get durable(): Promise<void> {
-    // `tookBelow` means "was truncated to below `offsetEnd`", here since the append.
-    if (this.#truncations.tookBelow(this.offsetEnd, this.#truncationCountAtAppend)) {
+    const wasTruncatedSinceAppend = this.#truncations.tookBelow(
+      this.offsetEnd,
+      this.#truncationCountAtAppend,
+    )
+    if (wasTruncatedSinceAppend) {
       const message = `Cannot wait for offset ${this.offset}: it was truncated`
       return Promise.reject(new LogError('TRUNCATED', message))
     }

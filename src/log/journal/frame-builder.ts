@@ -3,10 +3,10 @@
  * of a log dir, and a frame is one durable write to it. "Commit" here means a local flush, as in a
  * database's group commit, and has nothing to do with replication.
  *
- * A frame has two kinds of entries. A data entry is a copy of one log's unflushed
- * bytes. An invalidation entry tells a replay to ignore all older entries of a partition
- * that is being truncated or recreated. The commit queue builds one frame per group commit,
- * journal.ts writes it, and format.ts defines its encoding.
+ * A frame has two kinds of entries. A data entry is a copy of one log's unflushed bytes. An
+ * invalidation entry tells a replay to ignore all older entries of a partition that is being
+ * truncated or recreated. The commit queue builds one frame per group commit, journal.ts writes it,
+ * and format.ts defines its encoding.
  */
 import { assert, NO_ITEMS, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -121,9 +121,9 @@ function createEntryFiller(segment: Segment, from: number): PendingDataEntry['fi
   }
 }
 
-function readFromSegment(segment: Segment, position: number, target: Buffer): boolean {
+function readFromSegment(segment: Segment, position: number, into: Buffer): boolean {
   try {
-    return segment.log.read(target, position) === target.length
+    return segment.log.read(into, position) === into.length
   } catch (error) {
     // Cancel the frame. The log then fsyncs its own segment instead, and that path handles disk
     // errors.

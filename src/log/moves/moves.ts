@@ -30,6 +30,7 @@ export class Moves {
    * then call {@link confirm}.
    */
   onMoved: (log: StoredLog) => void = () => {}
+  /** The registry of this node's logs, open or not, by partition name. */
   readonly #catalog: Catalog
   readonly #dirs: readonly LogDir[]
   readonly #settings: () => MoveSettings
@@ -46,7 +47,7 @@ export class Moves {
     this.#moveContext = {
       catalog,
       bytesPerSecond: () => settings().bytesPerSecond / this.#runningCount,
-      onMoved: (stored) => this.onMoved(stored),
+      onMoved: (storedLog) => this.onMoved(storedLog),
     }
     catalog.onLogRemoved = ({ name }) => this.#interrupt(name, 'cancel')
   }
@@ -149,16 +150,16 @@ export class Moves {
     if (previous?.move.target === target && !previous.move.isInterrupted) return
     this.#interrupt(name, 'cancel')
     await previous?.ended
-    const stored = this.#catalog.get(name)
-    if (stored?.parentDir === target) return
-    if (stored === null || this.#isStopped) {
+    const storedLog = this.#catalog.get(name)
+    if (storedLog?.parentDir === target) return
+    if (storedLog === null || this.#isStopped) {
       throw new LogError('CLOSED', `Cannot move ${name}: this node does not serve it`)
     }
-    const move = new Move(this.#moveContext, stored, await stored.open(), target)
-    await move.begin(present(stored.topicId ?? undefined, 'an open replica has a topic id'))
+    const move = new Move(this.#moveContext, storedLog, await storedLog.open(), target)
+    await move.begin(present(storedLog.topicId ?? undefined, 'an open replica has a topic id'))
     this.#enqueue(move)
     if (this.#isStopped) this.#interrupt(name, 'stop')
-    else if (this.#catalog.get(name) !== stored) this.#interrupt(name, 'cancel')
+    else if (this.#catalog.get(name) !== storedLog) this.#interrupt(name, 'cancel')
   }
 
   #enqueue(move: Move): void {

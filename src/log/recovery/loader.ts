@@ -54,6 +54,7 @@ import type { RecoveryInput, RecoveryResult } from './recovery.ts'
 const PREALLOCATED_BYTES_MIN = 4096
 
 const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
+  // `cut` describes recovery's truncation of the log, and is null if there was none.
   outcome: { verifiedBytes: 0, cut: null, warnings: [] },
   damagedSegments: new Set(),
   tornSegment: null,
@@ -62,6 +63,7 @@ const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
 
 /** `isDataLog` is false only for the KRaft metadata log. */
 export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog'> {
+  /** The log dir that holds the partition: its path, disk, write queue and checkpoint files. */
   readonly env: LogEnv
   readonly config: LogConfig
   /**
@@ -242,7 +244,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
 
 function checkMayTruncate(request: LoadRequest, offset: number, reason: string): void {
   if (request.mustNotTruncate?.() !== true) return
-  const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN_FILE}`
+  const message = `Cannot open ${request.path}: it was closed cleanly, but is corrupt at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To truncate the log at that offset and lose the later records, remove ${request.env.path}/${CLEAN_SHUTDOWN_FILE}`
   throw new LogError('UNREADABLE', message)
 }
 
@@ -421,14 +423,14 @@ function* mayHaveRecordsBelow({ segments, offsets }: LogState, offset: number): 
  * truncation of the log (`log.cut`).
  */
 function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
-  const { cut, warnings, verifiedBytes } = outcome
+  const { cut: truncation, warnings, verifiedBytes } = outcome
   for (const warning of warnings)
     log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${warning}`)
-  if (cut === null) return
+  if (truncation === null) return
   log.env.telemetry.log(
     'warn',
     'log.cut',
-    `${log.name}: truncated ${cut.sizeBytes} bytes above the recovery point, at byte ${cut.position} of segment ${cut.segmentBaseOffset}: ${cut.reason}. The log ends at ${cut.offset}`,
-    { verifiedBytes, logEnd: cut.offset },
+    `${log.name}: truncated ${truncation.sizeBytes} bytes above the recovery point, at byte ${truncation.position} of segment ${truncation.segmentBaseOffset}: ${truncation.reason}. The log ends at ${truncation.offset}`,
+    { verifiedBytes, logEnd: truncation.offset },
   )
 }

@@ -65,7 +65,7 @@ const PROMOTION_COMMIT_DELAY_MS = 1_000
 export class QueueAdmin {
   readonly #client: ClusterClient
   readonly #layout: QueueLayout
-  readonly #shared: SharedState
+  readonly #sharedState: SharedState
 
   /**
    * Sends no request. Once a method has loaded the shared state, that state is kept up to date
@@ -74,11 +74,11 @@ export class QueueAdmin {
   constructor(
     client: ClusterClient,
     layout: QueueLayout,
-    shared = new SharedState(client, layout),
+    sharedState = new SharedState(client, layout),
   ) {
     this.#client = client
     this.#layout = layout
-    this.#shared = shared
+    this.#sharedState = sharedState
   }
 
   /**
@@ -91,13 +91,13 @@ export class QueueAdmin {
       nullOnError(countBacklog(client, layout, 'waiting'), onError),
       nullOnError(countBacklog(client, layout, 'delayed'), onError),
       nullOnError(countDeadLetters(client, layout), onError),
-      this.#shared.refresh().catch((error: Error) => {
+      this.#sharedState.refresh().catch((error: Error) => {
         if (onError === undefined) throw error
         onError(error)
         return false
       }),
     ])
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     return {
       ...subtractDiscardedJobs(state, waiting, delayed, client.io.clock.wallMs()),
       dead: dead?.count ?? null,
@@ -111,8 +111,11 @@ export class QueueAdmin {
    * due time.
    */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
-    await this.#shared.refresh()
-    for await (const page of readJobs(this.#client, await this.#backlogs(jobState, false))) {
+    await this.#sharedState.refresh()
+    for await (const page of readJobs(
+      this.#client,
+      await this.#findUnacquiredRanges(jobState, false),
+    )) {
       yield* page.filter(({ job }) => !this.#isDiscarded(job))
     }
   }
@@ -128,24 +131,25 @@ export class QueueAdmin {
       .filter((it) => !copies.includes(it))
       .map(({ job }) => toJobRef(job))
     // By default, workers check the shared state only before jobs with a deduplication key. The
-    // stored flag `asksForAll` makes them check before every job, so they see the cancellation.
-    if (!this.#shared.current?.asksForAll) await this.#shared.commit('askForAll', undefined)
+    // command `askForAll` makes them check before every job, so they see the cancellation.
+    const workersCheckEveryJob = this.#sharedState.current?.asksForAll
+    if (!workersCheckEveryJob) await this.#sharedState.commit('askForAll', undefined)
     await this.#awaitWorkerRegistration(`cancel a job of queue '${this.#layout.name}'`)
-    await this.#shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
+    await this.#sharedState.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
     // From now on no worker starts a copy. Check whether one was started before that commit.
     const isWaiting = await this.#isStillWaiting(id, copies)
-    return this.#shared.commit('endCancel', { jobs, duplicates, isWaiting })
+    return this.#sharedState.commit('endCancel', { jobs, duplicates, isWaiting })
   }
 
   /** Pauses the queue. Once the promise resolves, no worker starts another job. */
   async pause(): Promise<void> {
     await checkQueueExists(this.#client, this.#layout)
-    await this.#shared.commit('setPaused', { isPaused: true })
+    await this.#sharedState.commit('setPaused', { isPaused: true })
     await this.#awaitWorkerRegistration(`pause all workers of queue '${this.#layout.name}'`)
   }
 
   async resume(): Promise<void> {
-    if (await this.isPaused()) await this.#shared.commit('setPaused', { isPaused: false })
+    if (await this.isPaused()) await this.#sharedState.commit('setPaused', { isPaused: false })
   }
 
   async isPaused(): Promise<boolean> {
@@ -175,31 +179,31 @@ export class QueueAdmin {
     }
     await checkQueueExists(this.#client, this.#layout)
     const schedule = { name, timing, nextDueMs, value: value.toString('base64') }
-    if (await this.#shared.commit('setSchedule', schedule)) return
+    if (await this.#sharedState.commit('setSchedule', schedule)) return
     throw new QueueError('TOO_LARGE', `Cannot ${action}: it has ${SCHEDULES_MAX} schedules already`)
   }
 
   /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
   async removeSchedule(name: string): Promise<boolean> {
     if (!(await this.#readSharedState())?.schedules.has(name)) return false
-    return this.#shared.commit('removeSchedule', { name })
+    return this.#sharedState.commit('removeSchedule', { name })
   }
 
   /** Leaves the client open. */
   close(): Promise<void> {
-    return this.#shared.close()
+    return this.#sharedState.close()
   }
 
   /** Refreshes and returns the shared state; null if it has not been created yet. */
   async #readSharedState(): Promise<Readonly<QueueState> | null> {
-    if (await this.#shared.refresh()) return this.#shared.current
+    if (await this.#sharedState.refresh()) return this.#sharedState.current
     const { name, state } = this.#layout
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     throw new QueueError('NOT_ALLOWED', message)
   }
 
   #isDiscarded(job: JobRef): boolean {
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     return state !== null && isDiscarded(state, job)
   }
 
@@ -207,9 +211,9 @@ export class QueueAdmin {
    * The unconsumed offset range of each partition, without the jobs that workers have acquired.
    * `takenEnds` has, for each partition, the offset after the last acquired job.
    */
-  async #backlogs(jobState: JobState, isExact = true): Promise<Backlog[]> {
+  async #findUnacquiredRanges(jobState: JobState, isExact = true): Promise<Backlog[]> {
     const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
-    const state = this.#shared.current
+    const state = this.#sharedState.current
     return backlogs.map((it) => ({
       ...it,
       from: Math.max(it.from, state?.takenEnds.get(it.partitionLabel) ?? 0),
@@ -218,14 +222,20 @@ export class QueueAdmin {
 
   /** Searches the delayed jobs first, so that a job which becomes due meanwhile is not missed. */
   async #findUnstartedCopies(id: string): Promise<StoredJob[]> {
-    const delayed = await this.#findCopies(id, await this.#backlogs('delayed'))
-    return [...delayed, ...(await this.#findCopies(id, await this.#backlogs('waiting')))]
+    const delayed = await this.#findCopies(id, await this.#findUnacquiredRanges('delayed'))
+    return [
+      ...delayed,
+      ...(await this.#findCopies(id, await this.#findUnacquiredRanges('waiting'))),
+    ]
   }
 
   async #isStillWaiting(id: string, copies: readonly StoredJob[]): Promise<boolean> {
     const hasCopy = ({ partitionLabel, from }: Backlog): boolean =>
       copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
-    const [delayed, waiting] = [await this.#backlogs('delayed'), await this.#backlogs('waiting')]
+    const [delayed, waiting] = [
+      await this.#findUnacquiredRanges('delayed'),
+      await this.#findUnacquiredRanges('waiting'),
+    ]
     if (waiting.some(hasCopy)) return true
     // A delayed copy remains unconsumed until its promotion is complete, and a worker may already
     // have received the promoted copy. So search the delivered ranges for the job too.
@@ -266,7 +276,9 @@ export class QueueAdmin {
       await client.sleep(WORKER_REGISTRATION_POLL_MS)
     ) {
       const { members = [] } = (await findGroup(client, name)) ?? {}
-      const [unregistered] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))
+      const [unregistered] = members.filter(
+        (it) => !this.#sharedState.current?.members.has(it.memberId),
+      )
       if (unregistered === undefined) return
       if (client.nowMs() < deadlineMs) continue
       const message = `Cannot ${action}: the worker '${unregistered.clientId}' at ${unregistered.host} has not registered in the queue's shared state. It may run an older version, or lack ACLs for the topics '${state}' and '${state}.meta'`

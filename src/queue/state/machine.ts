@@ -1,7 +1,7 @@
 /**
  * The replicated state machine that all clients of a queue share, for deduplication, cancellation,
  * pausing, schedules and the dead-letter lock. It is deterministic: every client applies the same
- * commands (type {@link Change}) in the same order. ../README.md says how the features use them.
+ * commands in the same order. ../README.md says how the features use them.
  *
  * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
  * change their meaning. Some of these stored names need explaining:
@@ -55,7 +55,7 @@ interface DedupEntry extends Omit<DedupClaim, 'key'> {
 }
 
 /** A job that must not start, because it is cancelled or a duplicate. */
-interface Discard {
+interface DiscardedJob {
   /**
    * - `cancelling`: the caller of `cancel` has yet to find out whether the job has started.
    * - `waiting`: the job is still in a topic.
@@ -86,7 +86,7 @@ export interface QueueState {
   /** The deduplication table: the first job for each deduplication key, by that key. */
   readonly winners: Map<string, DedupEntry>
   /** The jobs that must not start, by {@link discardKey} or {@link finishedKey}. */
-  readonly discards: Map<string, Discard>
+  readonly discards: Map<string, DiscardedJob>
   /** By partition, the offset after the last job that a worker has acquired in order to run it. */
   readonly takenEnds: Map<string, number>
   readonly schedules: Map<string, StoredSchedule>
@@ -144,7 +144,7 @@ export function initialState(): QueueState {
  * caller retries a commit whose response was lost.
  */
 const COMMANDS = {
-  /** Records the deduplication claims of jobs that have been written. */
+  /** Records the deduplication keys of jobs that have been written. */
   claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
     for (const job of jobs) claim(state, job)
   },
@@ -213,9 +213,9 @@ const COMMANDS = {
    */
   endCancel(
     state: QueueState,
-    change: { jobs: readonly JobRef[]; duplicates: readonly JobRef[]; isWaiting: boolean },
+    command: { jobs: readonly JobRef[]; duplicates: readonly JobRef[]; isWaiting: boolean },
   ): boolean {
-    const { jobs, duplicates, isWaiting } = change
+    const { jobs, duplicates, isWaiting } = command
     const statuses = jobs.map((job) => state.discards.get(discardKey(job))?.status)
     const isCancelled = statuses.some((it) => (it === 'cancelling' ? isWaiting : it !== undefined))
     if (isCancelled) for (const job of [...jobs, ...duplicates]) cancel(state, job)
@@ -229,10 +229,10 @@ const COMMANDS = {
    */
   setSchedule(
     state: QueueState,
-    change: { name: string; timing: Timing; value: string; nextDueMs: number },
+    command: { name: string; timing: Timing; value: string; nextDueMs: number },
     offset: number,
   ): boolean {
-    const { name, timing, value, nextDueMs } = change
+    const { name, timing, value, nextDueMs } = command
     const existing = state.schedules.get(name)
     if (existing === undefined && state.schedules.size >= SCHEDULES_MAX) return false
     if (existing !== undefined && isSameTiming(existing.timing, timing)) {
@@ -278,7 +278,7 @@ const COMMANDS = {
   /** Advances a schedule to its next due time, after the job for `dueMs` has been written. */
   passDueTime(
     state: QueueState,
-    change: {
+    command: {
       name: string
       timingVersion: number
       job: JobRef
@@ -287,7 +287,7 @@ const COMMANDS = {
     },
     offset: number,
   ): void {
-    const { name, timingVersion, job, dueMs, nextDueMs } = change
+    const { name, timingVersion, job, dueMs, nextDueMs } = command
     claim(state, job)
     const schedule = state.schedules.get(name)
     if (schedule?.timingVersion !== timingVersion || schedule.nextDueMs !== dueMs) return
@@ -298,17 +298,17 @@ const COMMANDS = {
   },
 
   /**
-   * Tries to acquire the dead-letter lock, and returns true on success. `change.version` is the
+   * Tries to acquire the dead-letter lock, and returns true on success. `command.version` is the
    * version of an expired lock to take over, or null.
    */
   lockLetters(
     state: QueueState,
-    change: { owner: string; version: number | null },
+    command: { owner: string; version: number | null },
     offset: number,
   ) {
     const { letterLock: lock } = state
-    const isFree = lock === null || lock.owner === change.owner || lock.version === change.version
-    if (isFree) state.letterLock = { owner: change.owner, version: offset }
+    const isFree = lock === null || lock.owner === command.owner || lock.version === command.version
+    if (isFree) state.letterLock = { owner: command.owner, version: offset }
     return isFree
   },
 
@@ -326,13 +326,14 @@ const COMMANDS = {
 export type ChangeType = keyof typeof COMMANDS
 export type FieldsOf<Type extends ChangeType> = Parameters<(typeof COMMANDS)[Type]>[1]
 export type ResultOf<Type extends ChangeType> = ReturnType<(typeof COMMANDS)[Type]>
+/** A command as it is stored in the log: its type, and the fields of that type. */
 export type Change = { readonly type: ChangeType }
 
-export function apply(state: QueueState, change: Change, offset: number): unknown {
-  if (!Object.hasOwn(COMMANDS, change.type)) {
-    throw new Error(`the command '${change.type}' needs a later version of Highwater`)
+export function apply(state: QueueState, command: Change, offset: number): unknown {
+  if (!Object.hasOwn(COMMANDS, command.type)) {
+    throw new Error(`the command '${command.type}' needs a later version of Highwater`)
   }
-  return COMMANDS[change.type](state, change as never, offset)
+  return COMMANDS[command.type](state, command as never, offset)
 }
 
 /** Strips the job's key, value and headers. */
@@ -366,15 +367,15 @@ function discardKey({ id, claim }: JobRef): string {
   return `${claim?.token ?? ''} ${id}`
 }
 
-function isDuplicate({ winners }: Readonly<QueueState>, { claim }: JobRef): boolean {
-  const entry = claim === null ? undefined : winners.get(claim.key)
+function isDuplicate({ winners: dedupTable }: Readonly<QueueState>, { claim }: JobRef): boolean {
+  const entry = claim === null ? undefined : dedupTable.get(claim.key)
   if (claim === null || entry === undefined || entry.token === claim.token) return false
   return claim.fromMs < entry.untilMs && entry.fromMs < claim.untilMs
 }
 
 /**
- * Records a job's deduplication claim, or marks the job as a duplicate if an earlier one overlaps.
- * Idempotent: both the producer and the workers record the same claim.
+ * Records a job's deduplication key, or marks the job as a duplicate if an earlier job has that key
+ * and an overlapping time window. Idempotent, because both the producer and the workers record it.
  */
 function claim(state: QueueState, job: JobRef): void {
   if (job.claim === null || state.discards.has(discardKey(job))) return
@@ -419,8 +420,8 @@ function cancel(state: QueueState, job: JobRef): void {
 }
 
 /** The entry for the job's deduplication key, or null unless it belongs to this job. */
-function dedupEntryOf({ winners }: QueueState, { claim }: JobRef): DedupEntry | null {
-  const entry = claim === null ? undefined : winners.get(claim.key)
+function dedupEntryOf({ winners: dedupTable }: QueueState, { claim }: JobRef): DedupEntry | null {
+  const entry = claim === null ? undefined : dedupTable.get(claim.key)
   return entry !== undefined && entry.token === claim?.token ? entry : null
 }
 

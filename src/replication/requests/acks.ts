@@ -108,8 +108,8 @@ export class PendingAcks {
 }
 
 /**
- * An append with acks=all waits for the high watermark. With acks=1 it waits for the ackable
- * offset, which is the end of the leader's completed local writes.
+ * An append with acks=all waits for the high watermark. With acks=1 it waits only until the leader
+ * has completed its local write.
  */
 function waitersOf({ partition, acks }: PendingAck): CommitWaiters {
   return acks === -1 ? partition.replica.commitWaiters : partition.replica.localWriteWaiters

@@ -403,10 +403,11 @@ class ProduceCall {
       return this.#setError(result, errorCodeByRejection[kind], message)
     }
     const { header } = checked.batch
-    const refusal = isTransactional(header)
+    const txnError = isTransactional(header)
       ? this.#checkTransaction(partitionOrError, header)
       : null
-    if (refusal !== null) return this.#setError(result, refusal.errorCode, refusal.message)
+    if (txnError !== null) return this.#setError(result, txnError.errorCode, txnError.message)
+    // Rejects the batch instead if it would overtake an earlier, rejected batch of its producer.
     const appended = this.#broker.refusedBatches.appendInOrder(
       partitionOrError,
       checked.batch,
@@ -480,6 +481,7 @@ function disconnectOnError(
   for (const { name, partitionResponses } of responses) {
     for (const { errorCode, errorMessage: message } of partitionResponses) {
       if (errorCode === 0) continue
+      // Record the errors for diagnostics, as the dispatcher does for an error response.
       context.refusedWrites.recordErrors(context, ProduceApi, request, { responses })
       throw new WireError(`Cannot produce to ${name} with acks=0: ${message}`)
     }

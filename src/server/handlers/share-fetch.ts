@@ -1,6 +1,6 @@
 /**
  * ShareFetch (78) and ShareAcknowledge (79): a member of a share group acquires records at their
- * partition's leader, and acknowledges them (KIP-932). The logic is in `src/partition-leader/share/`.
+ * partition's leader, and acknowledges them (KIP-932). The logic is in `partition-leader/share/`.
  */
 import type { SharePartitionResponse } from '../../partition-leader/index.ts'
 import { groupSettings } from '../../metadata/index.ts'

@@ -112,19 +112,19 @@ function registerTraffic(metrics: Metrics, quorum: Quorum): void {
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_response_total',
-    help: 'Responses to those requests',
+    help: 'Responses that this node has received from voters',
     kind: 'counter',
     collect: () => singleSample(traffic.responses),
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_outgoing_byte_total',
-    help: 'Bytes of those requests',
+    help: 'Bytes of the requests that this node has sent to voters',
     kind: 'counter',
     collect: () => singleSample(traffic.bytesOut),
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_incoming_byte_total',
-    help: 'Bytes of those responses',
+    help: 'Bytes of the responses that this node has received from voters',
     kind: 'counter',
     collect: () => singleSample(traffic.bytesIn),
   })
