@@ -391,7 +391,7 @@ describe('openQueue on a real node', () => {
     const queue = await open('PLAINTEXT', {})
     const loose = (value: unknown) => value as never
     expect(() => queue.work(() => {}, loose({ concurency: 2 }))).toThrow(/allowed are concurrency/)
-    expect(() => queue.work(loose({ concurrency: 2 }))).toThrow(/wanted a function/)
+    expect(() => queue.work(loose({ concurrency: 2 }))).toThrow(/the handler must be a function/)
     const failures = [
       open('PLAINTEXT', {}, 'no spaces'),
       queue.add(1, loose({ delay: 5 })),

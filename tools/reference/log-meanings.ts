@@ -212,7 +212,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Nothing: a follower copies the records again. See [durability](../concepts/durability.md) for what a power cut can take.',
   ],
   'log.damaged': [
-    'Flushed records are damaged. They are not served; all others are.',
+    'Flushed records are corrupt. They are not served; all others are.',
     `Wait for \`log.repaired\`, and check the disk. Without another replica, see ${RECOVERY}.`,
   ],
   'log.deleted': ['The node deletes the partitions of topics that were deleted while it was down.'],

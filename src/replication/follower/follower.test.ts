@@ -130,7 +130,7 @@ test('a follower logs a non-retriable fetch error once, and keeps retrying', asy
     expect(take(follower, Buffer.alloc(0), 0, errorCode)).toBe('backOff')
   }
   expect(log.mock.calls.map(([level, , message]) => [level, message])).toEqual([
-    ['warn', expect.stringContaining('t-0: broker 2 answers OFFSET_MOVED_TO_TIERED_STORAGE')],
+    ['warn', expect.stringContaining('t-0: broker 2 returned OFFSET_MOVED_TO_TIERED_STORAGE')],
   ])
 })
 
