@@ -20,7 +20,7 @@ import { downgradeTransactionAbortable } from './error-downgrades.ts'
  * From this version of Produce on, the leader adds the partition to the transaction itself
  * (transaction version 2, TV2).
  */
-const ADDS_PARTITIONS_SINCE = 12
+const TV2_MIN_PRODUCE_VERSION = 12
 
 /** Returns null if a transactional batch may be appended now, otherwise the error. */
 export type TransactionCheck = (
@@ -61,7 +61,7 @@ export async function verifyProduce(
       if (typeof partitionOrError !== 'number') partitions.add(partitionOrError)
     })
   }
-  const addsPartitions = apiVersion >= ADDS_PARTITIONS_SINCE
+  const addsPartitions = apiVersion >= TV2_MIN_PRODUCE_VERSION
   const transactionalWrite = {
     producer,
     partitions: [...partitions],
@@ -93,7 +93,8 @@ function toProduceError(verificationError: number, apiVersion: number): number {
   if (!RETRIABLE_VERIFICATION_ERRORS.has(verificationError))
     return downgradeTransactionAbortable(11, apiVersion, verificationError)
   const canClientHandleError =
-    verificationError === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
+    verificationError === errorCodes.CONCURRENT_TRANSACTIONS &&
+    apiVersion >= TV2_MIN_PRODUCE_VERSION
   return canClientHandleError ? verificationError : errorCodes.NOT_ENOUGH_REPLICAS
 }
 

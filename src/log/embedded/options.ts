@@ -81,7 +81,10 @@ export interface OpenLogOptions {
   readonly journalBytes?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */
   readonly compression?: Codec
-  /** Takes snapshots of the program's state automatically, with `truncate: 'toPrevious'`. */
+  /**
+   * Takes snapshots of the program's state automatically. After each one, the records that the
+   * previous snapshot covers are deleted (`truncate: 'toPrevious'`).
+   */
   readonly snapshot?: SnapshotHook
   /** Receives events for the operator. By default they are dropped. */
   readonly onEvent?: (event: LogEvent) => void
@@ -172,7 +175,7 @@ export function journalOptionsOf(
     throw invalidOptionError('blockingFlush', blockingFlush, 'true or false')
   }
   if (blockingFlush && journalBytes === 0) {
-    throw invalidOptionError('journalBytes', journalBytes, 'a journal for blockingFlush')
+    throw invalidOptionError('journalBytes', journalBytes, 'more than 0 with blockingFlush')
   }
   // The journal file starts at a quarter of its maximum size, and must hold several entries even
   // then.

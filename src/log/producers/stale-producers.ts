@@ -44,8 +44,8 @@ export interface ProducerExpiryContext {
  * A lower bound for the wall-clock time at which a batch with this timestamp was written; -1 if the
  * timestamp is implausibly far in the future.
  */
-export function earliestWriteMs(timestampMs: number, now: ProducerExpiryContext): number {
-  return timestampMs <= now.wallMs + FUTURE_TIMESTAMP_MS_MAX ? timestampMs : -1
+export function earliestWriteMs(timestampMs: number, expiry: ProducerExpiryContext): number {
+  return timestampMs <= expiry.wallMs + FUTURE_TIMESTAMP_MS_MAX ? timestampMs : -1
 }
 
 export class StaleProducers {

@@ -110,7 +110,8 @@ export class FollowerMonitor {
 
   #livenessOf({ nodeId, lastReadMs, unackedSinceMs }: FollowerProgress): FollowerLiveness {
     const { env } = this.#leader
-    // 'unconfirmed': only this leader suspects the follower, so the detector waits longer.
+    // The evidence is 'unconfirmed' because the controller does not share this leader's suspicion
+    // of the follower. The detector then uses a longer timeout.
     const peerStateSince = (lastHeardMs: number) =>
       env.detector.stateOf(nodeId, Math.max(this.#timeoutBaselineMs, lastHeardMs), 'unconfirmed')
     // A fetch for any partition counts, because the follower may not have opened this partition's

@@ -97,28 +97,28 @@ function listOffsetOfPartition(
   if (timestamp < 0 && apiVersion < (MIN_VERSION_BY_TIMESTAMP.get(timestamp) ?? Infinity)) {
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
-  const visibility = visibilityOf(request)
+  const isolation = isolationOf(request)
   // If the result depends on the high watermark, wait briefly for a new leader's high watermark to
   // catch up. Only replicas may query a partition that is being restored from a backup.
-  const findForClient = needsHighWatermark(visibility, timestamp)
+  const findForClient = needsHighWatermark(isolation, timestamp)
     ? findLeaderAwaitingHighWatermark
     : findPartition
-  const find = visibility === 'replica' ? findLeaderEvenIfRestoring : findForClient
+  const find = isolation === 'replica' ? findLeaderEvenIfRestoring : findForClient
   const partitionOrError = find(broker, { name }, partitionIndex, authorizeTopic)
   return partitionOrError instanceof Promise
-    ? partitionOrError.then((opened) => lookUpOffset(opened, visibility, apiVersion, requested))
-    : lookUpOffset(partitionOrError, visibility, apiVersion, requested)
+    ? partitionOrError.then((opened) => lookUpOffset(opened, isolation, apiVersion, requested))
+    : lookUpOffset(partitionOrError, isolation, apiVersion, requested)
 }
 
-function needsHighWatermark(visibility: Visibility, timestamp: number): boolean {
+function needsHighWatermark(isolation: FetchIsolation, timestamp: number): boolean {
   const isLogStartQuery =
     timestamp === EARLIEST || timestamp === EARLIEST_LOCAL || timestamp === RETENTION_DELETED_END
-  return visibility !== 'replica' && !isLogStartQuery
+  return isolation !== 'replica' && !isLogStartQuery
 }
 
 function lookUpOffset(
   partitionOrError: PartitionOrError,
-  visibility: Visibility,
+  isolation: FetchIsolation,
   apiVersion: number,
   requested: PartitionRequest,
 ): PartitionResponse | Promise<PartitionResponse> {
@@ -128,7 +128,7 @@ function lookUpOffset(
   if (epochError !== 0) return { partitionIndex, errorCode: epochError }
   // A new or possibly stale leader's high watermark may be too low, and offsets must not appear to
   // go backwards (KIP-207).
-  if (partitionOrError.isHighWatermarkUnconfirmed && needsHighWatermark(visibility, timestamp)) {
+  if (partitionOrError.isHighWatermarkUnconfirmed && needsHighWatermark(isolation, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
     const errorCode =
       apiVersion < OFFSET_NOT_AVAILABLE_MIN_VERSION ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
@@ -139,26 +139,26 @@ function lookUpOffset(
     return { partitionIndex, errorCode: errorCodes.KAFKA_STORAGE_ERROR }
   }
   try {
-    const sentinelResult = resolveSentinelTimestamp(partitionOrError, timestamp, visibility)
+    const sentinelResult = resolveSentinelTimestamp(partitionOrError, timestamp, isolation)
     if (sentinelResult !== null) return { partitionIndex, errorCode: 0, ...sentinelResult }
   } catch (error) {
     return toStorageError(error)
   }
-  return searchByTimestamp(partitionOrError, timestamp, visibility).then(
+  return searchByTimestamp(partitionOrError, timestamp, isolation).then(
     (result): PartitionResponse => ({ partitionIndex, errorCode: 0, ...result }),
     toStorageError,
   )
 }
 
 /**
- * Which offsets the caller may see: a consumer up to the last stable offset (`committed`) or the
- * high watermark (`uncommitted`), and a follower up to the log end offset.
+ * Which offsets the caller may see: a consumer up to the last stable offset (`readCommitted`) or
+ * the high watermark (`readUncommitted`), and a follower up to the log end offset.
  */
-type Visibility = 'committed' | 'uncommitted' | 'replica'
+type FetchIsolation = 'readCommitted' | 'readUncommitted' | 'replica'
 
-function visibilityOf({ replicaId, isolationLevel }: Request): Visibility {
+function isolationOf({ replicaId, isolationLevel }: Request): FetchIsolation {
   if (replicaId !== CONSUMER_REPLICA_ID) return 'replica'
-  return isolationLevel === READ_COMMITTED ? 'committed' : 'uncommitted'
+  return isolationLevel === READ_COMMITTED ? 'readCommitted' : 'readUncommitted'
 }
 
 interface TimestampAndOffset {
@@ -175,12 +175,12 @@ const NOT_FOUND: TimestampAndOffset = { offset: -1, timestamp: -1, leaderEpoch: 
 function resolveSentinelTimestamp(
   partition: Partition,
   timestamp: number,
-  visibility: Visibility,
+  isolation: FetchIsolation,
 ): TimestampAndOffset | null {
   const { log, leaderEpoch } = partition
   switch (timestamp) {
     case LATEST:
-      return { offset: visibleEndOffset(partition, visibility), timestamp: -1, leaderEpoch }
+      return { offset: visibleEndOffset(partition, isolation), timestamp: -1, leaderEpoch }
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { offset: log.logStart, timestamp: -1, leaderEpoch: log.epochAt(log.logStart) }
@@ -194,11 +194,11 @@ function resolveSentinelTimestamp(
   }
 }
 
-function visibleEndOffset(partition: Partition, visibility: Visibility): number {
-  switch (visibility) {
-    case 'committed':
+function visibleEndOffset(partition: Partition, isolation: FetchIsolation): number {
+  switch (isolation) {
+    case 'readCommitted':
       return partition.lastStableOffset
-    case 'uncommitted':
+    case 'readUncommitted':
       return partition.highWatermark
     case 'replica':
       return partition.log.logEnd
@@ -208,13 +208,13 @@ function visibleEndOffset(partition: Partition, visibility: Visibility): number 
 async function searchByTimestamp(
   partition: Partition,
   timestamp: number,
-  visibility: Visibility,
+  isolation: FetchIsolation,
 ): Promise<TimestampAndOffset> {
   const { log } = partition
   const match =
     timestamp === MAX_TIMESTAMP
       ? await log.offsetOfMaxTimestamp()
       : await log.offsetForTimestamp(timestamp)
-  if (match === null || match.offset >= visibleEndOffset(partition, visibility)) return NOT_FOUND
+  if (match === null || match.offset >= visibleEndOffset(partition, isolation)) return NOT_FOUND
   return { offset: match.offset, timestamp: match.timestampMs, leaderEpoch: match.leaderEpoch }
 }

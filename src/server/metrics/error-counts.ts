@@ -2,7 +2,7 @@
 import { fieldOf } from '../../wire/index.ts'
 import type { Shape } from '../../wire/index.ts'
 
-const CODE_FIELDS = ['errorCode', 'partitionErrorCode']
+const ERROR_CODE_FIELD_NAMES = ['errorCode', 'partitionErrorCode']
 
 /** The fields of a response struct that hold error codes in one API version. */
 interface ErrorFields {
@@ -76,7 +76,7 @@ function findErrorFields(shape: Shape, version: number): ErrorFields {
   for (const [name, entry] of Object.entries(shape)) {
     const { type, options } = fieldOf(entry)
     if (version < (options.since ?? 0) || version > (options.until ?? Infinity)) continue
-    if (CODE_FIELDS.includes(name)) code = name
+    if (ERROR_CODE_FIELD_NAMES.includes(name)) code = name
     if (type.element?.fields === undefined) continue
     const errorFields = findErrorFields(type.element.fields, version)
     if (errorFields.code !== null || errorFields.arrays.length > 0)

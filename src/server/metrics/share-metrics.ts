@@ -85,42 +85,42 @@ function registerPartitions(broker: Broker, limiter: SharePartitionLimiter): voi
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      bySharePartition(limiter, ({ startOffset, endOffset }) => endOffset - startOffset),
+      samplesBySharePartition(limiter, ({ startOffset, endOffset }) => endOffset - startOffset),
   })
   metrics.register({
     name: 'highwater_share_acquired_records',
     help: 'Records that are currently acquired by members',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(limiter, ({ acquired }) => acquired),
+    collect: () => samplesBySharePartition(limiter, ({ acquired }) => acquired),
   })
   metrics.register({
     name: 'highwater_share_waiting_records',
     help: 'Records that wait to be delivered again',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(limiter, ({ waiting }) => waiting),
+    collect: () => samplesBySharePartition(limiter, ({ waiting }) => waiting),
   })
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
     help: 'Records whose acquisition lock expired before they were acknowledged',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(limiter, ({ counts }) => counts.lockTimeouts),
+    collect: () => samplesBySharePartition(limiter, ({ counts }) => counts.lockTimeouts),
   })
   metrics.register({
     name: 'highwater_share_redeliveries_total',
     help: "Deliveries that were not a record's first",
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(limiter, ({ counts }) => counts.redeliveries),
+    collect: () => samplesBySharePartition(limiter, ({ counts }) => counts.redeliveries),
   })
   metrics.register({
     name: 'highwater_share_dead_records_total',
     help: 'Records that were rejected, or have reached the delivery count limit',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => bySharePartition(limiter, ({ counts }) => counts.dead),
+    collect: () => samplesBySharePartition(limiter, ({ counts }) => counts.dead),
   })
 }
 
@@ -152,7 +152,9 @@ function registerDeadLetters(broker: Broker, limiter: SharePartitionLimiter): vo
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      bySharePartition(limiter, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+      samplesBySharePartition(limiter, ({ deadLetterProblem }) =>
+        deadLetterProblem === null ? null : 1,
+      ),
   })
 }
 
@@ -175,7 +177,7 @@ function* pendingDeadLetters(broker: Broker): Samples {
 }
 
 /** One sample for each share-partition that this broker leads and has loaded. */
-function bySharePartition(
+function samplesBySharePartition(
   limiter: SharePartitionLimiter,
   valueOf: (stats: SharePartitionStats) => number | null,
 ): Samples {
