@@ -19,7 +19,7 @@ export class TokenBucket {
   }
 
   /** Whole milliseconds from the last refill until the debt is paid. Fits `throttle_time_ms`. */
-  get debtMs(): number {
+  get requiredDelayMs(): number {
     if (this.tokens >= 0) return 0
     return Math.min(Math.ceil((-this.tokens / this.#perSecond) * 1000), INT32_MAX)
   }

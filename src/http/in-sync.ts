@@ -2,7 +2,7 @@
  * The answer of `/health/in-sync`: has this start of the node caught up, so that another node may
  * stop? Anybody may ask, so a reason counts replicas and names no topic.
  */
-import { topicRefusal } from '../metadata/index.ts'
+import { unsupportedTopicReason } from '../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import type { ServedNode } from './route.ts'
 
@@ -72,7 +72,8 @@ function countReplicas({ topics, configs }: MetadataImage, nodeId: number) {
       if (!partition.isr.includes(nodeId)) behind += 1
     }
     counts.behind += behind
-    if (behind > 0 && topicRefusal(configs.ofTopic(name)) !== null) counts.refused += behind
+    if (behind > 0 && unsupportedTopicReason(configs.ofTopic(name)) !== null)
+      counts.refused += behind
   }
   return counts
 }

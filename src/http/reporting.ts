@@ -26,7 +26,7 @@ export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeRe
     nowMs: node.clock.wallMs(),
     openFilesMax: openFilesMax(),
     logDirs: logs.dirs.map(logDirDurability),
-    uncleanable: logs.uncleanable(),
+    uncleanable: logs.uncleanableLogs(),
     unopened: node.partitions()?.openFailures() ?? [],
     certificates: node.certificates(),
     saturation: node.saturation().filter(({ ratio }) => ratio > 0),

@@ -91,7 +91,7 @@ export class TimeSliceScheduler {
   #idleMs = 0
   #freeUntilMs = -Infinity
   /** Waiters that were resumed in the last turn, and found its time used up. They have the next to themselves. */
-  readonly #passedOver: Array<() => void> = []
+  readonly #requeued: Array<() => void> = []
   readonly #waiting: Array<() => void> = []
 
   constructor(clock: Clock, kind: WorkKind) {
@@ -109,10 +109,10 @@ export class TimeSliceScheduler {
     return !this.#budget.isSpent()
   }
 
-  /** Calls `resume` in a later turn, in call order. Waiters that were passed over go first. */
-  wait(resume: () => void, isPassedOver = false): void {
+  /** Calls `resume` in a later turn, in call order. Waiters that are requeued go first. */
+  wait(resume: () => void, isRequeued = false): void {
     if (!this.#isOpen) this.#open(2)
-    if (isPassedOver) this.#passedOver.push(resume)
+    if (isRequeued) this.#requeued.push(resume)
     else this.#waiting.push(resume)
   }
 
@@ -128,7 +128,7 @@ export class TimeSliceScheduler {
   }
 
   get #hasWaiters(): boolean {
-    return this.#passedOver.length > 0 || this.#waiting.length > 0
+    return this.#requeued.length > 0 || this.#waiting.length > 0
   }
 
   #wasJustIdle(): boolean {
@@ -164,7 +164,7 @@ export class TimeSliceScheduler {
    * it may have used up the time. If they could do so in the next turn too, it would never get any.
    */
   #resumeWhile(hasTimeLeft: () => boolean): void {
-    const queue = this.#passedOver.length > 0 ? this.#passedOver : this.#waiting
+    const queue = this.#requeued.length > 0 ? this.#requeued : this.#waiting
     // Whoever starts to wait from now on belongs to the next turn.
     const { length } = queue
     let count = 0
@@ -199,9 +199,9 @@ export class Yielder {
 
   /** Resolves in a later turn. Check again then: other requests may have used up its time. */
   yield(): Promise<void> {
-    const isPassedOver = this.#isYielding
+    const isRequeued = this.#isYielding
     this.#isYielding = true
-    return new Promise((resolve) => this.#scheduler.wait(resolve, isPassedOver))
+    return new Promise((resolve) => this.#scheduler.wait(resolve, isRequeued))
   }
 
   /** Resolves in a later turn in which there is time. */
@@ -216,7 +216,7 @@ export class Yielder {
    * {@link yieldUntilTimeLeft}, it runs before the next waiter is resumed. So many waiters cannot
    * all find the same time left.
    */
-  runInLaterTurn<T>(work: () => T | Promise<T>): Promise<T> {
+  runAfterYield<T>(work: () => T | Promise<T>): Promise<T> {
     this.#hasBegun = true
     return new Promise((resolve) => {
       const resume = (): void => {

@@ -39,7 +39,7 @@ test('a pause of this node is no silence of others, also before its timer has ru
   const { clock, detector, pause } = start()
   const heardMs = clock.monotonicMs()
   await pause(5_000)
-  expect(detector.silenceMs(heardMs)).toBeLessThanOrEqual(500)
+  expect(detector.elapsedExcludingPausesMs(heardMs)).toBeLessThanOrEqual(500)
 })
 
 test('slow turns make a node patient until they are over', async () => {

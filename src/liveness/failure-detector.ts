@@ -63,7 +63,7 @@ export class FailureDetector {
   }
 
   /** The time since `heardMs` (monotonic), without this node's own pauses. */
-  silenceMs(heardMs: number): number {
+  elapsedExcludingPausesMs(heardMs: number): number {
     const nowMs = this.#clock.monotonicMs()
     // After a pause, other work may run before the timer does.
     if (nowMs - this.#dueMs > PAUSE_MS) this.#measureLag(nowMs)
@@ -81,7 +81,8 @@ export class FailureDetector {
    *   follower.
    */
   stateOf(peerId: number, heardMs: number, evidence: 'confirmed' | 'unconfirmed'): PeerState {
-    const silenceMs = this.silenceMs(heardMs) / (evidence === 'confirmed' ? 1 : UNCONFIRMED_FACTOR)
+    const silenceMs =
+      this.elapsedExcludingPausesMs(heardMs) / (evidence === 'confirmed' ? 1 : UNCONFIRMED_FACTOR)
     if (silenceMs <= (this.timing.timeoutMs * this.#timeoutMultiplier) / 2) return 'alive'
     return silenceMs > this.#timeoutMs(peerId) ? 'dead' : 'suspect'
   }

@@ -21,7 +21,7 @@ function leftAt(nowMs: number, probation = new Probation()): Probation {
 /** Broker 1 fetches twice a second. Returns for how long it had to. */
 function serve(probation: Probation): number {
   let servedMs = 0
-  for (; !probation.isOver(1, EPOCH); servedMs += 500) probation.fetched(1, 500)
+  for (; !probation.isOver(1, EPOCH); servedMs += 500) probation.recordFetch(1, 500)
   return servedMs
 }
 
@@ -37,10 +37,10 @@ test('it doubles with each relapse up to a minute, and is forgotten after five',
 
 test('it begins again when the broker falls silent, unless it is over', () => {
   const probation = leftAt(0)
-  probation.fetched(1, 2_000)
-  probation.fetched(1, null)
+  probation.recordFetch(1, 2_000)
+  probation.recordFetch(1, null)
   expect(serve(probation)).toBe(5_000)
-  probation.fetched(1, null)
+  probation.recordFetch(1, null)
   expect(serve(probation)).toBe(0)
 })
 

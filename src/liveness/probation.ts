@@ -23,7 +23,7 @@ export class Probation {
   readonly #penalties = new Map<number, Penalty>()
 
   /** @param steadyMs the time since the broker's previous fetch; null if it fell silent in between */
-  fetched(brokerId: number, steadyMs: number | null): void {
+  recordFetch(brokerId: number, steadyMs: number | null): void {
     const penalty = this.#penalties.get(brokerId)
     if (penalty === undefined || penalty.servedMs >= penalty.lengthMs) return
     penalty.servedMs = steadyMs === null ? 0 : penalty.servedMs + steadyMs

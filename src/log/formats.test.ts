@@ -2,10 +2,10 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { crc32c } from '../base/index.ts'
 import {
-  decodeEpochs,
-  decodeOffsets,
+  decodeEpochCheckpoint,
+  decodeOffsetCheckpoint,
   encodeCheckpoint,
-  encodeEpochs,
+  encodeEpochCheckpoint,
 } from './dirs/checkpoint-text.ts'
 import { readCleanShutdown } from './dirs/markers.ts'
 import { LogError } from './errors.ts'
@@ -152,7 +152,7 @@ describe('checkpoint files', () => {
     expect(encodeCheckpoint(['orders 0 15', 'a-b 3 0'])).toBe('0\n2\norders 0 15\na-b 3 0\n')
     expect(encodeCheckpoint([])).toBe('0\n0\n')
     expect(
-      encodeEpochs([
+      encodeEpochCheckpoint([
         { epoch: 0, startOffset: 0 },
         { epoch: 4, startOffset: 17 },
       ]),
@@ -160,13 +160,13 @@ describe('checkpoint files', () => {
   })
 
   test('are rejected if they differ from the format in any way', () => {
-    expect(decodeOffsets('0\n2\norders 0 15\na-b 3 0\n')).toEqual(
+    expect(decodeOffsetCheckpoint('0\n2\norders 0 15\na-b 3 0\n')).toEqual(
       new Map([
         ['orders-0', 15],
         ['a-b-3', 0],
       ]),
     )
-    expect(decodeOffsets('0\n0\n')).toEqual(new Map())
+    expect(decodeOffsetCheckpoint('0\n0\n')).toEqual(new Map())
     const bad = [
       '',
       '1\n0\n',
@@ -184,8 +184,8 @@ describe('checkpoint files', () => {
       '0\n-1\n',
       '\0\0\0\0',
     ]
-    for (const text of bad) expect(decodeOffsets(text), JSON.stringify(text)).toBeNull()
-    expect(decodeEpochs('0\n2\n0 0\n4 17\n')).toEqual([
+    for (const text of bad) expect(decodeOffsetCheckpoint(text), JSON.stringify(text)).toBeNull()
+    expect(decodeEpochCheckpoint('0\n2\n0 0\n4 17\n')).toEqual([
       { epoch: 0, startOffset: 0 },
       { epoch: 4, startOffset: 17 },
     ])
@@ -196,7 +196,8 @@ describe('checkpoint files', () => {
       '0\n2\n0 5\n1.5 6\n',
       '0\n1\n2147483648 0\n',
     ]
-    for (const text of badEpochs) expect(decodeEpochs(text), JSON.stringify(text)).toBeNull()
+    for (const text of badEpochs)
+      expect(decodeEpochCheckpoint(text), JSON.stringify(text)).toBeNull()
   })
 })
 

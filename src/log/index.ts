@@ -7,7 +7,7 @@ export {
   EMBEDDED_TOPIC,
   BACKUP_STATE_FILE,
   LOG_INTERNALS,
-  TRUNCATED_FILE,
+  BACKUP_TRUNCATION_MARKER_FILE,
 } from './embedded/internals.ts'
 export type { LogInternals } from './embedded/internals.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
@@ -62,7 +62,7 @@ export {
 } from './restore/log-dir.ts'
 export type { DirSuffix } from './names.ts'
 export { Throttler } from './tasks/throttler.ts'
-export { copyToStrayDir } from './maintenance.ts'
+export { copyToQuarantineDir } from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
 export type { FetchBatches } from './damage/replacement.ts'
 // `CutTail` describes the torn or corrupt end of a log that recovery truncated.
@@ -87,5 +87,5 @@ export type {
   TimestampedOffset,
 } from './results.ts'
 export type { LogOffsetsAndSize, StoredLog } from './dirs/stored-log.ts'
-export type { Finding } from './verify/verify-segment.ts'
+export type { VerifyFinding } from './verify/verify-segment.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'

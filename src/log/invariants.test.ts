@@ -5,21 +5,21 @@ import { AssertionError, INT32_MAX } from '../base/index.ts'
 import { failureOf } from '../world/index.ts'
 import { DirHealth } from './dirs/dir-health.ts'
 import { openLog } from './embedded/index.ts'
-import { LeaderEpochs } from './epochs/leader-epochs.ts'
+import { LeaderEpochCache } from './epochs/leader-epochs.ts'
 import { Lives } from './flush/processes.fixture.ts'
 import { JournaledSegments } from './journal/journaled-segments.ts'
 import { JournalRing } from './journal/ring.ts'
 import { LogOffsets } from './log-offsets.ts'
 import { batch, EPOCH, numbered } from './logs.fixture.ts'
 import { CLEAN_SHUTDOWN_FILE, RECOVERY_POINT_CHECKPOINT_FILE } from './names.ts'
-import { Producers } from './producers/producers.ts'
+import { ProducerStateManager } from './producers/producers.ts'
 import { RewritingWindow } from './disk/file-window.ts'
 import { Segment } from './segments/segment.ts'
 
 const BUG = /an assertion failed, which is a bug in Highwater/
 const FAILED = { code: 'FAILED', message: expect.stringMatching(BUG) }
 /** A frame that begins a whole number of rings after the first, which is still needed. */
-const LAPPED = { logicalPosition: 2 ** 20, previousPosition: -1, oldestNeeded: 0 }
+const LAPPED = { logicalPosition: 2 ** 20, previousPosition: -1, replayStartPosition: 0 }
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -96,7 +96,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
     const log = await lives.open()
     log.append(numbered(7, 0, { producerEpoch: 1 }), EPOCH)
     await lives.commit(log, 1)
-    vi.spyOn(Producers.prototype, 'check').mockReturnValue(null)
+    vi.spyOn(ProducerStateManager.prototype, 'check').mockReturnValue(null)
     expect(() => log.append(wrong, EPOCH)).toThrow(AssertionError)
     expect(() => log.append(batch(), EPOCH)).toThrow(BUG)
     expect(await restart(lives)).toBe(2)
@@ -153,7 +153,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
       'keeps an epoch beyond the log end',
       () => {
         const entries = [{ epoch: 0, startOffset: 9 }]
-        vi.spyOn(LeaderEpochs.prototype, 'entries', 'get').mockReturnValue(entries)
+        vi.spyOn(LeaderEpochCache.prototype, 'entries', 'get').mockReturnValue(entries)
       },
     ],
   ])('in a recovery that %s, before the log opens', async (_, addBug) => {
@@ -197,7 +197,7 @@ test('checkInvariants finds a producer whose last batch was truncated', async ()
   log.append(batch(), EPOCH)
   log.append(numbered(7, 0), EPOCH)
   log.checkInvariants()
-  vi.spyOn(Producers.prototype, 'load').mockReturnValue()
+  vi.spyOn(ProducerStateManager.prototype, 'load').mockReturnValue()
   await lives.world.settle(log.truncateTo(1))
   expect(() => log.checkInvariants()).toThrow(/last batch of producer 7/)
 })

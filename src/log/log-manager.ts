@@ -5,7 +5,7 @@
 import { partitionName, Semaphore } from '../base/index.ts'
 import type { TopicPartition, Uuid } from '../base/index.ts'
 import type { AsyncDisk } from '../io/index.ts'
-import { Catalog } from './dirs/catalog.ts'
+import { LogRegistry } from './dirs/catalog.ts'
 import type { LogConfig } from './config.ts'
 import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
@@ -19,7 +19,7 @@ import type {
   MissingLog,
   UncleanableLog,
 } from './manager-options.ts'
-import { Moves } from './moves/moves.ts'
+import { LogDirMoves } from './moves/moves.ts'
 import { META_PROPERTIES } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { Scrubber } from './damage/scrubber.ts'
@@ -39,11 +39,11 @@ export class LogManager {
   /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null
   /** Moves logs between the log dirs. */
-  readonly moves: Moves
+  readonly moves: LogDirMoves
   readonly #options: LogManagerOptions
   readonly #dirs: LogDir[] = []
   /** The registry of which log dir holds which partition. */
-  readonly #catalog: Catalog
+  readonly #catalog: LogRegistry
   readonly #metadataLogs = new Map<string, StoredLog>()
   /** Runs retention, producer id expiration, and the recovery of unopened logs. */
   readonly #housekeeping: Housekeeping
@@ -53,9 +53,9 @@ export class LogManager {
 
   private constructor(deps: LogDeps, options: LogManagerOptions) {
     this.#options = options
-    this.#catalog = new Catalog(options)
+    this.#catalog = new LogRegistry(options)
     const { moveSettings = () => DEFAULT_MOVE_SETTINGS } = options
-    this.moves = new Moves(this.#catalog, this.#dirs, moveSettings)
+    this.moves = new LogDirMoves(this.#catalog, this.#dirs, moveSettings)
     this.#housekeeping = new Housekeeping(deps, {
       logs: () => this.list(),
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
@@ -156,7 +156,7 @@ export class LogManager {
   }
 
   /** The compacted logs whose last compaction has failed. */
-  uncleanable(): UncleanableLog[] {
+  uncleanableLogs(): UncleanableLog[] {
     return [...this.opened()].flatMap((log) => {
       const status = log.isUncleanable ? log.compaction : null
       if (status === null || status.problem === null) return []
@@ -241,7 +241,7 @@ export class LogManager {
       new StoredLog(dir, { topic, partition }, 'metadataLog', this.#options)
     this.#metadataLogs.set(stored.name, stored)
     await dir.health.withErrorHandling(() => dir.disk.makeDirectoryAsync(stored.dir))
-    return stored.openAs(topicId, config)
+    return stored.openWithTopicId(topicId, config)
   }
 
   /**

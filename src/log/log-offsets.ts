@@ -173,7 +173,7 @@ export class LogOffsets {
    * Call it after all records were removed. The empty log starts at `offset`, which may lie above
    * or below its old offset range.
    */
-  resetTo(offset: number): void {
+  truncateFullyAndStartAt(offset: number): void {
     this.#logStart = this.#highWatermark = offset
     this.truncateTo(offset)
   }

@@ -8,13 +8,13 @@ import type { Trash } from './dirs/trash.ts'
 import type { DirWriter } from './disk/dir-writer.ts'
 import type { DiskReserve } from './disk/reserve.ts'
 import type { EpochFile } from './epochs/epoch-file.ts'
-import type { LeaderEpochs } from './epochs/leader-epochs.ts'
+import type { LeaderEpochCache } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
-import type { FlushBacklog } from './flush/backlog.ts'
+import type { FlushState } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
 import type { LogOffsets, PageCacheEnd } from './log-offsets.ts'
 import type { ProducerExpiryContext } from './producers/stale-producers.ts'
-import type { Producers } from './producers/producers.ts'
+import type { ProducerStateManager } from './producers/producers.ts'
 import type { ProducerSnapshots } from './producers/snapshots.ts'
 import type { RecentlyWrittenRange } from './read/recently-written-range.ts'
 import type { ReadHints } from './read/read-hints.ts'
@@ -29,14 +29,14 @@ import type { LogLock } from './write/log-lock.ts'
  */
 export interface LogState {
   /** The log dir that holds this log. */
-  readonly env: LogEnv
+  readonly env: LogDirContext
   /** The partition's directory. */
   readonly path: string
   /** `topic-partition` */
   readonly name: string
   /**
    * False for the KRaft metadata log, which has no checkpoint entries, no retention, and does not
-   * use the commit journal (see {@link LogEnv.journal}).
+   * use the commit journal (see {@link LogDirContext.journal}).
    */
   readonly isDataLog: boolean
   config: LogConfig
@@ -65,19 +65,19 @@ export interface LogState {
 
   /** The offset up to which appends have left the write queue and reached the page cache. */
   readonly pageCacheEnd: PageCacheEnd
-  readonly producers: Producers
+  readonly producers: ProducerStateManager
   readonly snapshots: ProducerSnapshots
-  readonly epochs: LeaderEpochs
+  readonly epochs: LeaderEpochCache
   readonly epochFile: EpochFile
   readonly directorySync: DirectorySync
   /** What the next flush still has to do for this log. */
-  readonly flushState: FlushBacklog
+  readonly flushState: FlushState
   readonly lock: LogLock
   /**
    * The newest offsets, which are assumed to be still in the page cache. Null until the first
    * append, and after a truncation.
    */
-  pageCacheRange: RecentlyWrittenRange | null
+  recentlyWrittenRange: RecentlyWrittenRange | null
   /**
    * The file positions at which recent reads ended, which save sequential readers an index lookup.
    * Null until the first read, and after a truncation.
@@ -86,7 +86,7 @@ export interface LogState {
   /**
    * The read cache for tailing readers. It receives each append while readers wait at the log end.
    */
-  tailCache: TailCache | null
+  cacheForAppends: TailCache | null
   readonly compaction: CompactionState
 }
 
@@ -97,7 +97,7 @@ interface TailCache {
 }
 
 /** A log dir's path and shared services, as its logs use them. */
-export interface LogEnv {
+export interface LogDirContext {
   readonly path: string
   /** Queues the file changes that the log does not await. */
   readonly writer: DirWriter
@@ -111,7 +111,7 @@ export interface LogEnv {
   /** Unlinks deleted files after `file.delete.delay.ms`. */
   readonly trash: Trash
   /** Group commit: batches the fsyncs that callers wait for. */
-  readonly commitQueue: DurabilityWaiters
+  readonly commitQueue: GroupCommit
   /**
    * The commit journal: a write-ahead file in which one fsync covers small appends to many
    * partitions. Null when it is disabled.
@@ -160,7 +160,7 @@ export interface DurabilityWaiter {
 }
 
 /** What a log needs from the commit queue of its log dir: see flush/commit-queue.ts. */
-export interface DurabilityWaiters {
+export interface GroupCommit {
   /** Flushes the log if necessary, and then resolves or rejects the waiter. */
   add(log: LogState, waiter: DurabilityWaiter): void
   /**
@@ -202,7 +202,7 @@ export function checkUsable(log: LogState): void {
  * once the log was truncated or closed, or one of the given segments was removed. Appends do not
  * count as changes.
  */
-export function watchChanges(log: LogState): IsUnchanged {
+export function beginOptimisticCheck(log: LogState): IsUnchanged {
   const { truncationCount } = log.offsets
   return (segments = []) =>
     log.phase === 'open' &&

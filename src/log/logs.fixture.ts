@@ -13,7 +13,7 @@ import {
 import type { BatchOptions, CheckedBatch } from '../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import type { LogConfig } from './config.ts'
-import type { Device } from './disk/device.ts'
+import type { StorageDevice } from './disk/device.ts'
 import { DirWriter } from './disk/dir-writer.ts'
 import type { DirWriterOptions } from './disk/dir-writer.ts'
 import { LogManager } from './log-manager.ts'
@@ -389,7 +389,7 @@ export function baseOffsets(batches: readonly Buffer[]): number[] {
 }
 
 /** Starts a sync that lasts until the returned function is called. */
-export function keepBusy(device: Device): () => Promise<void> {
+export function keepBusy(device: StorageDevice): () => Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const sync = device.sync(() => promise)
   return () => {

@@ -7,7 +7,7 @@
  * resumes. Closing takes the log's exclusive lock. Functions reject with LogError.
  */
 import { compact } from './compaction/round.ts'
-import type { RoundOptions, RoundResult } from './compaction/round.ts'
+import type { CompactionRoundOptions, CompactionRoundResult } from './compaction/round.ts'
 import { scrubLog } from './damage/check-segment.ts'
 import type { LogError } from './errors.ts'
 import { persistRecoveryPoint, flushForClose } from './flush/log-flush.ts'
@@ -37,8 +37,8 @@ export async function applyRetention(
 /** Compacts the log once. Also rejects with RecordsError. */
 export async function runCompaction(
   log: PartitionLog,
-  options: RoundOptions,
-): Promise<RoundResult> {
+  options: CompactionRoundOptions,
+): Promise<CompactionRoundResult> {
   return log.whenUnpaused((state) => compact(state, options))
 }
 
@@ -62,7 +62,7 @@ export function checkpointRecoveryPoint(log: PartitionLog, offset: number): Prom
 }
 
 /** Copies the valid batches from `offset` on into a `…-stray` directory, and returns its path. */
-export function copyToStrayDir(log: PartitionLog, offset: number): Promise<string> {
+export function copyToQuarantineDir(log: PartitionLog, offset: number): Promise<string> {
   const { state, logStart } = log
   const from = Math.max(offset, logStart)
   return state.env.health.withErrorHandling(() =>

@@ -16,10 +16,10 @@ import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
 import { whenDurable } from './flush/log-flush.ts'
 import { activeSegment, unusableError } from './log-state.ts'
-import type { LogEnv, LogState } from './log-state.ts'
+import type { LogDirContext, LogState } from './log-state.ts'
 import type { MovePause } from './moves/relocate.ts'
 import { relocate } from './moves/relocate.ts'
-import { rescanProducers, needsProducerRescan } from './damage/rescan-producers.ts'
+import { rebuildProducerState, needsProducerStateRebuild } from './damage/rescan-producers.ts'
 import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import type { CachedReadOptions } from './read/read-cache.ts'
@@ -43,7 +43,7 @@ import { rollUnlessEmpty } from './write/roll.ts'
 import { restartOnTruncation, runReadsAsync } from './disk/read-steps.ts'
 import type { ReadSteps } from './disk/read-steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
-import { syncOpenedLog, truncateFullyAndStartAt, truncateEnd } from './write/truncate.ts'
+import { syncOpenedLog, truncateFullyAndStartAt, truncateLogTo } from './write/truncate.ts'
 import { compactionStatus, planCompaction, compactionUpperBoundOf } from './compaction/plan.ts'
 import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 
@@ -91,7 +91,7 @@ export class PartitionLog {
     this.#state = log
     this.#configOf = configOf
     // Recovery skipped corrupt batches. Rebuild the producer state if they are readable now.
-    if (needsProducerRescan(log)) void this.#rescanProducersAfter(Promise.resolve())
+    if (needsProducerStateRebuild(log)) void this.#rescanProducersAfter(Promise.resolve())
   }
 
   /** The path of the partition's directory. */
@@ -115,7 +115,7 @@ export class PartitionLog {
    * paused, and after that timeout.
    */
   get movePause(): Promise<void> | null {
-    return this.#movePause?.requestGate ?? null
+    return this.#movePause?.requestsResumed ?? null
   }
 
   /** What {@link configure} set last; until then, the topic's current configuration. */
@@ -371,7 +371,7 @@ export class PartitionLog {
    * Removes all batches that have an offset at or above `offset`. Append nothing until it resolves.
    */
   truncateTo(offset: number): Promise<void> {
-    return this.whenUnpaused((log) => truncateEnd(log, Math.max(offset, 0)))
+    return this.whenUnpaused((log) => truncateLogTo(log, Math.max(offset, 0)))
   }
 
   /** Removes everything and starts the log at `offset`. Append nothing until it resolves. */
@@ -503,7 +503,7 @@ export class PartitionLog {
   /**
    * Closes the files, and continues with their copies in the log dir `env`. The log must be paused.
    */
-  switchToLogDir(env: LogEnv): void {
+  switchToLogDir(env: LogDirContext): void {
     this.#state = relocate(this.#state, env)
   }
 
@@ -515,7 +515,7 @@ export class PartitionLog {
     // The move has closed the old files, which aborted any running repair or producer state
     // rebuild. Start them again.
     if (pause?.isRenaming !== true || !this.isUsable) return
-    if (needsProducerRescan(this.#state)) void this.#rescanProducersAfter(Promise.resolve())
+    if (needsProducerStateRebuild(this.#state)) void this.#rescanProducersAfter(Promise.resolve())
     if (this.damage.length > 0) this.#state.env.notifyDamage(this.#state.name)
   }
 
@@ -540,7 +540,7 @@ export class PartitionLog {
     } finally {
       this.#producerRescan ??= new CoalescingTask(async () => {
         while (this.#movePause !== null) await this.#movePause.ended
-        await rescanProducers(this.#state)
+        await rebuildProducerState(this.#state)
       })
       await this.#producerRescan.request()
       this.#runningRepairs -= 1

@@ -17,7 +17,7 @@ const DRIFT_TOLERANCE_MS = 60_000
 const JUMPS_MAX = 1000
 
 /** A reading of the wall clock, and how far that clock has jumped ahead. */
-export interface WallTime {
+export interface ClockReading {
   readonly nowMs: number
   /** The part of `nowMs` that comes from forward jumps since the process started. Default 0. */
   readonly clockJumpMs?: number
@@ -32,7 +32,7 @@ export interface WallTime {
 export function ageOf(
   timestampMs: number,
   msSinceLastAppend: number,
-  clockReading: WallTime,
+  clockReading: ClockReading,
 ): number {
   const wallAgeMs = clockReading.nowMs - timestampMs
   return Math.min(
@@ -53,7 +53,7 @@ export class RetentionClock {
     this.#wallMinusMonotonicMs = clock.wallMs() - clock.monotonicMs()
   }
 
-  now(): Required<WallTime> {
+  now(): Required<ClockReading> {
     const nowMs = this.#clock.wallMs()
     const expectedMsMax =
       this.#clock.monotonicMs() + this.#wallMinusMonotonicMs + DRIFT_TOLERANCE_MS

@@ -1,7 +1,7 @@
 /** Requests visit few segments and epochs, however many a log has. */
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
-import { LeaderEpochs } from './epochs/leader-epochs.ts'
+import { LeaderEpochCache } from './epochs/leader-epochs.ts'
 import { Lives } from './flush/processes.fixture.ts'
 import { batch, BY_COORDINATOR, EPOCH, marker, numbered } from './logs.fixture.ts'
 import { applyRetention } from './maintenance.ts'
@@ -84,7 +84,7 @@ describe.each([false, true])('in a log with many segments (journal: %s)', (hasJo
 
 test('a lookup in a log with many leader epochs visits few of them', () => {
   const entries = Array.from({ length: 1000 }, (_, epoch) => ({ epoch, startOffset: epoch * 10 }))
-  const epochs = new LeaderEpochs(entries)
+  const epochs = new LeaderEpochCache(entries)
   const visited = new Set<(typeof entries)[number]>()
   watch(entries, ['epoch', 'startOffset'], visited)
   expect([epochs.epochAt(5005), epochs.epochEndOffsetAt(5005)]).toEqual([500, 5010])

@@ -82,9 +82,9 @@ class SealedSegments {
     for (;;) {
       const candidates = this.#segmentsWithAborts
       const next = candidates[countWhile(candidates, ({ baseOffset }) => baseOffset <= offset)]
-      if (next === undefined || next.indexes.mayHaveAborts) return next ?? null
+      if (next === undefined || next.indexes.mayHaveAbortedTxns) return next ?? null
       // Filter again: an index is known to be empty only after it was read.
-      this.#segmentsWithAborts = candidates.filter(({ indexes }) => indexes.mayHaveAborts)
+      this.#segmentsWithAborts = candidates.filter(({ indexes }) => indexes.mayHaveAbortedTxns)
     }
   }
 

@@ -30,7 +30,7 @@ export {
   describeTopicConfigs,
   documentationOf,
 } from './configs/describe.ts'
-export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'
+export type { DescribedConfig, ConfigSynonym } from './configs/describe.ts'
 export { conflictingBrokerConfigs, conflictingTopicConfigs } from './configs/hindered.ts'
 export {
   joinWarnings,
@@ -99,7 +99,7 @@ export {
   restoreMarkOf,
 } from './restore-mark.ts'
 export type { RestoreMark } from './restore-mark.ts'
-export { topicRefusal, unknownTopicSetting } from './topic-support.ts'
+export { unsupportedTopicReason, unknownTopicSetting } from './topic-support.ts'
 export {
   COORDINATOR_TOPICS,
   coordinatorPartition,

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { topicRefusal } from './topic-support.ts'
+import { unsupportedTopicReason } from './topic-support.ts'
 
-const refusalOf = (pair: string) => topicRefusal(new Map([pair.split('=') as [string, string]]))
+const refusalOf = (pair: string) =>
+  unsupportedTopicReason(new Map([pair.split('=') as [string, string]]))
 
 test.each([
   'remote.storage.enable=false',

@@ -38,7 +38,7 @@ export function unknownTopicSetting(values: Values): string | null {
 }
 
 /** Why a broker must not open or create the topic's logs, and the way out. Null if it may. */
-export function topicRefusal(values: Values): string | null {
+export function unsupportedTopicReason(values: Values): string | null {
   if (!isTiered(values)) return unknownTopicSetting(values)
   // The log would start at its first local segment. Apache Kafka would take that start from the
   // checkpoint, and delete the remote segments below it.

@@ -4,7 +4,7 @@ import type { BrokerLink } from '../console/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import type { AuthenticatedHttpHandler } from '../http/index.ts'
 import { withImpersonation } from '../server/index.ts'
-import type { Broker, Endpoint } from '../server/index.ts'
+import type { Broker, ListenerGroup } from '../server/index.ts'
 import { httpAddress } from './config/node-config.ts'
 import type { NodeCore } from './node-core.ts'
 
@@ -14,7 +14,7 @@ export class ConsoleUsers {
   readonly #core: NodeCore
   #httpHandler: AuthenticatedHttpHandler = () =>
     Response.json({ error: 'http.listener is off' }, { status: 404 })
-  #clients: Endpoint<Broker> | null = null
+  #clients: ListenerGroup<Broker> | null = null
   #privatePort: Promise<BrokerLink> | null = null
 
   private constructor(core: NodeCore) {
@@ -36,7 +36,7 @@ export class ConsoleUsers {
   }
 
   /** Returns the broker's endpoint, extended to serve the consoles of the cluster. */
-  extend(clients: Endpoint<Broker>): Endpoint<Broker> {
+  extend(clients: ListenerGroup<Broker>): ListenerGroup<Broker> {
     this.#clients = clients
     return this.#core.config.standsAlone ? clients : { ...clients, middleware: this.#front({}) }
   }
@@ -73,7 +73,7 @@ export class ConsoleUsers {
     return { address: { host: listener.host, port }, tls: null, sasl: null, secret }
   }
 
-  #front(proof: { readonly secret?: string }): NonNullable<Endpoint['middleware']> {
+  #front(proof: { readonly secret?: string }): NonNullable<ListenerGroup['middleware']> {
     const { authorizer, config } = this.#core
     const { interBrokerName } = config.listeners
     const httpHandler: AuthenticatedHttpHandler = (...call) => this.#httpHandler(...call)

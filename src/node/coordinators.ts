@@ -12,7 +12,7 @@ import { coordinatorTopics, isRestoring, TRANSACTION_VERSION } from '../metadata
 import type { CoordinatorTopic } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { Partitions } from '../replication/index.ts'
-import type { ProducerIds } from '../server/index.ts'
+import type { ProducerIdManager } from '../server/index.ts'
 import type { NodeCore } from './node-core.ts'
 import { PartitionShardLog } from './storage/partition-shard-log.ts'
 
@@ -29,7 +29,7 @@ type OtherBrokers = Pick<GroupOptions, 'histories' | 'shareStates' | 'endOffsetO
 export function makeCoordinators(
   core: NodeCore,
   partitions: Partitions,
-  producerIds: ProducerIds,
+  producerIds: ProducerIdManager,
   sendMarkers: (job: MarkerJob) => void,
   { deadLetters, ...others }: OtherBrokers,
 ) {

@@ -5,7 +5,7 @@ import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { MetricsHistory } from '../http/index.ts'
 import type { Io } from '../io/index.ts'
-import type { ShareLeader } from '../partition-leader/index.ts'
+import type { SharePartitionManager } from '../partition-leader/index.ts'
 import type { BrokerWatch, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
@@ -29,7 +29,7 @@ export interface Membership {
   lifecycle: BrokerLifecycle | null
   partitions: Partitions | null
   coordinators: readonly AnyCoordinator[] | null
-  shares: ShareLeader | null
+  shares: SharePartitionManager | null
   groups: GroupCoordinator | null
   /** Stays null without `backup.url`. */
   backup: BackupService | null

@@ -12,29 +12,29 @@ import {
   PartitionEnds,
   PartitionHistories,
   Reminders,
-  ShareLeader,
+  SharePartitionManager,
   ShareStateClient,
-  Verifier,
+  TransactionVerifier,
 } from '../partition-leader/index.ts'
 import type { LeadingNode } from '../partition-leader/index.ts'
 import { ReadCache } from '../log/index.ts'
 import { endpointOf } from '../metadata/index.ts'
-import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
+import { FetchSessionCache, Partitions, ProducerOrderGuard } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
 import {
   handlers,
   openBatchScanPool,
-  ProducerIds,
+  ProducerIdManager,
   registerBrokerMetrics,
   registerExporterMetrics,
-  startMetricsHistorySoon,
+  startMetricsHistoryDeferred,
   readCacheMemoryOf,
 } from '../server/index.ts'
 import type {
   Broker,
   ListenerAddress,
-  OpenEndpoint,
+  OpenListenerGroup,
   ProducerIdBlock,
   QuorumAdmin,
 } from '../server/index.ts'
@@ -132,7 +132,7 @@ export async function startBroker(
     registerBrokerMetrics(broker)
     teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
     if (config.settings.get('console.access') !== 'off') {
-      const history = startMetricsHistorySoon(broker)
+      const history = startMetricsHistoryDeferred(broker)
       membership.history = history.get
       teardown.push(history.close)
     }
@@ -156,7 +156,7 @@ function reportUncleanStart({ io, logs, identity }: NodeCore): void {
 async function leave(
   { config, identity, metadata, quorum, watch }: NodeCore,
   lifecycle: BrokerLifecycle,
-  endpoint: OpenEndpoint,
+  endpoint: OpenListenerGroup,
 ): Promise<void> {
   const canAsk = quorum.failure === null && config.settings.get('controlled.shutdown.enable')
   if (!canAsk) return lifecycle.close()
@@ -182,7 +182,7 @@ function makeBroker(
     nodeId,
     logs,
     detector: core.detector,
-    policyOf: (topic, partition) =>
+    effectiveConfigOf: (topic, partition) =>
       policies.of(metadata.image, metadata.settings, topic, partition),
     image: () => metadata.image,
     settings: () => metadata.settings,
@@ -193,7 +193,9 @@ function makeBroker(
       controller.submit(controllerRequests.assignReplicasToDirs, request),
     connectTo: (brokerId) => connectTo(core, brokerId, 'fetcher'),
   })
-  const producerIds = new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch))
+  const producerIds = new ProducerIdManager(() =>
+    nextProducerIds(controller, nodeId, lifecycle.epoch),
+  )
   const node: LeadingNode = {
     io,
     nodeId,
@@ -216,7 +218,7 @@ function makeBroker(
     endOffsetOf: (topic, partition) => ends.of(topic, partition),
   })
   const connect = (brokerId: number) => connectTo(core, brokerId, 'transactions')
-  const transactionVerifier = new Verifier(node, coordinators.transactions, connect)
+  const transactionVerifier = new TransactionVerifier(node, coordinators.transactions, connect)
   const markerWriter = new MarkerWriter(node, transactionVerifier, coordinators.groups)
   const sender: MarkerSender = new MarkerSender(node, markerWriter, connect)
   core.teardown.push(() => sender.close())
@@ -241,7 +243,10 @@ function makeBroker(
     readCacheMemoryOf(core.server.admission.budget),
   )
   core.teardown.push(() => readCache.clear())
-  const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
+  const shares = new SharePartitionManager(node, shareStates, deadLetterProducer, {
+    buffers,
+    readCache,
+  })
   core.teardown.push(() => deadLetterProducer.close())
   core.teardown.push(() => shares.close())
   const batchScanPool = openBatchScanPool(io)
@@ -272,10 +277,10 @@ function makeBroker(
     readCache,
     batchScanPool,
     partitions,
-    fetchSessions: new FetchSessions(
+    fetchSessions: new FetchSessionCache(
       config.settings.get('max.incremental.fetch.session.cache.slots'),
     ),
-    refusedBatches: new RefusedBatches(io.clock),
+    producerOrderGuard: new ProducerOrderGuard(io.clock),
     producerIds,
     ...coordinators,
     transactionVerifier,

@@ -261,7 +261,8 @@ async function startCore(
   })
   teardown.push(() => {
     // The next process must not trust logs that this one has not vetted.
-    if (membership.partitions?.hasUnvettedReplicas === true) return logs.close({ brokerEpoch: -1 })
+    if (membership.partitions?.hasPendingLogCompletenessChecks === true)
+      return logs.close({ brokerEpoch: -1 })
     const epoch = membership.lifecycle?.epoch ?? -1
     // If the broker never registered, keep the previous epoch in the clean-shutdown marker. The
     // controller compares it with the last registration.

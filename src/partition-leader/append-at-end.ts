@@ -110,7 +110,7 @@ function raiseFence({ io }: LeadingNode, leader: object, writerEpoch: number): F
 
 /** Returns the batch's offset, which for a retry is that of the first copy. */
 function append({ io }: LeadingNode, partition: Partition, batch: Buffer): AppendedAtEnd | number {
-  const rules = { ...partition.produceRules, nowMs: io.clock.wallMs(), zstdAllowed: true }
+  const rules = { ...partition.validationConfig, nowMs: io.clock.wallMs(), zstdAllowed: true }
   const checked = checkProduced(batch, rules)
   if (!checked.ok) {
     const { kind, message } = checked.refusal

@@ -17,7 +17,7 @@ export type { ConnectTo } from './peer-calls.ts'
 export type { SharePartitionStats, ShareCounts } from './share/census.ts'
 export { DeadLetterProducer } from './share/dead-letter-producer.ts'
 export { Reminders } from './share/reminders.ts'
-export { ShareLeader } from './share/share-leader.ts'
+export { SharePartitionManager } from './share/share-leader.ts'
 export type { SharePartitionResponse } from './share/share-leader.ts'
 export { ShareStateClient } from './share-state/client.ts'
 export { PartitionEnds } from './share-state/partition-ends.ts'
@@ -26,5 +26,5 @@ export { MarkerWriter } from './transactions/marker-writer.ts'
 export {
   RETRIABLE_VERIFICATION_ERRORS,
   VERIFICATION_UNAVAILABLE,
-  Verifier,
+  TransactionVerifier,
 } from './transactions/verifier.ts'

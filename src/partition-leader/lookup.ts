@@ -144,7 +144,7 @@ export function findLeaderAwaitingHighWatermark(
 ): PartitionOrError | Promise<PartitionOrError> {
   return withPartition(node, topic, index, gate, (found) => {
     const recovery =
-      typeof found === 'number' ? null : found.awaitHighWatermarkRecovery(node.io.clock)
+      typeof found === 'number' ? null : found.awaitHighWatermarkCatchUp(node.io.clock)
     return recovery?.then(() => findLeaderAwaitingHighWatermark(node, topic, index, gate)) ?? found
   })
 }

@@ -12,12 +12,12 @@ const YEAR_MS = 366 * 86_400_000
 
 export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   ...CONNECTION_OPTIONS,
-  topic: { expected: 'the name of a topic', allows: isText },
+  topic: { expected: 'the name of a topic', isValid: isText },
   allowRetention: ofType('boolean'),
   partitions: integerBetween(1, 1_000),
   codec: {
     expected: 'an object with the functions encode and decode',
-    allows: (value) => {
+    isValid: (value) => {
       const { encode, decode } = Object(value) as Record<string, unknown>
       return typeof encode === 'function' && typeof decode === 'function'
     },
@@ -29,12 +29,12 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
 export const JOB_ID = textRule(ID_LENGTH_MAX)
 export const JOB_STATE: Rule = {
   expected: "'waiting' or 'delayed'",
-  allows: (value) => value === 'waiting' || value === 'delayed',
+  isValid: (value) => value === 'waiting' || value === 'delayed',
 }
 export const SCHEDULE_NAME = textRule(200)
 
 /** When a schedule repeats: a cron pattern with a time zone, or a fixed interval. */
-export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
+export const SCHEDULE_TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
   cron: textRule(1_000),
   timeZone: textRule(100),
   everyMs: integerBetween(1_000, 10 * YEAR_MS),
@@ -47,11 +47,11 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
   // overdue.
   delayMs: {
     expected: 'a number of milliseconds, up to ten years',
-    allows: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
+    isValid: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
   },
   signal: {
     expected: 'an AbortSignal',
-    allows: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
+    isValid: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
   },
 }
 
@@ -63,10 +63,10 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   timeoutMs: integerBetween(1, YEAR_MS),
   rateLimit: {
     expected: 'an object with the integer fields jobs (1 to 1000000) and perMs (at least 1)',
-    allows: (value) => {
+    isValid: (value) => {
       const { jobs, perMs, ...unknownOptions } = Object(value) as Record<string, unknown>
       const isValid =
-        integerBetween(1, 1_000_000).allows(jobs) && integerBetween(1, YEAR_MS).allows(perMs)
+        integerBetween(1, 1_000_000).isValid(jobs) && integerBetween(1, YEAR_MS).isValid(perMs)
       return isValid && Object.keys(unknownOptions).length === 0
     },
   },
@@ -90,7 +90,7 @@ export function checkOptions(action: string, options: unknown, rules: Rules<obje
       )
     }
     const rule = (rules as Record<string, Rule>)[key]
-    if (value === undefined || rule?.allows(value)) continue
+    if (value === undefined || rule?.isValid(value)) continue
     const description = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`
     throw invalidArgumentError(`Cannot ${action} with ${description}: wanted ${rule?.expected}`)
   }
@@ -98,7 +98,7 @@ export function checkOptions(action: string, options: unknown, rules: Rules<obje
 
 /** Throws QueueError. */
 export function checkArgument(action: string, name: string, value: unknown, rule: Rule): void {
-  if (!rule.allows(value))
+  if (!rule.isValid(value))
     throw invalidArgumentError(`Cannot ${action} with this ${name}: wanted ${rule.expected}`)
 }
 
@@ -109,7 +109,7 @@ export function checkArgument(action: string, name: string, value: unknown, rule
 function textRule(lengthMax: number): Rule {
   return {
     expected: `a string of 1 to ${lengthMax} characters`,
-    allows: (value) =>
+    isValid: (value) =>
       isText(value) && String(value).length <= lengthMax && !/\p{Surrogate}/u.test(String(value)),
   }
 }

@@ -110,7 +110,9 @@ it(
       isBroken = attempt === 1
       if (isBroken) throw new Error('again')
     })
-    await world.until(() => world.reports.some(({ message }) => /requeue .*: no time/.test(message)))
+    await world.until(() =>
+      world.reports.some(({ message }) => /requeue .*: no time/.test(message)),
+    )
     isBroken = false
     await world.until(() => attempts.length === 2)
     expect(attempts).toEqual([1, 2])

@@ -3,7 +3,7 @@ import { INT64_MAX } from '../base/index.ts'
 import { buildBatch } from './encoding/build.ts'
 import type { BatchOptions, RecordDraft } from './encoding/build.ts'
 import { checkProduced } from './gateway/check.ts'
-import type { ProduceRules } from './gateway/check-rules.ts'
+import type { BatchValidationConfig } from './gateway/check-rules.ts'
 import type { Codec } from './compression/codec.ts'
 import {
   buildEndTransactionMarker,
@@ -51,7 +51,7 @@ const logAppendTime =
   '0e00f60102010100'
 
 const T = 1_700_000_000_000
-const rules: ProduceRules = {
+const rules: BatchValidationConfig = {
   maxMessageBytes: 1_048_588,
   segmentBytes: 2 ** 30,
   timestampType: 'CreateTime',

@@ -5,7 +5,7 @@ export type {
   Checked,
   CheckedBatch,
   CompressionType,
-  ProduceRules,
+  BatchValidationConfig,
   RecordError,
   Refusal,
   BatchSummary,

@@ -1,7 +1,7 @@
 /** What the replicated log promises through lost answers, failovers and partitions. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { present } from '../base/index.ts'
-import { Producers } from '../log/producers/producers.ts'
+import { ProducerStateManager } from '../log/producers/producers.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { actAsApacheKafka, codeOf, failureOf, LogWorld, valuesOf } from './log-world.fixture.ts'
 
@@ -90,9 +90,9 @@ test(
     await log.commit('once')
     const [call] = send.mock.calls
     await log.truncateBefore(2)
-    vi.spyOn(Producers.prototype, 'find').mockReturnValue(undefined)
-    vi.spyOn(Producers.prototype, 'findDuplicate').mockReturnValue(null)
-    vi.spyOn(Producers.prototype, 'check').mockReturnValue(null)
+    vi.spyOn(ProducerStateManager.prototype, 'find').mockReturnValue(undefined)
+    vi.spyOn(ProducerStateManager.prototype, 'findDuplicate').mockReturnValue(null)
+    vi.spyOn(ProducerStateManager.prototype, 'check').mockReturnValue(null)
     await world.client().send(...present(call, 'The commit has sent a request'))
     expect(await valuesOf(log.iterate())).toEqual([])
   }),

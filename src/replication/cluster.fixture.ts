@@ -30,12 +30,12 @@ import { KafkaServer } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import { PendingAcks } from './requests/acks.ts'
-import { FetchSessions } from './requests/fetch-session.ts'
+import { FetchSessionCache } from './requests/fetch-session.ts'
 import type { Acks } from './leader/append.ts'
 import type { Partition } from './partition.ts'
 import { Partitions } from './partitions.ts'
-import type { TopicPolicy } from './policy.ts'
-import { RefusedBatches } from './leader/refused-batches.ts'
+import type { EffectiveTopicConfig } from './policy.ts'
+import { ProducerOrderGuard } from './leader/refused-batches.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAFw'
 const PORT = 9092
@@ -51,11 +51,14 @@ export interface ClusterOptions extends WorldOptions {
   readonly properties?: Readonly<Record<string, string>>
 }
 
-export function policyWith(log: Partial<LogConfig>, minInsyncReplicas: number): TopicPolicy {
+export function policyWith(
+  log: Partial<LogConfig>,
+  minInsyncReplicas: number,
+): EffectiveTopicConfig {
   return {
     log: { ...LOG_CONFIG_DEFAULTS, ...log },
     minInsyncReplicas,
-    produceRules: {
+    validationConfig: {
       maxMessageBytes: 1_000_000,
       segmentBytes: 1_000_000_000,
       timestampType: 'CreateTime',
@@ -131,7 +134,7 @@ export class TestBroker {
       clock: io.clock,
       telemetry: io.telemetry,
       detector: new FailureDetector(io.clock, timingOf(settings)),
-      policyOf: () => policy,
+      effectiveConfigOf: () => policy,
       image: () => this.image,
       settings: () => settings,
       brokerEpoch: () => this.brokerEpoch,
@@ -168,8 +171,8 @@ export class TestBroker {
       image: () => this.image,
       logs,
       partitions,
-      fetchSessions: new FetchSessions(100),
-      refusedBatches: new RefusedBatches(io.clock),
+      fetchSessions: new FetchSessionCache(100),
+      producerOrderGuard: new ProducerOrderGuard(io.clock),
       quorum: { kraftVersion: 0 },
       authorizer: null,
       quotas: { hasQuotas: false },

@@ -12,7 +12,7 @@ import type {
   AssignReplicasToDirsRequestData,
 } from './messages.ts'
 
-export interface DirectoriesEnv {
+export interface AssignmentsManagerEnv {
   readonly nodeId: number
   readonly clock: Clock
   readonly telemetry: Telemetry
@@ -38,8 +38,8 @@ const REPLICA_REMOVED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.NOT_LEADER_OR_FOLLOWER,
 ])
 
-export class DirectoryAssignments {
-  readonly #env: DirectoriesEnv
+export class AssignmentsManager {
+  readonly #env: AssignmentsManagerEnv
   readonly #onConfirmed: (assignment: Assignment) => void
   /** Assignments that the controller has not confirmed yet, by partition. */
   readonly #unconfirmed = new Map<string, Assignment>()
@@ -52,7 +52,7 @@ export class DirectoryAssignments {
    * @param onConfirmed called when the controller has accepted the latest assignment of a replica,
    *   or has responded that the replica no longer exists
    */
-  constructor(env: DirectoriesEnv, onConfirmed: (assignment: Assignment) => void) {
+  constructor(env: AssignmentsManagerEnv, onConfirmed: (assignment: Assignment) => void) {
     this.#env = env
     this.#onConfirmed = onConfirmed
   }

@@ -16,7 +16,7 @@ import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import type { FailureDetector } from '../liveness/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import type { Partition } from './partition.ts'
-import type { TopicPolicy } from './policy.ts'
+import type { EffectiveTopicConfig } from './policy.ts'
 
 /**
  * The controller does not check `min.insync.replicas` when a log dir is reported offline. So the
@@ -31,7 +31,7 @@ interface FullDiskEnv {
   readonly telemetry: Telemetry
   readonly detector: FailureDetector
   image(): MetadataImage
-  policyOf(topic: string, partition: PartitionImage): TopicPolicy
+  effectiveConfigOf(topic: string, partition: PartitionImage): EffectiveTopicConfig
 }
 
 /** What this handler needs from `Partitions`. */
@@ -115,7 +115,9 @@ export class FullDiskHandler {
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined) return null
     if (image.leader < 0 || !image.isr.includes(env.nodeId)) return null
-    return image.isr.length > env.policyOf(topic.name, image).minInsyncReplicas ? image : null
+    return image.isr.length > env.effectiveConfigOf(topic.name, image).minInsyncReplicas
+      ? image
+      : null
   }
 
   /** Returns a key that changes when the replica's log end or leader epoch changes. */

@@ -13,7 +13,7 @@ export function checkPartition(partition: Partition): void {
   const { log, highWatermark } = replica
   check(partition, leader === null || follower === null, 'this node is both leader and follower')
   const roleEpoch = leader?.epoch ?? follower?.leaderEpoch ?? leaderEpoch
-  check(partition, roleEpoch === leaderEpoch, 'the role belongs to another leader epoch')
+  check(partition, roleEpoch === leaderEpoch, 'the leader or follower state has another epoch')
   // Skipped during a truncation, which updates the log's offsets first, and the replica's high
   // watermark only when it has finished.
   if (leader !== null || follower?.isReady === true) {
@@ -35,9 +35,9 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
   // `ackedEnd` is the follower's log end offset as of its last fetch, or -1 before its first fetch.
-  for (const { nodeId, ackedEnd, idleSessionTimes } of state.followersWithoutRefresh) {
+  for (const { nodeId, ackedEnd, implicitFetchTimes } of state.followersWithoutRefresh) {
     if (isr.isMaximalMember(nodeId)) memberCount += 1
-    check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')
+    check(partition, ackedEnd <= logEnd, "a follower's log end is beyond the leader's")
     const isMemberWithoutFetch = ackedEnd < 0 && isr.committed.includes(nodeId)
     const hasAdvancedHighWatermark = replica.highWatermark > initialHighWatermark
     check(
@@ -45,15 +45,15 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
       !(isMemberWithoutFetch && hasAdvancedHighWatermark),
       'the high watermark advanced before an ISR member had fetched',
     )
-    // An idle follower (one whose fetch session skips this partition) counts as caught up with
-    // every fetch of the session. That is only correct if the follower is at the log end.
+    // If a follower's fetch session skips this partition, each fetch of the session counts as an
+    // implicit, caught-up fetch of it. That is only correct if the follower is at the log end.
     check(
       partition,
-      idleSessionTimes === null || ackedEnd === logEnd,
-      'a follower is idle but lacks records',
+      implicitFetchTimes === null || ackedEnd === logEnd,
+      'a fetch session skips the partition although the follower is behind',
     )
   }
-  check(partition, memberCount === isr.maximalCount, 'an ISR member is not an assigned replica')
+  check(partition, memberCount === isr.maximalIsrSize, 'an ISR member is not an assigned replica')
 }
 
 /**

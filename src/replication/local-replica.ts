@@ -3,7 +3,7 @@ import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
 import type { AbandonedAppends } from './requests/waiting.ts'
-import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
+import { ProduceWaiters, FetchWaiters } from './requests/waiting.ts'
 
 /** The roles in which a replica is subject to the replication quota (KIP-73). */
 export interface ThrottledRoles {
@@ -19,7 +19,7 @@ export const UNTHROTTLED: ThrottledRoles = { asLeader: false, asFollower: false 
  * topic share one instance, so that the counters do not decrease when a replica moves to another
  * broker. A request counts once for each partition in it.
  */
-export class TopicTraffic {
+export class BrokerTopicMetrics {
   recordsIn = 0
   bytesIn = 0
   /** Bytes sent to consumers. */
@@ -42,20 +42,20 @@ export class LocalReplica {
   readonly index: number
   readonly log: PartitionLog
   /** Requests that wait for the high watermark (acks=all). */
-  readonly commitWaiters = new CommitWaiters()
+  readonly commitWaiters = new ProduceWaiters()
   /**
    * Requests with acks=1 that wait for the leader's local write to complete: for an fsync if the
    * configuration requires one, and otherwise for the page cache. The end offset of the completed
    * writes is `PartitionLog.ackableOffset`.
    */
-  readonly localWriteWaiters = new CommitWaiters()
+  readonly localWriteWaiters = new ProduceWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
-  readonly consumerFetchWaiters = new DataWaiters()
+  readonly consumerFetchWaiters = new FetchWaiters()
   /** Fetches of followers, which wait for bytes below the log end. */
-  readonly followerFetchWaiters = new DataWaiters()
+  readonly followerFetchWaiters = new FetchWaiters()
   /** DeleteRecords requests that wait for the followers to move their log start. */
-  readonly logStartWaiters = new DataWaiters()
-  readonly traffic: TopicTraffic
+  readonly logStartWaiters = new FetchWaiters()
+  readonly traffic: BrokerTopicMetrics
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   throttled = UNTHROTTLED
   /**
@@ -77,7 +77,7 @@ export class LocalReplica {
   abandonedAppends: AbandonedAppends | null = null
   #highWatermark: number
 
-  constructor(log: PartitionLog, topicId: Uuid, traffic = new TopicTraffic()) {
+  constructor(log: PartitionLog, topicId: Uuid, traffic = new BrokerTopicMetrics()) {
     this.traffic = traffic
     this.topic = log.topic
     this.topicId = topicId
@@ -148,7 +148,7 @@ export class LocalReplica {
    * Retries a truncation that a full disk interrupted. Returns null if there is none. The promise
    * also resolves if the disk is still full.
    */
-  finishTruncation(): Promise<void> | null {
+  retryIncompleteTruncation(): Promise<void> | null {
     const { log } = this
     if (!log.isTruncationIncomplete) return null
     return log.truncateTo(log.logEnd).catch((error: unknown) => {

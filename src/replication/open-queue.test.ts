@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { OpenQueue } from './open-queue.ts'
+import { LogOpenQueue } from './open-queue.ts'
 
 /** A queue of 1,000 replicas. The one with index 300 needs no opening when its turn comes. */
 function setup() {
   const begun: number[] = []
   const running: Array<() => void> = []
-  const queue = new OpenQueue((_, index) => {
+  const queue = new LogOpenQueue((_, index) => {
     if (index === 300) return null
     begun.push(index)
     return new Promise<void>((resolve) => running.push(resolve))

@@ -12,7 +12,7 @@ const CONCURRENT_OPENS_MAX = 256
  * at once, each would hold kilobytes of memory while it waits, and an open that a request triggers
  * would queue behind all of them.
  */
-export class OpenQueue {
+export class LogOpenQueue {
   readonly #open: (topicId: Uuid, index: number) => Promise<unknown> | null
   readonly #queued = new Map<string, readonly [Uuid, number]>()
   /** A long-lived iterator, because a new one would have to skip all deleted Map entries again. */

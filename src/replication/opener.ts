@@ -9,16 +9,16 @@ import type { Telemetry, TimeSliceScheduler } from '../io/index.ts'
 import { isDiskFull, LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
-import { OpenQueue } from './open-queue.ts'
+import { LogOpenQueue } from './open-queue.ts'
 import type { Partition } from './partition.ts'
-import type { TopicPolicy } from './policy.ts'
+import type { EffectiveTopicConfig } from './policy.ts'
 import type { UnsupportedTopics } from './unsupported-topics.ts'
 
 interface OpenerEnv {
   readonly nodeId: number
   readonly logs: LogManager
   readonly telemetry: Telemetry
-  policyOf(topic: string, partition: PartitionImage): TopicPolicy
+  effectiveConfigOf(topic: string, partition: PartitionImage): EffectiveTopicConfig
   image(): MetadataImage
 }
 
@@ -45,7 +45,7 @@ export interface OpenFailure {
 export class ReplicaOpener {
   readonly #env: OpenerEnv
   readonly #owner: PartitionOwner
-  readonly #queue = new OpenQueue((topicId, index) => this.#openQueued(topicId, index))
+  readonly #queue = new LogOpenQueue((topicId, index) => this.#openQueued(topicId, index))
   /** Partitions whose log is being opened, by topic id and index. */
   readonly #opening = new Map<string, Promise<Partition>>()
   /** Partitions whose last open has failed, by topic id and index. */
@@ -83,9 +83,9 @@ export class ReplicaOpener {
     const { unsupportedTopics, logTaskQueue } = this.#owner
     if (this.#isClosed || !image.replicas.includes(nodeId))
       return Promise.reject(replicaRemovedError(topic, image))
-    const refusalReason = unsupportedTopics.refusalReason(topic.name)
+    const refusalReason = unsupportedTopics.unsupportedReason(topic.name)
     if (refusalReason !== null) return Promise.reject(new LogError('UNREADABLE', refusalReason))
-    const config = this.#env.policyOf(topic.name, image).log
+    const config = this.#env.effectiveConfigOf(topic.name, image).log
     const removeIfCurrent = (): boolean =>
       this.#opening.get(key) === opening && this.#opening.delete(key)
     const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
@@ -113,7 +113,7 @@ export class ReplicaOpener {
     this.#openFailures.delete(partitionKey(topic.id, index))
   }
 
-  /** Call this periodically: see {@link OpenQueue.startAllIfStalled}. */
+  /** Call this periodically: see {@link LogOpenQueue.startAllIfStalled}. */
   startAllIfStalled(): void {
     this.#queue.startAllIfStalled()
   }

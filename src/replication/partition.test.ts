@@ -18,7 +18,7 @@ import type { LeaderAssignment } from './leader/leader-state.ts'
 import { Partition } from './partition.ts'
 import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import { ReplicationThrottle } from './throttle.ts'
-import { awaitBytes, CommitWaiters } from './requests/waiting.ts'
+import { awaitMinBytes, ProduceWaiters } from './requests/waiting.ts'
 
 const io = nodeIo({ telemetry: { level: 'error' } })
 const cleanups: Array<() => Promise<void>> = []
@@ -269,7 +269,7 @@ describe('a partition', () => {
   })
 
   test('acknowledges a retried batch without waiting for later batches', () => {
-    const waiters = new CommitWaiters()
+    const waiters = new ProduceWaiters()
     const woken: string[] = []
     waiters.add(200, () => woken.push('later'))
     waiters.add(100, () => woken.push('again'))
@@ -352,7 +352,7 @@ describe('a partition', () => {
     const partition = await makePartition(false)
     let woken = false
     const { buffer } = batchOf('a')
-    const waiting = awaitBytes(
+    const waiting = awaitMinBytes(
       io.clock,
       [partition.replica.consumerFetchWaiters],
       { minBytes: buffer.length + 1 },
@@ -366,7 +366,7 @@ describe('a partition', () => {
     await waiting
     expect(partition.replica.consumerFetchWaiters.count).toBe(0)
     expect(
-      await awaitBytes(
+      await awaitMinBytes(
         io.clock,
         [partition.replica.consumerFetchWaiters],
         { minBytes: 1 },
@@ -380,7 +380,7 @@ describe('a partition', () => {
   test('ends a waiting fetch when its client disconnects', async () => {
     const partition = await makePartition(false)
     let leave: () => void = () => {}
-    const waiting = awaitBytes(
+    const waiting = awaitMinBytes(
       io.clock,
       [partition.replica.consumerFetchWaiters],
       { minBytes: 1 },

@@ -18,19 +18,19 @@ import { Leader } from './leader/leader.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import type { LeaderAssignment } from './leader/leader-state.ts'
 import { restoreAsLeader } from './leader/restore.ts'
-import type { RestoreStep } from './leader/restore.ts'
-import { exceedsThrottle, readForFollower } from './leader/sending.ts'
+import type { RestorePartitionData } from './leader/restore.ts'
+import { shouldLeaderThrottle, readForFollower } from './leader/sending.ts'
 import { LocalReplica } from './local-replica.ts'
-import type { TopicTraffic } from './local-replica.ts'
+import type { BrokerTopicMetrics } from './local-replica.ts'
 import {
   findDivergingEpoch,
   emptyFetch,
   failedFetch,
   readReplica,
-  storageError,
+  storageErrorOutcome,
 } from './requests/partition-read.ts'
 import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
-import type { TopicPolicy, TopicProduceRules } from './policy.ts'
+import type { EffectiveTopicConfig, TopicValidationConfig } from './policy.ts'
 
 /**
  * How long after an election requests may wait for the new leader's high watermark to reach the
@@ -57,13 +57,13 @@ export class Partition {
    * The last leader epoch in which this replica became leader with a log that may have lost
    * records.
    */
-  possibleLossEpoch = -1
+  leaderEpochWithPossibleLoss = -1
   /** The topic's effective configuration. */
-  #topicConfig: TopicPolicy
+  #topicConfig: EffectiveTopicConfig
   #leader: Leader | null = null
   #follower: Follower | null = null
   #leaderEpoch = -1
-  /** When requests stop waiting in {@link awaitHighWatermarkRecovery}, on the monotonic clock. */
+  /** When requests stop waiting in {@link awaitHighWatermarkCatchUp}, on the monotonic clock. */
   #highWatermarkDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
@@ -76,7 +76,12 @@ export class Partition {
    */
   #vetting: PromiseWithResolvers<void> | null = null
 
-  constructor(log: PartitionLog, topicId: Uuid, topicConfig: TopicPolicy, traffic?: TopicTraffic) {
+  constructor(
+    log: PartitionLog,
+    topicId: Uuid,
+    topicConfig: EffectiveTopicConfig,
+    traffic?: BrokerTopicMetrics,
+  ) {
     this.replica = new LocalReplica(log, topicId, traffic)
     this.logEndAtOpen = log.logEnd
     this.#topicConfig = topicConfig
@@ -105,7 +110,7 @@ export class Partition {
     return this.replica.log
   }
 
-  get traffic(): TopicTraffic {
+  get traffic(): BrokerTopicMetrics {
     return this.replica.traffic
   }
 
@@ -130,7 +135,7 @@ export class Partition {
   }
 
   /** The topic's effective configuration. */
-  get policy(): TopicPolicy {
+  get policy(): EffectiveTopicConfig {
     return this.#topicConfig
   }
 
@@ -144,8 +149,8 @@ export class Partition {
   }
 
   /** The topic settings against which produced batches are validated. */
-  get produceRules(): TopicProduceRules {
-    return this.#topicConfig.produceRules
+  get validationConfig(): TopicValidationConfig {
+    return this.#topicConfig.validationConfig
   }
 
   /** Exclusive end of the committed records, which consumers may read. */
@@ -167,7 +172,7 @@ export class Partition {
    * (KIP-207). This is not the metadata's `leaderRecovering`, which follows an unclean election
    * (KIP-704).
    */
-  get isHighWatermarkRecovering(): boolean {
+  get isHighWatermarkCatchingUp(): boolean {
     return this.#leader !== null && this.highWatermark < this.#leader.state.epochStartOffset
   }
 
@@ -176,8 +181,8 @@ export class Partition {
    * a promise that resolves then or at a timeout, or null if the request should not wait. The
    * leader of a single-replica partition only waits for its own flush, so that wait has no timeout.
    */
-  awaitHighWatermarkRecovery(clock: Clock): Promise<void> | null {
-    const recovered = this.#leader?.highWatermarkRecovery ?? null
+  awaitHighWatermarkCatchUp(clock: Clock): Promise<void> | null {
+    const recovered = this.#leader?.highWatermarkCatchUp ?? null
     if (recovered === null || this.#leader?.state.followers.length === 0) return recovered
     const waitMs = this.#highWatermarkDeadlineMs - clock.monotonicMs()
     if (waitMs <= 0) return null
@@ -192,7 +197,7 @@ export class Partition {
    * a later leader may have committed more, or a restore from a backup is still appending.
    */
   get isHighWatermarkUnconfirmed(): boolean {
-    return this.isHighWatermarkRecovering || this.isLeaseExpired || this.isRestoring
+    return this.isHighWatermarkCatchingUp || this.isLeaseExpired || this.isRestoring
   }
 
   /**
@@ -207,7 +212,11 @@ export class Partition {
    * Becomes leader once any running truncation has finished. If this node already leads that epoch,
    * only applies the newer metadata. Throws LogError.
    */
-  makeLeader(assignment: LeaderAssignment, topicConfig: TopicPolicy, env: LeaderEnv): void {
+  makeLeader(
+    assignment: LeaderAssignment,
+    topicConfig: EffectiveTopicConfig,
+    env: LeaderEnv,
+  ): void {
     this.#updateTopicConfig(topicConfig)
     if (assignment.leaderEpoch < this.#leaderEpoch) return
     if (assignment.leaderEpoch === this.#leaderEpoch && this.#leader !== null) {
@@ -240,7 +249,7 @@ export class Partition {
    */
   makeFollower(
     options: FollowerOptions,
-    topicConfig: TopicPolicy,
+    topicConfig: EffectiveTopicConfig,
     onFollower: (follower: Follower) => void,
   ): void {
     this.#updateTopicConfig(topicConfig)
@@ -263,7 +272,7 @@ export class Partition {
     if (!this.isRestoring) this.log.assignEpoch(leaderEpoch)
   }
 
-  #updateTopicConfig(topicConfig: TopicPolicy): void {
+  #updateTopicConfig(topicConfig: EffectiveTopicConfig): void {
     // A producer that is still running has advanced its sequence since the backup, or has restarted
     // at sequence 0. So the end of a restore expires all producer state, and each producer may
     // start at any sequence number, as in a new topic.
@@ -283,7 +292,7 @@ export class Partition {
    * without a role during vetting, in which this log is compared with those of the other replicas
    * (see `vetting/`).
    */
-  enterVetting(leaderEpoch: number, topicConfig: TopicPolicy): void {
+  beginLogCompletenessCheck(leaderEpoch: number, topicConfig: EffectiveTopicConfig): void {
     this.#updateTopicConfig(topicConfig)
     this.becomeLeaderless(leaderEpoch)
     this.#vetting ??= Promise.withResolvers()
@@ -322,8 +331,8 @@ export class Partition {
       return
     }
     const truncation =
-      pendingLogOperation?.then(() => this.replica.finishTruncation()) ??
-      this.replica.finishTruncation()
+      pendingLogOperation?.then(() => this.replica.retryIncompleteTruncation()) ??
+      this.replica.retryIncompleteTruncation()
     if (truncation === null) return startRole()
     this.#startNextRole = startRole
     this.#truncation = truncation.then(() => {
@@ -361,7 +370,7 @@ export class Partition {
   }
 
   /** Appends batches of a backup as leader. */
-  appendFromBackup(step: RestoreStep): AppendOutcome {
+  appendFromBackup(step: RestorePartitionData): AppendOutcome {
     if (this.#leader === null) return NOT_LEADER
     if (this.isRestoring) return restoreAsLeader(this.#leader, step)
     const message = `Cannot restore ${this.replica.name}: its topic is not being restored`
@@ -411,7 +420,7 @@ export class Partition {
       if (isReread) leader.recordDelayedFetchRead(follower)
       const errorCode = isReread ? 0 : leader.onFollowerFetch(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
-      if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
+      if (shouldLeaderThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
       // The appends of this event loop iteration are coalesced into one write. Wait until it has
       // reached the page cache, so that one response carries them all.
       const { coalescedWrite } = this.log
@@ -419,7 +428,7 @@ export class Partition {
         return coalescedWrite.then(() => this.fetchForFollower(spec, follower, true))
       return readForFollower(leader, follower.nodeId, spec)
     } catch (error) {
-      return storageError(error)
+      return storageErrorOutcome(error)
     }
   }
 
@@ -446,7 +455,7 @@ export class Partition {
       if (diverging === 'unknown') return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
       return diverging === null ? null : emptyFetch(this.replica, diverging)
     } catch (error) {
-      return storageError(error)
+      return storageErrorOutcome(error)
     }
   }
 }

@@ -77,7 +77,7 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
     logs,
     clock: { ...io.clock, monotonicMs },
     telemetry: io.telemetry,
-    policyOf: () => policy.now,
+    effectiveConfigOf: () => policy.now,
     image: () => image,
     settings: () => settings,
     brokerEpoch: () => 1,

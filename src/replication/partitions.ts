@@ -33,7 +33,7 @@ import { checkPartition, checkRole } from './invariants.ts'
 import { AlterPartitionManager } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import { hasControllerLease } from './leader/lease.ts'
-import { TopicTraffic, UNTHROTTLED } from './local-replica.ts'
+import { BrokerTopicMetrics, UNTHROTTLED } from './local-replica.ts'
 import type { LocalReplica } from './local-replica.ts'
 import type {
   AlterPartitionResponseData,
@@ -44,7 +44,7 @@ import type {
 import { ignoreLogError, ReplicaOpener } from './opener.ts'
 import type { OpenFailure } from './opener.ts'
 import { Partition } from './partition.ts'
-import type { TopicPolicy } from './policy.ts'
+import type { EffectiveTopicConfig } from './policy.ts'
 import { UnsupportedTopics } from './unsupported-topics.ts'
 import { RepairScheduler } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
@@ -72,7 +72,7 @@ export interface PartitionsOptions {
   /**
    * The topic's effective configuration in the latest image, for a partition with these replicas.
    */
-  policyOf(topic: string, partition: PartitionImage): TopicPolicy
+  effectiveConfigOf(topic: string, partition: PartitionImage): EffectiveTopicConfig
   /** The newest committed metadata. */
   image(): MetadataImage
   settings(): BrokerSettings
@@ -96,7 +96,7 @@ export interface PartitionsOptions {
 export class Partitions {
   readonly #options: PartitionsOptions
   readonly #byTopic = new Map<Uuid, Map<number, Partition>>()
-  readonly #traffic = new Map<Uuid, TopicTraffic>()
+  readonly #traffic = new Map<Uuid, BrokerTopicMetrics>()
   readonly #fetchers: Fetchers
   readonly #alterPartitionManager: AlterPartitionManager
   readonly #directories: ReplicaDirectories
@@ -166,12 +166,12 @@ export class Partitions {
       onDiskFull: (topicId, index) => this.#fullDiskHandler.onDiskFull(topicId, index),
     })
     this.#vetting = new Vetting(options, {
-      getUpToDate: (topicId, index) => this.#getUpToDate(topicId, index),
+      getWithCurrentRole: (topicId, index) => this.#getWithCurrentRole(topicId, index),
       refreshRole: (topicId, index) => this.#refreshNow(topicId, index),
       clearLossMarker: ({ replica }) => this.#clearLossMarker(replica),
       withdrawFromElection: ({ topicId, index }) =>
         this.#directories.reportMissingRecords(topicId, index),
-      offerForElection: (topic, image) => {
+      makeElectable: (topic, image) => {
         const opened = Promise.resolve(this.get(topic, image))
         opened
           .then((partition) => this.#directories.reportToTriggerElection(partition))
@@ -212,7 +212,7 @@ export class Partitions {
   }
 
   /** Undefined until a partition of the topic has been open here. */
-  trafficOf(topicId: Uuid): Readonly<TopicTraffic> | undefined {
+  trafficOf(topicId: Uuid): Readonly<BrokerTopicMetrics> | undefined {
     return this.#traffic.get(topicId)
   }
 
@@ -233,8 +233,9 @@ export class Partitions {
     // The broker fetches steadily if the time since its previous fetch, without this node's own
     // pauses, is within the failure detector's timeout. The timeout grows while this node is slow.
     const isSteady =
-      detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.timeoutMultiplier
-    this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
+      detector.elapsedExcludingPausesMs(lastMs) <=
+      detector.timing.timeoutMs * detector.timeoutMultiplier
+    this.#probation.recordFetch(brokerId, isSteady ? nowMs - lastMs : null)
   }
 
   /** Runs the expensive invariant checks, for the simulator. Throws AssertionError. */
@@ -276,13 +277,13 @@ export class Partitions {
    * The promise rejects with LogError (CLOSED if the replica was removed meanwhile).
    */
   get(topic: TopicImage, image: PartitionImage): Partition | Promise<Partition> {
-    return this.#getUpToDate(topic.id, image.index) ?? this.#opener.open(topic, image)
+    return this.#getWithCurrentRole(topic.id, image.index) ?? this.#opener.open(topic, image)
   }
 
   /** Returns the partition if this node follows it now. Uses `name` if `topicId` is zero. */
   getIfFollower(topicId: Uuid, name: string, index: number): Partition | null {
     const id = topicId === ZERO_UUID ? this.#options.image().topics.byName(name)?.id : topicId
-    const partition = id === undefined ? undefined : this.#getUpToDate(id, index)
+    const partition = id === undefined ? undefined : this.#getWithCurrentRole(id, index)
     return partition?.follower?.isReady === true ? partition : null
   }
 
@@ -290,7 +291,7 @@ export class Partitions {
    * Responds to a log end probe: a Fetch by which an elected replica learns this replica's last
    * epoch and log end. See `vetting/probes.ts`.
    */
-  answerLogEndProbe(probe: PartitionFetchParams): FetchOutcome {
+  handleLogEndProbe(probe: PartitionFetchParams): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
     const partition = this.getIfFollower(topicId, name, index)
     if (partition?.isUsable === true) return respondToProbe(partition, probe)
@@ -306,7 +307,7 @@ export class Partitions {
   /**
    * Returns an open partition, after applying any queued change, so a request sees no stale role.
    */
-  #getUpToDate(topicId: Uuid, index: number): Partition | undefined {
+  #getWithCurrentRole(topicId: Uuid, index: number): Partition | undefined {
     const partition = this.#byTopic.get(topicId)?.get(index)
     if (partition === undefined || !this.#stalePartitions.has(partition)) return partition
     this.#refreshNow(topicId, index)
@@ -327,8 +328,8 @@ export class Partitions {
    * True if an electable replica may have lost records, and has not yet compared its log with the
    * other replicas' logs.
    */
-  get hasUnvettedReplicas(): boolean {
-    return this.#vetting.hasUnvettedReplicas
+  get hasPendingLogCompletenessChecks(): boolean {
+    return this.#vetting.hasPendingLogCompletenessChecks
   }
 
   /**
@@ -350,7 +351,7 @@ export class Partitions {
    * Tells the controller that this node's replica has lost its data. The replica becomes electable
    * again once this node has reported a log dir for it. Call this before {@link start}.
    */
-  reportLost(topicId: Uuid, index: number): void {
+  reportReplicaLost(topicId: Uuid, index: number): void {
     this.#directories.reportLost(topicId, index)
   }
 
@@ -452,7 +453,7 @@ export class Partitions {
    * or role change, because a full disk may have free space again.
    */
   #checkReplica(topicId: Uuid, index: number): void {
-    const partition = this.#getUpToDate(topicId, index)
+    const partition = this.#getWithCurrentRole(topicId, index)
     if (partition === undefined) return this.#retryOpen(topicId, index)
     if (partition.isUsable) partition.leader?.maybeShrinkIsr()
     if (partition.hasNoRole || partition.follower?.isFailed === true)
@@ -542,7 +543,7 @@ export class Partitions {
       return
     }
     if (!partition.isUsable) return
-    const policy = this.#options.policyOf(topic.name, image)
+    const policy = this.#options.effectiveConfigOf(topic.name, image)
     this.#assignRole(partition, image, policy)
   }
 
@@ -559,8 +560,8 @@ export class Partitions {
   }
 
   #addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
-    const policy = this.#options.policyOf(log.topic, image)
-    const traffic = this.#traffic.get(topicId) ?? new TopicTraffic()
+    const policy = this.#options.effectiveConfigOf(log.topic, image)
+    const traffic = this.#traffic.get(topicId) ?? new BrokerTopicMetrics()
     this.#traffic.set(topicId, traffic)
     const partition = new Partition(log, topicId, policy, traffic)
     this.#assignRole(partition, image, policy)
@@ -569,7 +570,7 @@ export class Partitions {
     return partition
   }
 
-  #assignRole(partition: Partition, image: PartitionImage, policy: TopicPolicy): void {
+  #assignRole(partition: Partition, image: PartitionImage, policy: EffectiveTopicConfig): void {
     const { nodeId, telemetry } = this.#options
     const { leader, leaderEpoch } = image
     if (image.replicas.length > 1) partition.logEndAtOpen = null
@@ -581,7 +582,7 @@ export class Partitions {
     if (leader === nodeId) {
       if (this.#vetting.mayLead(partition, image))
         partition.makeLeader(image, policy, this.#leaderEnv)
-      else partition.enterVetting(leaderEpoch, policy)
+      else partition.beginLogCompletenessCheck(leaderEpoch, policy)
     } else if (leader < 0) partition.becomeLeaderless(leaderEpoch)
     else {
       // An unclean election means that the loss of the missing records was accepted.
@@ -606,7 +607,7 @@ export class Partitions {
    */
   #clearLossMarker({ topic, index }: LocalReplica): void {
     const storedLog = this.#options.logs.get(topic, index)
-    if (storedLog !== null && storedLog.logEndBeforeLoss > 0) storedLog.clearLoss()
+    if (storedLog !== null && storedLog.logEndBeforeLoss > 0) storedLog.clearLossMarker()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

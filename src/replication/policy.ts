@@ -1,14 +1,14 @@
 import type { LogConfig } from '../log/index.ts'
-import type { ProduceRules } from '../records/index.ts'
+import type { BatchValidationConfig } from '../records/index.ts'
 
 /** The validation rules for produced batches that depend only on the topic's configuration. */
-export type TopicProduceRules = Omit<ProduceRules, 'nowMs' | 'zstdAllowed'>
+export type TopicValidationConfig = Omit<BatchValidationConfig, 'nowMs' | 'zstdAllowed'>
 
 /** A topic's effective configuration, parsed into the form that replication and the log use. */
-export interface TopicPolicy {
+export interface EffectiveTopicConfig {
   /** `log.flushBeforeAck` is the setting `flush.before.ack`, with `auto` resolved to a boolean. */
   readonly log: LogConfig
-  readonly produceRules: TopicProduceRules
+  readonly validationConfig: TopicValidationConfig
   readonly minInsyncReplicas: number
   /**
    * True while the topic is being restored from a backup. It then accepts only batches from the

@@ -3,13 +3,13 @@ import type { Uuid } from '../base/index.ts'
 import type { LogManager, StoredLog } from '../log/index.ts'
 import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
-import { DirectoryAssignments } from './directories-driver.ts'
-import type { DirectoriesEnv } from './directories-driver.ts'
+import { AssignmentsManager } from './directories-driver.ts'
+import type { AssignmentsManagerEnv } from './directories-driver.ts'
 import { ignoreLogError } from './opener.ts'
 import type { Partition } from './partition.ts'
 import type { UnsupportedTopics } from './unsupported-topics.ts'
 
-interface ReplicaDirectoriesEnv extends DirectoriesEnv {
+interface ReplicaDirectoriesEnv extends AssignmentsManagerEnv {
   readonly logs: LogManager
   image(): MetadataImage
 }
@@ -18,7 +18,7 @@ export class ReplicaDirectories {
   readonly #env: ReplicaDirectoriesEnv
   readonly #unsupportedTopics: UnsupportedTopics
   readonly #onDirFailure: () => void
-  readonly #assignments: DirectoryAssignments
+  readonly #assignments: AssignmentsManager
 
   /** @param onDirFailure called when a log was moved into a log dir that has since failed */
   constructor(
@@ -29,7 +29,7 @@ export class ReplicaDirectories {
     this.#env = env
     this.#unsupportedTopics = unsupportedTopics
     this.#onDirFailure = onDirFailure
-    this.#assignments = new DirectoryAssignments(env, ({ topicId, index, directoryId }) => {
+    this.#assignments = new AssignmentsManager(env, ({ topicId, index, directoryId }) => {
       const topic = env.image().topics.byId(topicId)?.name
       if (topic !== undefined) void env.logs.moves.confirm({ topic, partition: index }, directoryId)
     })

@@ -1,5 +1,5 @@
 import type { Telemetry } from '../io/index.ts'
-import { topicRefusal } from '../metadata/index.ts'
+import { unsupportedTopicReason } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 
 interface UnsupportedTopicsEnv {
@@ -24,19 +24,19 @@ export class UnsupportedTopics {
   }
 
   /** Returns why the topic is unsupported and what the operator can do; null if it is supported. */
-  refusalReason(topic: string): string | null {
-    const reason = topicRefusal(this.#env.image().configs.ofTopic(topic))
+  unsupportedReason(topic: string): string | null {
+    const reason = unsupportedTopicReason(this.#env.image().configs.ofTopic(topic))
     return reason && `Cannot lead or follow the topic ${topic}: ${reason}`
   }
 
   has(topic: string): boolean {
-    return this.refusalReason(topic) !== null
+    return this.unsupportedReason(topic) !== null
   }
 
   /** Logs the reason once for all partitions of the topic. */
   logUnsupportedOnce(topic: string): void {
     const topicConfigs = this.#env.image().configs.ofTopic(topic)
-    const reason = this.refusalReason(topic)
+    const reason = this.unsupportedReason(topic)
     if (reason === null || this.#loggedConfigs.has(topicConfigs)) return
     this.#loggedConfigs.add(topicConfigs)
     this.#env.telemetry.log('error', 'replica.refused', reason, { topic })

@@ -219,7 +219,7 @@ export function resolveTopicName(
  * Returns 0 or the error code. An unknown topic id is rejected too, because the topic might be
  * created before the handler looks it up, and would then bypass authorization.
  */
-export function authorizeNamedTopic(
+export function authorizeTopicByNameOrId(
   authContext: AuthorizationContext,
   operation: Operation,
   topic: TopicNameOrId,

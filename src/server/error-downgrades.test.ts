@@ -1,7 +1,7 @@
 /** What each version of Produce and TxnOffsetCommit gets for a coordinator's answer. */
 import { describe, expect, test } from 'vitest'
 import { TimeSliceScheduler } from '../io/index.ts'
-import { Verifier } from '../partition-leader/index.ts'
+import { TransactionVerifier } from '../partition-leader/index.ts'
 import { emptyImage } from '../metadata/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { TxnOffsetCommitResponse } from '../protocol/index.ts'
@@ -67,11 +67,13 @@ function leaderOf(topic: string, apiVersion: number, replies: readonly Reply[]) 
     groups: {
       partitionFor,
       options: { topics: () => emptyImage.topics },
-      confirmedShardStateOf: () => ({ offsets: { committed: new Map() } }),
+      shardStateIfConfirmedLeader: () => ({ offsets: { committed: new Map() } }),
       submit: () => Promise.resolve({ topics: loading }),
     },
   } as unknown as Broker
-  const verifier = new Verifier(node, node.transactions, () => Promise.resolve(connection))
+  const verifier = new TransactionVerifier(node, node.transactions, () =>
+    Promise.resolve(connection),
+  )
   const broker = { ...node, transactionVerifier: verifier }
   const context = {
     apiVersion,

@@ -17,7 +17,7 @@ import type { RefusedWrites } from './refusals/refused-writes.ts'
 import type { AuthorizationRule, TopicAuthorizers } from './authorization.ts'
 
 /** The connection on which a request arrived, as handlers see it. */
-export interface RequestOrigin {
+export interface ConnectionContext {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onDisconnect: (handler: () => void) => () => void
@@ -36,13 +36,13 @@ export interface RequestOrigin {
    */
   readonly throttle: Throttle | null
   /** Logs requests that are rejected because the client is too old or too new. */
-  readonly unsupportedLog: UnsupportedRequestLog
+  readonly unsupportedRequestLog: UnsupportedRequestLog
   /**
    * Records rejected requests that write data, such as Produce, for diagnostics. The dispatcher
    * does that for every error response, so a handler needs it only if it sends no response
    * (acks=0).
    */
-  readonly refusedWrites: RefusedWrites
+  readonly refusedWriteTracker: RefusedWrites
   /** Keeps pipelined requests in order. */
   readonly order: RequestOrder
   /**
@@ -53,7 +53,7 @@ export interface RequestOrigin {
 }
 
 /** The request's header fields, connection, quota limits and topic authorizers. */
-export interface RequestContext extends RequestOrigin, TopicAuthorizers {
+export interface RequestContext extends ConnectionContext, TopicAuthorizers {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string

@@ -6,7 +6,7 @@ import { planListeners } from '../metadata/index.ts'
 import { Admission } from './admission/admission.ts'
 import { Dispatcher } from './connections/dispatch.ts'
 import type { Dispatch } from './connections/dispatch.ts'
-import type { Handler, RequestOrigin } from './handler.ts'
+import type { Handler, ConnectionContext } from './handler.ts'
 import { Listener } from './connections/listener.ts'
 import type { ListenerLimits, ListenerOptions } from './connections/listener.ts'
 import { UnsupportedRequestLog } from './connections/unsupported-requests.ts'
@@ -19,7 +19,7 @@ import { RefusedWrites } from './refusals/refused-writes.ts'
 import type { ListenerAddress, NodeServices } from './services.ts'
 
 /** A group of listeners that serve the same APIs to the same kind of client. */
-export interface Endpoint<Services extends NodeServices = NodeServices> {
+export interface ListenerGroup<Services extends NodeServices = NodeServices> {
   /**
    * Creates a middleware for each connection, which sees its requests before the dispatcher does.
    */
@@ -37,7 +37,7 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
 }
 
 /** A group of listeners whose ports are bound. */
-export interface OpenEndpoint {
+export interface OpenListenerGroup {
   /** Bound ports by listener name. */
   readonly ports: ReadonlyMap<string, number>
   /** The names of the listeners that accept connections only from this machine. */
@@ -101,7 +101,7 @@ function limitsOf(
     },
     connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
     idleMsMax: node.settings.connectionsIdleMsMax,
-    checkRate: (host) => rates.admit(address.name, host),
+    recordConnectionAndGetDelay: (host) => rates.admit(address.name, host),
     get isSharedWithBrokers() {
       return isInterBroker && node.image().cluster.brokers.size > 1
     },
@@ -182,9 +182,9 @@ export class KafkaServer {
    * @param deferUntilServing if true, requests are queued until {@link serve} is called
    */
   async open<Services extends NodeServices>(
-    listenerGroup: Endpoint<Services>,
+    listenerGroup: ListenerGroup<Services>,
     { deferUntilServing }: { deferUntilServing: boolean },
-  ): Promise<OpenEndpoint> {
+  ): Promise<OpenListenerGroup> {
     const { listeners, handlers, services, quotas, middleware = (next) => next } = listenerGroup
     const { isControllerListener = false } = listenerGroup
     const dispatcher = new Dispatcher(services, handlers, this.#metrics, this.admission, quotas)
@@ -237,7 +237,7 @@ export class KafkaServer {
     options: Pick<ListenerOptions, 'ready' | 'isControllerListener'>,
   ): Listener {
     const { io, buffers } = this.#node
-    const unsupportedLog = this.#unsupportedRequestLog
+    const unsupportedRequestLog = this.#unsupportedRequestLog
     const listener: Listener = new Listener({
       security: { protocol: 'PLAINTEXT', tls: null },
       ...address,
@@ -246,11 +246,12 @@ export class KafkaServer {
       limits: limitsOf(this.#node, address, this.#connectionRates),
       admission: this.admission,
       buffers,
-      unsupportedLog,
-      createRequestStarter: (client) => {
+      unsupportedRequestLog,
+      createRequestDispatcher: (client) => {
         const dispatch = newDispatch()
-        const onDisconnect: RequestOrigin['onDisconnect'] = (handler) => client.onceClosed(handler)
-        const identifyCaller: RequestOrigin['identifyCaller'] = (caller) =>
+        const onDisconnect: ConnectionContext['onDisconnect'] = (handler) =>
+          client.onceClosed(handler)
+        const identifyCaller: ConnectionContext['identifyCaller'] = (caller) =>
           listener.identifyCaller(client, caller)
         return (frame, request) =>
           dispatch.start(frame, {
@@ -263,8 +264,8 @@ export class KafkaServer {
             // No throttling before authentication, or all authenticating clients would share the
             // quota of the user ANONYMOUS.
             throttle: client.isAuthenticating ? null : client.throttle,
-            unsupportedLog,
-            refusedWrites: this.refusedWrites,
+            unsupportedRequestLog,
+            refusedWriteTracker: this.refusedWrites,
           })
       },
     })

@@ -8,7 +8,7 @@ import { errorFields } from '../controller/index.ts'
 import { isThreshold, LOGGERS, ROOT_LOGGER, THRESHOLDS } from '../io/index.ts'
 import type { Io, LogLevels, Threshold } from '../io/index.ts'
 import { configResourceTypes, describeLogger } from '../metadata/index.ts'
-import type { ConfigRow } from '../metadata/index.ts'
+import type { DescribedConfig } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { AlterConfigsResponse, IncrementalAlterConfigsRequest } from '../protocol/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
@@ -34,7 +34,7 @@ const DELETE = 1
 export function describeLoggers(
   { io }: NodeServices,
   names: readonly string[] | null,
-): ConfigRow[] {
+): DescribedConfig[] {
   return LOGGERS.filter((name) => names?.includes(name) ?? true).map((name) => {
     const scope = name === ROOT_LOGGER ? 'unless a logger overrides it' : `for the events ${name}.*`
     return describeLogger(

@@ -8,7 +8,7 @@ export interface ProducerIdBlock {
  * Allocates producer ids, each only once in the life of the cluster. The ids come in blocks from
  * the controller, which commits each block before it responds, so a crash can only skip ids.
  */
-export class ProducerIds {
+export class ProducerIdManager {
   readonly #allocate: () => Promise<ProducerIdBlock | null>
   #nextId = 0
   #blockEnd = 0

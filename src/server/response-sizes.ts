@@ -68,7 +68,7 @@ export function estimateCommittedOffsets({ groups }: Broker, groupIds: readonly 
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
     // A shard is the coordinator's state for one `__consumer_offsets` partition. The lookup returns
     // null if this broker does not lead that partition, or cannot confirm that it still does.
-    const topics = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)
+    const topics = groups.shardStateIfConfirmedLeader(groupId)?.offsets.committed.get(groupId)
     return sumOf(topics?.values() ?? [], ({ size }) => 1 + size)
   })
 }

@@ -6,7 +6,11 @@ import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { ShareCoordinator, ShareStateRpcs } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io, JobPool } from '../io/index.ts'
-import type { MarkerWriter, ShareLeader, Verifier } from '../partition-leader/index.ts'
+import type {
+  MarkerWriter,
+  SharePartitionManager,
+  TransactionVerifier,
+} from '../partition-leader/index.ts'
 import type { LogManager, ReadCache } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
 import type {
@@ -19,12 +23,12 @@ import type {
   RemoveRaftVoterResponse,
 } from '../protocol/index.ts'
 import type { Quorum } from '../quorum/index.ts'
-import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
+import type { FetchSessionCache, Partitions, ProducerOrderGuard } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
 import type { ListenerSecurity } from '../security/index.ts'
 import type { QuotaManager } from '../security/quotas/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
-import type { ProducerIds } from './producer-ids.ts'
+import type { ProducerIdManager } from './producer-ids.ts'
 
 /**
  * The broker configs that the network server reads directly. Each comment gives the Kafka config
@@ -127,20 +131,20 @@ export interface Broker extends NodeServices {
   /** Worker threads that decompress and scan produced batches. */
   readonly batchScanPool: JobPool | null
   readonly partitions: Partitions
-  readonly fetchSessions: FetchSessions
+  readonly fetchSessions: FetchSessionCache
   /** Remembers the idempotent producers' batches that this broker has recently rejected. */
-  readonly refusedBatches: RefusedBatches
-  readonly producerIds: ProducerIds
+  readonly producerOrderGuard: ProducerOrderGuard
+  readonly producerIds: ProducerIdManager
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
   readonly shareCoordinator: ShareCoordinator
   /** All coordinators, including the ones above. */
   readonly coordinators: readonly AnyCoordinator[]
-  readonly transactionVerifier: Verifier
+  readonly transactionVerifier: TransactionVerifier
   /** Appends transaction markers to the partitions that this broker leads. */
   readonly markerWriter: MarkerWriter
   /** Manages the share-partitions (KIP-932) that this broker leads. */
-  readonly shares: ShareLeader
+  readonly shares: SharePartitionManager
   /** The client of the share coordinator, which may run on any broker. */
   readonly shareStateClient: ShareStateRpcs
   /**

@@ -165,7 +165,7 @@ test('after a restart, a scrape has the offsets of idle logs without opening the
     await deleteRecords(scene.client, [{ ...ORDERS, partition: 0, newStart: 2 }])
     await scene.commit([3, 0])
     await scene.node(1).running.stop()
-    const opens = vi.spyOn(StoredLog.prototype, 'openAs')
+    const opens = vi.spyOn(StoredLog.prototype, 'openWithTopicId')
     await scene.start(1)
     await scene.sleep(1_000)
     await scene.scrape(1)

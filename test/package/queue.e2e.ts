@@ -90,7 +90,7 @@ const SERVER_CLASSES = [
   'Coordinator',
   'MetadataLoader',
   'NodeSecurity',
-  'ShareLeader',
+  'SharePartitionManager',
 ]
 /** Of what every program loads. The CommonJS build, which is the larger, has 520,000. */
 const LOADED_BYTES_MAX = 530_000

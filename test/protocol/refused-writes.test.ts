@@ -151,7 +151,7 @@ test.for([
 test('a refusal is reported only to those who may describe its topic', () => {
   const node = {
     clock: { wallMs: () => 0 },
-    logs: { dirs: [], uncleanable: () => [] },
+    logs: { dirs: [], uncleanableLogs: () => [] },
     partitions: () => null,
     certificates: () => [],
     saturation: () => [],

@@ -7,7 +7,7 @@ import { anonymousSession } from '../../src/security/index.ts'
 import { Admission } from '../../src/server/admission/admission.ts'
 import { Dispatcher } from '../../src/server/connections/dispatch.ts'
 import { defineHandler } from '../../src/server/handler.ts'
-import type { RequestOrigin } from '../../src/server/handler.ts'
+import type { ConnectionContext } from '../../src/server/handler.ts'
 import { RequestMetrics } from '../../src/server/metrics/request-metrics.ts'
 import { Throttle } from '../../src/server/quotas/throttle.ts'
 import { allowEveryone } from '../../src/server/authorization.ts'
@@ -54,7 +54,7 @@ async function serve(work: (yielder: Yielder) => unknown, version = 1) {
     scheduler,
     throttle,
     identifyCaller: () => {},
-  } as unknown as RequestOrigin).response
+  } as unknown as ConnectionContext).response
   const { throttleTimeMs } = m.decodeResponse(
     m.ListGroupsResponse,
     version,

@@ -58,7 +58,7 @@ test('many or long client ids take bounded memory, and an active client keeps it
   accountOf('active')?.recordUsage(6)
   for (let index = 0; index <= 12_000; index++) {
     accountOf(`id-${index}`)
-    if (index % 4_000 === 0) expect(accountOf('active')?.debtMs).toBe(5_000)
+    if (index % 4_000 === 0) expect(accountOf('active')?.requiredDelayMs).toBe(5_000)
   }
   expect(accountOf('x'.repeat(32_000))?.owner.clientId).toMatch(/^sha256:\w{64}$/)
   expect(ledger.buckets().length).toBe(10_000)

@@ -151,8 +151,8 @@ export class GroupLoad {
     const client = this.#client()
     const member = new Membership(client, 'consumer', this.#membership(CONSUMER_GROUP))
     while (!this.#stop.signal.aborted) {
-      const { partitions, outdated } = member.acceptAssignment()
-      while (!outdated.aborted && !this.#stop.signal.aborted) {
+      const { partitions, changedSignal } = member.acceptAssignment()
+      while (!changedSignal.aborted && !this.#stop.signal.aborted) {
         for (const { partition } of partitions) {
           await this.#try(() => this.#commitNext(client, member, partition))
         }

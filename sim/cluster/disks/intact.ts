@@ -11,7 +11,8 @@ export function isEveryCopyIntact({ nodes }: Cluster): boolean {
   if (running.length < nodes.length || nodes.some(({ isHeld }) => isHeld)) return false
   return running.every(({ metadata, logs, parts }) => {
     const isSound = logs.dirs.every(({ failure }) => failure === null)
-    if (!isSound || parts.membership.partitions?.hasUnvettedReplicas !== false) return false
+    if (!isSound || parts.membership.partitions?.hasPendingLogCompletenessChecks !== false)
+      return false
     return [...metadata.image.topics].every(({ id, partitions }) =>
       partitions.every(({ index, replicas, leader, isr }) => {
         const replicaOn = (nodeId: number) =>
@@ -20,7 +21,7 @@ export function isEveryCopyIntact({ nodes }: Cluster): boolean {
             ?.parts.membership.partitions?.getIfOpen(id, index)
         const led = replicaOn(leader)
         if (isr.length < replicas.length || led?.isUsable !== true) return false
-        if (led.leader?.state.isFullyInSync !== true || led.isHighWatermarkRecovering) return false
+        if (led.leader?.state.isFullyInSync !== true || led.isHighWatermarkCatchingUp) return false
         return replicas
           .map(replicaOn)
           .every((replica) => replica?.isUsable === true && replica.log.logEnd >= led.highWatermark)

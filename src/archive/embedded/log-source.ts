@@ -4,7 +4,7 @@ import {
   decodeSnapshot,
   SNAPSHOT_HEADER_BYTES,
   snapshotOffsetOf,
-  TRUNCATED_FILE,
+  BACKUP_TRUNCATION_MARKER_FILE,
 } from '../../log/index.ts'
 import type { LogInternals } from '../../log/index.ts'
 import { offsetEndOf, readBatchHeader } from '../../records/index.ts'
@@ -51,7 +51,7 @@ export class LogSource implements Source {
     const isUncovered = damagedName !== null && start > 0 && files.size === 0
     this.#readCutCount = cuts.count
     const bounds = { start, end, version: cuts.count, tombstoneMs: null }
-    const mayBeCut = io.disk.exists(`${this.#path}/${TRUNCATED_FILE}`)
+    const mayBeCut = io.disk.exists(`${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`)
     return {
       version: [start, end, cuts.count, ...Array.from(files.values(), (it) => it.version)].join(),
       doubts: isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : [],
@@ -71,7 +71,7 @@ export class LogSource implements Source {
   /** Call it when an exact point has the last reading. A later cut must be announced anew. */
   noteArchived(): void {
     const { io, cuts } = this.#log
-    const file = `${this.#path}/${TRUNCATED_FILE}`
+    const file = `${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`
     const isFollowed = this.#log.state() === 'open' && cuts.count === this.#readCutCount
     if (isFollowed && io.disk.exists(file)) io.disk.removeFile(file)
   }

@@ -174,7 +174,7 @@ async function writeLog(
   const config = { ...LOG_CONFIG_DEFAULTS, segmentBytes, segmentMs: Infinity }
   const log = new LogBuilder(disk, path, { name: LOG_NAME, topicId: newId(), start, end, config })
   await log.resume()
-  const lacking = inStoredOrder(point, [LOG_NAME]).filter((it) => it.offsetEnd > log.resumedEnd)
+  const lacking = inStoredOrder(point, [LOG_NAME]).filter((it) => it.offsetEnd > log.logEndAtResume)
   let doneBytes = sizeOf(extents) - sizeOf(lacking)
   if (doneBytes > 0) onProgress?.(doneBytes, totalBytes)
   for await (const { block, bytes } of salvage.read(reader, lacking)) {

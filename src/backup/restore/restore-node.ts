@@ -116,13 +116,13 @@ async function fill(
 ): Promise<void> {
   const byLog = Map.groupBy(copies, ({ log }) => log)
   const lacking = inStoredOrder(point, byLog.keys()).filter(({ log, offsetEnd }) =>
-    byLog.get(log)?.some(({ builder }) => builder.resumedEnd < offsetEnd),
+    byLog.get(log)?.some(({ builder }) => builder.logEndAtResume < offsetEnd),
   )
   const keptBytes = report.sizeBytes - sizeOf(lacking)
   if (keptBytes > 0) onProgress(keptBytes)
   for await (const { block, bytes, offsetEnd } of damage.salvage.read(reader, lacking)) {
     for (const { builder } of byLog.get(block.log) ?? []) {
-      builder.raiseEnd(offsetEnd)
+      builder.raiseTargetLogEnd(offsetEnd)
       builder.append(bytes)
     }
     onProgress(block.sizeBytes)

@@ -5,7 +5,7 @@ import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { RestoreAppendRequest, RestoreAppendResponse } from '../../protocol/extensions/index.ts'
-import type { RestoreStep } from '../../replication/index.ts'
+import type { RestorePartitionData } from '../../replication/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
@@ -17,7 +17,7 @@ const IN_FLIGHT_MAX = 8
 
 type AppendResponse = Decoded<typeof RestoreAppendResponse>
 
-interface Queued extends RestoreStep {
+interface Queued extends RestorePartitionData {
   readonly partitionIndex: number
   /** Gets the log end, up to which all is committed. */
   readonly onCommitted: (end: number) => void
@@ -39,7 +39,11 @@ export class StepPipe {
   }
 
   /** Waits while too much is in flight. Call it again only after that. */
-  async add(index: number, step: RestoreStep, onCommitted: Queued['onCommitted']): Promise<void> {
+  async add(
+    index: number,
+    step: RestorePartitionData,
+    onCommitted: Queued['onCommitted'],
+  ): Promise<void> {
     const leader = this.#topic.partitions[index]?.leader ?? -1
     if (leader < 0) this.#check(index, errorCodes.LEADER_NOT_AVAILABLE)
     const queue = this.#queues.get(leader) ?? { steps: [], sizeBytes: 0 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { formatSize } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { verifyLogDir } from '../../log/index.ts'
-import type { Finding } from '../../log/index.ts'
+import type { VerifyFinding } from '../../log/index.ts'
 import { examples, failPartly, printJson, printText, withFormat } from '../command-kit.ts'
 import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
@@ -64,7 +64,7 @@ async function verify(dirs: readonly string[], options: VerifyOptions): Promise<
   else printText(summaryOf(totals, counts))
 }
 
-function asText(finding: Finding): string {
+function asText(finding: VerifyFinding): string {
   const { severity, file, message, position, positionEnd, offset, offsetEnd } = finding
   const bytes = position === undefined ? '' : ` bytes ${position} to ${(positionEnd ?? 0) - 1}`
   const last = offsetEnd === undefined || offsetEnd === Infinity ? 'the end' : offsetEnd - 1

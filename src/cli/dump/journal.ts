@@ -10,13 +10,19 @@ import type { Item } from './item.ts'
 export function* dumpJournal(path: string): Generator<Item> {
   const { header, frames, problem: found } = readJournal(readFileSync(path))
   if (header !== null) yield { kind: 'journal', ...header, frames: frames.length }
-  for (const { logicalPosition, previousPosition, oldestNeeded, isNeeded, entries } of frames) {
+  for (const {
+    logicalPosition,
+    previousPosition,
+    replayStartPosition,
+    isNeeded,
+    entries,
+  } of frames) {
     if (!isNeeded) continue
     yield {
       kind: 'frame',
       number: logicalPosition,
       previous: previousPosition,
-      oldest: oldestNeeded,
+      oldest: replayStartPosition,
       entries: entries.length,
     }
     for (const entry of entries) {

@@ -17,7 +17,7 @@ import { isRetriable } from '../errors.ts'
 import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { OFFSET_VERSION_MAX } from './groups.ts'
-import type { Committed, GroupSummary } from './groups.ts'
+import type { CommittedPartitionOffset, GroupSummary } from './groups.ts'
 
 export const GROUPS_PER_REQUEST = 25
 const TOPICS_PER_REQUEST = 50
@@ -29,8 +29,8 @@ const SEVERAL_GROUPS_SINCE = 8
 export async function committedInBulk(
   client: ClusterClient,
   groups: readonly GroupSummary[],
-): Promise<Map<string, Committed[]>> {
-  const found = new Map<string, Committed[]>()
+): Promise<Map<string, CommittedPartitionOffset[]>> {
+  const found = new Map<string, CommittedPartitionOffset[]>()
   const byCoordinator = Map.groupBy(groups, ({ coordinator }) => coordinator)
   await askEachNode(byCoordinator, GROUPS_PER_REQUEST, async (nodeId, some) => {
     const node = await client.node(nodeId)
@@ -62,8 +62,8 @@ export async function committedInBulk(
 export async function startOffsetsInBulk(
   client: ClusterClient,
   groups: readonly GroupSummary[],
-): Promise<Map<string, Committed[]>> {
-  const found = new Map<string, Committed[]>()
+): Promise<Map<string, CommittedPartitionOffset[]>> {
+  const found = new Map<string, CommittedPartitionOffset[]>()
   const byCoordinator = Map.groupBy(groups, ({ coordinator }) => coordinator)
   await askEachNode(byCoordinator, GROUPS_PER_REQUEST, async (nodeId, some) => {
     const node = await client.node(nodeId)

@@ -19,17 +19,17 @@ import type { Commit } from '../offsets/commit.ts'
 import type { PartitionAnswer } from '../partitions.ts'
 import { checkGroupFeature, mustServe } from './group-features.ts'
 import { askCoordinator, committedOffsets } from './groups.ts'
-import type { Committed, GroupRef } from './groups.ts'
+import type { CommittedPartitionOffset, GroupRef } from './groups.ts'
 
 /** Returns the committed offsets, or the start offsets of a share group, sorted. */
 export function groupOffsets(
   client: ClusterClient,
   { group, kind }: GroupRef,
-): Promise<Committed[]> {
+): Promise<CommittedPartitionOffset[]> {
   return kind === 'share' ? startOffsets(client, group) : committedOffsets(client, group, null)
 }
 
-function startOffsets(client: ClusterClient, group: string): Promise<Committed[]> {
+function startOffsets(client: ClusterClient, group: string): Promise<CommittedPartitionOffset[]> {
   const action = `read the offsets of group '${group}'`
   return askCoordinator(client, group, async (node) => {
     mustServe(node, DescribeShareGroupOffsetsRequest, 'share', action)
@@ -40,7 +40,7 @@ function startOffsets(client: ClusterClient, group: string): Promise<Committed[]
     )
     const { errorCode = -1, errorMessage, topics = [] } = groups[0] ?? {}
     checkGroupFeature(errorCode, 'share', action, errorMessage)
-    const found: Committed[] = []
+    const found: CommittedPartitionOffset[] = []
     for (const { topicName: topic, partitions } of topics) {
       for (const { partitionIndex: partition, startOffset: offset, lag, ...rest } of partitions) {
         // The topic was deleted, and the group's state in it is on its way out.

@@ -91,7 +91,7 @@ export function askCoordinator<T>(
   return withRetries(client, async () => ask(await client.coordinator(group)))
 }
 
-export interface Committed extends TopicPartition {
+export interface CommittedPartitionOffset extends TopicPartition {
   readonly offset: number
   readonly metadata: string | null
   /** Only in share groups, where records beyond `offset` may be done: how many are not. */
@@ -109,10 +109,10 @@ export function committedOffsets(
   group: string,
   partitions: readonly TopicPartition[] | null,
   { requireStable = false } = {},
-): Promise<Committed[]> {
+): Promise<CommittedPartitionOffset[]> {
   return askCoordinator(client, group, async (node) => {
     const answers = await fetchOffsets(node, group, partitions, requireStable)
-    const committed: Committed[] = []
+    const committed: CommittedPartitionOffset[] = []
     for (const { errorCode, ...answer } of answers) {
       checkError(errorCode, `read the offset of ${partitionName(answer)}`)
       if (answer.offset >= 0) committed.push(answer)
@@ -127,7 +127,7 @@ export async function fetchOffsets(
   group: string,
   partitions: readonly TopicPartition[] | null,
   requireStable: boolean,
-): Promise<Array<Committed & { readonly errorCode: number }>> {
+): Promise<Array<CommittedPartitionOffset & { readonly errorCode: number }>> {
   const topics = partitions === null ? null : topicsOf(partitions)
   const answer = await node.send(
     OffsetFetchRequest,

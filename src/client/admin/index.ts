@@ -29,7 +29,7 @@ export { describeGroup, describeInBulk, findGroup } from './group-description.ts
 export type { GroupDescription, GroupMember } from './group-description.ts'
 export { deleteShareOffsets, groupOffsets, setGroupOffsets } from './group-offsets.ts'
 export { askCoordinator, committedOffsets, listGroups } from './groups.ts'
-export type { Committed, GroupKind, GroupRef, GroupSummary } from './groups.ts'
+export type { CommittedPartitionOffset, GroupKind, GroupRef, GroupSummary } from './groups.ts'
 export type { PartitionWait } from './partition-waits.ts'
 export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
 export type { ClusterView, Health } from './health.ts'

@@ -18,7 +18,7 @@ import { queueDelayedBy } from './delay-group.ts'
 import type { GroupMember } from './group-description.ts'
 import { groupOffsets } from './group-offsets.ts'
 import { listGroups } from './groups.ts'
-import type { Committed, GroupSummary } from './groups.ts'
+import type { CommittedPartitionOffset, GroupSummary } from './groups.ts'
 
 /**
  * Why a consumer cannot resume at its committed offset and falls back to `auto.offset.reset`.
@@ -55,7 +55,7 @@ export interface PartitionLag extends TopicPartition {
 export async function groupLag(
   client: ClusterClient,
   members: readonly GroupMember[],
-  committed: readonly Committed[],
+  committed: readonly CommittedPartitionOffset[],
   others: readonly TopicPartition[] = [],
 ): Promise<PartitionLag[]> {
   const owned = members.flatMap(({ partitions }) => partitions)
@@ -71,7 +71,7 @@ interface Logs {
 
 function lagsOf(
   members: readonly GroupMember[],
-  committed: readonly Committed[],
+  committed: readonly CommittedPartitionOffset[],
   { partitionsByTopic, ends }: Logs,
   others: readonly TopicPartition[] = [],
 ): PartitionLag[] {
@@ -237,7 +237,10 @@ function commitsOffsets({ protocolType, kind }: GroupSummary): boolean {
 }
 
 /** Returns no offsets if the group was deleted after it was listed. */
-async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Committed[]> {
+async function offsetsOf(
+  client: ClusterClient,
+  group: GroupSummary,
+): Promise<CommittedPartitionOffset[]> {
   if (group.kind !== 'share' && !commitsOffsets(group)) return []
   try {
     return await groupOffsets(client, group)

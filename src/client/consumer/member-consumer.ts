@@ -59,7 +59,7 @@ class MemberConsumer {
   async run(): Promise<void> {
     while (!this.#isStopped && !this.#options.signal.aborted) {
       const assignment = this.#member.acceptAssignment()
-      const signal = AbortSignal.any([this.#options.signal, assignment.outdated])
+      const signal = AbortSignal.any([this.#options.signal, assignment.changedSignal])
       const options = { ...this.#options, signal }
       options.onOwned?.(assignment.partitions)
       await this.#read(assignment, options)

@@ -49,7 +49,7 @@ it('names a revoked partition until the consumer has let go of it, and then says
   const first = member.acceptAssignment()
   member.heartbeatNow()
   await answer(2, [0])
-  expect([first.outdated.aborted, first.lost.aborted]).toEqual([true, false])
+  expect([first.changedSignal.aborted, first.lost.aborted]).toEqual([true, false])
   member.heartbeatNow()
   expect(await answer(2, null)).toEqual([2, [0, 1]])
   expect(member.acceptAssignment().partitions).toMatchObject([{ topic: 't', partition: 0 }])
@@ -77,11 +77,11 @@ it('loses all partitions when it is fenced, and joins again', async () => {
 it('keeps its partitions and its epoch when the coordinator moves', async () => {
   const { member, answer, client } = joining()
   await answer(2, [0])
-  const { outdated } = member.acceptAssignment()
+  const { changedSignal } = member.acceptAssignment()
   member.heartbeatNow()
   await answer(0, null, errorCodes.NOT_COORDINATOR)
   expect(await answer(2, [0])).toEqual([2, [0]])
-  expect([outdated.aborted, client.coordinator.mock.calls.length]).toEqual([false, 2])
+  expect([changedSignal.aborted, client.coordinator.mock.calls.length]).toEqual([false, 2])
 })
 
 it('leaves only after its join was answered', async () => {
@@ -94,8 +94,8 @@ it('leaves only after its join was answered', async () => {
 
 it('says which feature is off', async () => {
   const { member, answer } = joining()
-  const { outdated } = member.acceptAssignment()
+  const { changedSignal } = member.acceptAssignment()
   await answer(0, null, errorCodes.UNSUPPORTED_VERSION)
-  await aborted(outdated)
+  await aborted(changedSignal)
   expect(() => member.acceptAssignment()).toThrow('highwater feature upgrade group.version=1')
 })

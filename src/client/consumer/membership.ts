@@ -44,7 +44,7 @@ export interface MembershipOptions {
   /** How long the member of a consumer group may take to give partitions up. Default: a minute. */
   readonly rebalanceMs?: number
   /** Lets a member with so many partitions wait longer between heartbeats than the coordinator asks. */
-  readonly intervalMsMin?: (partitionCount: number) => number
+  readonly heartbeatIntervalMsMin?: (partitionCount: number) => number
   readonly warn: (message: string) => void
 }
 
@@ -55,7 +55,7 @@ export interface AssignedPartition extends TopicPartition {
 export interface Assignment {
   readonly partitions: readonly AssignedPartition[]
   /** Aborted when the member has another assignment, or has failed. */
-  readonly outdated: AbortSignal
+  readonly changedSignal: AbortSignal
   /**
    * Aborted when the coordinator has dropped the member, so that others may own its partitions
    * already. All assignments between two joins have the same signal.
@@ -129,7 +129,7 @@ export class Membership {
     // Another member waits for these.
     if (this.#held.some((it) => !kept.has(partitionName(it)))) this.heartbeatNow()
     this.#held = this.#assigned
-    return { partitions: this.#held, outdated: this.#outdated.signal, lost: this.#lost.signal }
+    return { partitions: this.#held, changedSignal: this.#outdated.signal, lost: this.#lost.signal }
   }
 
   /** Sends the next heartbeat at once. */
@@ -164,7 +164,7 @@ export class Membership {
         idleCount = this.#assigned.length === 0 ? idleCount + 1 : 0
         const fullMs = Math.max(
           intervalMs,
-          this.#options.intervalMsMin?.(this.#assigned.length) ?? 0,
+          this.#options.heartbeatIntervalMsMin?.(this.#assigned.length) ?? 0,
         )
         const delayMs = idleCount === 0 ? fullMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
         await sleepUnlessAborted(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)

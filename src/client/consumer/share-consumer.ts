@@ -20,7 +20,7 @@ import { Membership } from './membership.ts'
 import type { AssignedPartition, MembershipOptions } from './membership.ts'
 import { untilFullyAssigned } from './full-assignment.ts'
 import { ShareSession } from './share-session.ts'
-import type { PartitionAcknowledgements, SharedPartition } from './share-session.ts'
+import type { PartitionAcknowledgements, ShareFetchPartition } from './share-session.ts'
 
 /** The default of Apache Kafka's `max.poll.records`. */
 const RECORDS_PER_FETCH = 500
@@ -100,7 +100,7 @@ class QueueConsumer {
     try {
       while (!stopped.aborted && this.#leftCount > 0) {
         const assignment = this.#member.acceptAssignment()
-        const signal = AbortSignal.any([stopped, assignment.outdated])
+        const signal = AbortSignal.any([stopped, assignment.changedSignal])
         await this.#read(assignment.partitions, signal)
         const options = { ...this.#options, signal }
         if (this.#ends === null) await aborted(signal)
@@ -183,8 +183,8 @@ class QueueConsumer {
     nodeId: number,
     partitions: readonly AssignedPartition[],
     signal: AbortSignal,
-  ): Promise<SharedPartition[] | null> {
-    let fetched: SharedPartition[] = []
+  ): Promise<ShareFetchPartition[] | null> {
+    let fetched: ShareFetchPartition[] = []
     try {
       const session = await this.#sessionWith(nodeId)
       const judged: Judged[] = []
@@ -215,7 +215,7 @@ class QueueConsumer {
   }
 
   /** Hands the acquired records over. Those that are not taken will be released. */
-  async #judge(partition: SharedPartition, nodeId: number): Promise<Judged> {
+  async #judge(partition: ShareFetchPartition, nodeId: number): Promise<Judged> {
     const { acquiredRecords: ranges } = partition
     // The broker acquires no aborted records for a group that reads only committed ones.
     const all = batchesOf({ ...partition, abortedTransactions: null }, 0, nodeId)

@@ -26,7 +26,7 @@ const FETCH_BYTES_MAX = 16 * 1024 * 1024
 const RECORD_LIMIT = 1
 
 type Fetched = Decoded<typeof ShareFetchResponse>['responses'][number]['partitions'][number]
-export type SharedPartition = AssignedPartition & Fetched
+export type ShareFetchPartition = AssignedPartition & Fetched
 
 export interface PartitionAcknowledgements extends AssignedPartition {
   readonly batches: readonly AcknowledgementBatch[]
@@ -61,7 +61,7 @@ export class ShareSession {
     recordsMax: number,
     maxWaitMs: number,
     acknowledged: readonly PartitionAcknowledgements[] = [],
-  ): Promise<SharedPartition[]> {
+  ): Promise<ShareFetchPartition[]> {
     const action = `fetch from the queue of group '${this.#member.groupId}'`
     mustServe(this.#node, ShareFetchRequest, 'share', action)
     const wanted = new Map(partitions.map((it) => [partitionKey(it.topicId, it.partition), it]))

@@ -3,7 +3,7 @@ import type { ConnectionOptions } from './types.ts'
 
 export interface Rule {
   readonly expected: string
-  allows(value: unknown): boolean
+  isValid(value: unknown): boolean
 }
 
 export type Rules<Options> = { readonly [Key in keyof Options]-?: Rule }
@@ -11,18 +11,18 @@ export type Rules<Options> = { readonly [Key in keyof Options]-?: Rule }
 export function integerBetween(min: number, max: number): Rule {
   return {
     expected: `a whole number from ${min} to ${max}`,
-    allows: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+    isValid: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
   }
 }
 
 export function ofType(type: 'boolean' | 'function' | 'string'): Rule {
-  return { expected: `a ${type}`, allows: (value) => typeof value === type }
+  return { expected: `a ${type}`, isValid: (value) => typeof value === type }
 }
 
 function objectOf(expected: string, allows: (object: Record<string, unknown>) => boolean): Rule {
   return {
     expected,
-    allows: (value) => typeof value === 'object' && value !== null && allows({ ...value }),
+    isValid: (value) => typeof value === 'object' && value !== null && allows({ ...value }),
   }
 }
 
@@ -39,11 +39,11 @@ const pems = objectOf('true, or an object with ca, cert and key in PEM', (tls) =
 export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
   brokers: {
     expected: "one or more addresses such as 'localhost:9092'",
-    allows: (value) => [value].flat().length > 0 && [value].flat().every(isText),
+    isValid: (value) => [value].flat().length > 0 && [value].flat().every(isText),
   },
   tls: {
     expected: pems.expected,
-    allows: (value) => typeof value === 'boolean' || pems.allows(value),
+    isValid: (value) => typeof value === 'boolean' || pems.isValid(value),
   },
   sasl: objectOf(
     'an object with mechanism, username and password',

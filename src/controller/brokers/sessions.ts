@@ -124,7 +124,10 @@ export class BrokerSessions {
     const last = this.#heartbeats.get(id)
     const aliveMs = (last?.epoch === epoch ? last.answeredMs : null) ?? -Infinity
     this.#heartbeats.set(id, { epoch, answeredMs: null, aliveMs })
-    detector.recordPeerDelay(process, detector.silenceMs(aliveMs) - detector.timing.heartbeatMs)
+    detector.recordPeerDelay(
+      process,
+      detector.elapsedExcludingPausesMs(aliveMs) - detector.timing.heartbeatMs,
+    )
     this.#touch(process, metadataOffset, this.#nowMs)
     if (this.#rollCall === null || !this.isInRollCall(process)) return null
     const { silent, dead, returned } = this.#rollCall
@@ -237,7 +240,9 @@ export class BrokerSessions {
   #isExpired(brokerId: number): boolean {
     const { detector } = this.#env
     const { sessionMs, timeoutMs, fencesEarly } = detector.timing
-    const silenceMs = detector.silenceMs(this.#sessions.get(brokerId)?.lastContactMs ?? -Infinity)
+    const silenceMs = detector.elapsedExcludingPausesMs(
+      this.#sessions.get(brokerId)?.lastContactMs ?? -Infinity,
+    )
     return silenceMs > Math.max(sessionMs, fencesEarly ? timeoutMs * detector.timeoutMultiplier : 0)
   }
 

@@ -33,7 +33,10 @@ export function consumedTopic(
   groupId: string,
   topic: string,
 ): ConsumedTopic | undefined {
-  const offsets = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)?.get(topic)
+  const offsets = groups
+    .shardStateIfConfirmedLeader(groupId)
+    ?.offsets.committed.get(groupId)
+    ?.get(topic)
   return offsets && { groupId, topic, offsets }
 }
 
@@ -66,12 +69,12 @@ export function approximateGroupCount(groups: GroupCoordinator): number {
 
 /** The partitions in which a share group has a start offset. */
 export function sharePartitionCount(groups: GroupCoordinator, groupId: string): number {
-  const state = groups.confirmedShardStateOf(groupId)
+  const state = groups.shardStateIfConfirmedLeader(groupId)
   return (state && findGroup(readingStep(groups, state), groupId)?.countPositions?.()) ?? 0
 }
 
 export function groupSummary(groups: GroupCoordinator, groupId: string): GroupSummary | undefined {
-  const state = groups.confirmedShardStateOf(groupId)
+  const state = groups.shardStateIfConfirmedLeader(groupId)
   return state === null ? undefined : countIn(readingStep(groups, state), groupId)
 }
 

@@ -177,7 +177,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
   }
 
   /** The one of {@link confirmedShardStates} that `key` belongs to, if this node has it. */
-  confirmedShardStateOf(key: string): S['state'] | null {
+  shardStateIfConfirmedLeader(key: string): S['state'] | null {
     const shard = this.#shards.get(this.partitionFor(key))
     return shard === undefined || shard.isInDoubt ? null : shard.state
   }

@@ -24,7 +24,7 @@ import { Segment } from '../segments/segment.ts'
 import { encodeTimeEntries } from '../segments/time-index.ts'
 import { encodeAbortedTxns } from '../segments/txn-index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { IoLimits } from './reader.ts'
+import type { CleanerIoLimits } from './reader.ts'
 import type { OpenTransactions } from './transactions.ts'
 
 /**
@@ -41,7 +41,7 @@ export class CleanedSegment {
   readonly fileNames: string[]
   sizeBytes = 0
   readonly #log: LogState
-  readonly #throttle: IoLimits['throttle']
+  readonly #throttle: CleanerIoLimits['throttle']
   readonly #transactions: OpenTransactions
   readonly #indexes: IndexBuilder
   readonly #abortedTxns: AbortedTxn[] = []
@@ -58,7 +58,7 @@ export class CleanedSegment {
     log: LogState,
     baseOffset: number,
     transactions: OpenTransactions,
-    throttle: IoLimits['throttle'],
+    throttle: CleanerIoLimits['throttle'],
   ) {
     this.baseOffset = baseOffset
     this.fileNames = [offsetFileName(baseOffset, LOG_SUFFIX)]

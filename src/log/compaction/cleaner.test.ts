@@ -224,13 +224,13 @@ describe('compaction under faults', () => {
       other.roll()
       rig.segment(`${'k'.repeat(20_000)}=1`)
       await rig.sleep()
-      expect(rig.manager.uncleanable()).toMatchObject([
+      expect(rig.manager.uncleanableLogs()).toMatchObject([
         { topic: 't', problem: expect.stringContaining('has 20000 bytes') },
       ])
       expect(other.compaction?.dirtyBytes).toBe(0)
       rig.tune({ dedupeBufferBytes: 100_000 })
       await rig.sleep(25_000)
-      expect([rig.manager.uncleanable(), rig.log.compaction?.dirtyBytes]).toEqual([[], 0])
+      expect([rig.manager.uncleanableLogs(), rig.log.compaction?.dirtyBytes]).toEqual([[], 0])
     },
   )
 
@@ -243,7 +243,7 @@ describe('compaction under faults', () => {
     await rig.sleep()
     expect(rig.log.compaction?.problem).toBe('Array buffer allocation failed')
     await rig.sleep(25_000)
-    expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['1:a=2', []])
+    expect([await rig.text(), rig.manager.uncleanableLogs()]).toEqual(['1:a=2', []])
   })
 
   test.each([
@@ -277,7 +277,7 @@ describe('compaction under faults', () => {
       await rig.start()
       expect(await rig.text()).toBe(tombstones.map((pair, at) => `${at}:${pair}`).join(' '))
       await rig.sleep(2 * RETENTION_MS)
-      expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['', []])
+      expect([await rig.text(), rig.manager.uncleanableLogs()]).toEqual(['', []])
     },
   )
 
@@ -360,7 +360,10 @@ describe('repair of a compacted log', () => {
     const outcome = damage && (await rig.log.repair(damage, source.fetch))
     expect(await rig.text()).toBe(await source.text())
     await rig.sleep(2 * RETENTION_MS)
-    expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['1:b=1 2:c=1 4:d=1 5:e=1', []])
+    expect([await rig.text(), rig.manager.uncleanableLogs()]).toEqual([
+      '1:b=1 2:c=1 4:d=1 5:e=1',
+      [],
+    ])
     return outcome?.kind === 'attempted' ? outcome.sizeBytes : 0
   }
 

@@ -15,7 +15,7 @@ import type { PartitionLog } from '../partition-log.ts'
 import type { RetentionClock } from '../retention-clock.ts'
 import { Throttler } from '../tasks/throttler.ts'
 import type { CompactionContext, CompactionPlan } from './plan.ts'
-import type { RoundResult } from './round.ts'
+import type { CompactionRoundResult } from './round.ts'
 
 const BACKOFF_MS_MIN = 10
 /** An uncleanable log is tried again after this many times `log.cleaner.backoff.ms`. */
@@ -34,7 +34,7 @@ export interface CleanerStats {
   rounds: number
   bytesBefore: number
   bytesAfter: number
-  lastRound: (RoundResult & { readonly tookMs: number }) | null
+  lastRound: (CompactionRoundResult & { readonly tookMs: number }) | null
   /** When the cleaner last scanned all logs (monotonic), and the maxima that the scan found. */
   lastScan: {
     readonly atMs: number
@@ -184,7 +184,7 @@ export class Cleaner {
     }
   }
 
-  #recordSuccess(log: PartitionLog, result: RoundResult, tookMs: number): void {
+  #recordSuccess(log: PartitionLog, result: CompactionRoundResult, tookMs: number): void {
     const { stats } = this
     const { firstDirtyOffset, bytesBefore, bytesAfter } = result
     log.state.compaction.failure = null

@@ -7,7 +7,7 @@ import type { LogState } from '../log-state.ts'
 import { largestTimestampOf } from '../read/timestamps.ts'
 import type { CompactionStatus } from '../results.ts'
 import { ageOf } from '../retention-clock.ts'
-import type { WallTime } from '../retention-clock.ts'
+import type { ClockReading } from '../retention-clock.ts'
 import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
@@ -19,7 +19,7 @@ export interface CompactionContext {
    */
   readonly nowMs: number
   /** The time for `min.compaction.lag.ms` and `max.compaction.lag.ms`. Default: `nowMs`. */
-  readonly wallTime?: WallTime
+  readonly wallTime?: ClockReading
   /**
    * All replicas are in sync, so none of them still needs an old tombstone or transaction marker.
    */
@@ -140,12 +140,12 @@ export function compactionUpperBoundOf(log: LogState): number {
 function* isWithinMinCompactionLag(
   log: LogState,
   segment: Segment,
-  now: WallTime,
+  wallTime: ClockReading,
 ): ReadSteps<boolean> {
   const { minCompactionLagMs } = log.config
   if (minCompactionLagMs === 0) return false
   const newestMs = (yield* largestTimestampOf(log, segment)) ?? segment.modifiedMs()
-  return ageOf(newestMs, segment.msSinceLastAppend, now) < minCompactionLagMs
+  return ageOf(newestMs, segment.msSinceLastAppend, wallTime) < minCompactionLagMs
 }
 
 function* compactionDelayMsOf(

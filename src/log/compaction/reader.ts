@@ -26,7 +26,7 @@ export interface BatchChunk {
   readonly headers: readonly BatchHeader[]
 }
 
-export interface IoLimits {
+export interface CleanerIoLimits {
   /** The size of one read or write. A larger batch gets a buffer of its own. */
   readonly chunkBytes: number
   /**
@@ -37,11 +37,11 @@ export interface IoLimits {
 
 export class SegmentReader {
   readonly #log: LogState
-  readonly #limits: IoLimits
+  readonly #limits: CleanerIoLimits
   readonly #timeSlice: TimeSlice
   #bytesSinceClockCheck = 0
 
-  constructor(log: LogState, limits: IoLimits) {
+  constructor(log: LogState, limits: CleanerIoLimits) {
     this.#log = log
     this.#limits = limits
     this.#timeSlice = new TimeSlice(log.env.clock, 'background')

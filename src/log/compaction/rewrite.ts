@@ -11,13 +11,13 @@ import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint, syncSegments } from '../flush/log-flush.ts'
-import { offsetEndOfSegment, watchChanges } from '../log-state.ts'
+import { offsetEndOfSegment, beginOptimisticCheck } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { CLEANED_SUFFIX } from '../names.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { LockMode } from '../write/log-lock.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
-import type { IoLimits } from './reader.ts'
+import type { CleanerIoLimits } from './reader.ts'
 import { SwapFiles } from './swap-files.ts'
 import { OpenTransactions } from './transactions.ts'
 
@@ -26,12 +26,12 @@ export class SegmentRewrite {
   readonly transactions = new OpenTransactions()
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
-  readonly #throttle: IoLimits['throttle']
+  readonly #throttle: CleanerIoLimits['throttle']
   readonly #outputs: CleanedSegment[] = []
 
-  private constructor(log: LogState, throttle: IoLimits['throttle']) {
+  private constructor(log: LogState, throttle: CleanerIoLimits['throttle']) {
     this.#log = log
-    this.#isUnchanged = watchChanges(log)
+    this.#isUnchanged = beginOptimisticCheck(log)
     this.#throttle = throttle
   }
 
@@ -41,7 +41,7 @@ export class SegmentRewrite {
    */
   static async run<T>(
     log: LogState,
-    { throttle }: Pick<IoLimits, 'throttle'>,
+    { throttle }: Pick<CleanerIoLimits, 'throttle'>,
     work: (rewrite: SegmentRewrite) => Promise<T>,
   ): Promise<T> {
     const { compaction } = log
@@ -166,10 +166,10 @@ export class SegmentRewrite {
         oldSegments.map(({ baseOffset }) => baseOffset),
       )
       const appendedMs = oldSegments.reduce(
-        (last, segment) => Math.max(last, segment.appendedMs),
+        (last, segment) => Math.max(last, segment.lastAppendAtMs),
         -Infinity,
       )
-      for (const segment of newSegments) segment.appendedMs = appendedMs
+      for (const segment of newSegments) segment.lastAppendAtMs = appendedMs
       const keptSegments = log.segments.filter(({ isRemoved }) => !isRemoved)
       log.segments = [...keptSegments, ...newSegments].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {

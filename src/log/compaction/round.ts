@@ -17,7 +17,7 @@ import type { KeyRef } from './offset-map.ts'
 import { firstUncleanableOffsetOf, groupSegments } from './plan.ts'
 import type { CompactionContext } from './plan.ts'
 import { SegmentReader } from './reader.ts'
-import type { BatchChunk, IoLimits } from './reader.ts'
+import type { BatchChunk, CleanerIoLimits } from './reader.ts'
 import { SegmentRewrite } from './rewrite.ts'
 import { RecordFilter } from './record-filter.ts'
 import { AbortedTransactions, OpenTransactions } from './transactions.ts'
@@ -25,14 +25,14 @@ import { AbortedTransactions, OpenTransactions } from './transactions.ts'
 /** Keys are inserted into the offset map in groups, each from about this many bytes of records. */
 const KEY_GROUP_BYTES = 8 * 1024
 
-export interface RoundOptions extends CompactionContext, IoLimits {
+export interface CompactionRoundOptions extends CompactionContext, CleanerIoLimits {
   /** The first uncleanable offset, from the CompactionPlan. */
   readonly firstUncleanableOffset: number
   readonly dedupeBufferBytes: number
   readonly dedupeBufferLoadFactor: number
 }
 
-export interface RoundResult {
+export interface CompactionRoundResult {
   /** The log is now compacted below this offset. */
   readonly firstDirtyOffset: number
   /** The size of the compacted segments before and after the round. */
@@ -46,7 +46,10 @@ export interface RoundResult {
  * Rejects with RecordsError or LogError. The error code CLOSED means that the log has changed
  * during the round. The segments that were swapped until then stay compacted.
  */
-export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
+export function compact(
+  log: LogState,
+  options: CompactionRoundOptions,
+): Promise<CompactionRoundResult> {
   return log.env.health.withErrorHandling(() => {
     const segments = segmentsBelow(
       log,
@@ -67,7 +70,7 @@ class CompactionRound {
   readonly #rewrite: SegmentRewrite
   readonly #segments: readonly Segment[]
   readonly #offsetEnd: number
-  readonly #options: RoundOptions
+  readonly #options: CompactionRoundOptions
   readonly #reader: SegmentReader
   readonly #abortedTransactions = new AbortedTransactions()
   #hasCollectedAborted = false
@@ -76,7 +79,7 @@ class CompactionRound {
     log: LogState,
     rewrite: SegmentRewrite,
     segments: readonly Segment[],
-    options: RoundOptions,
+    options: CompactionRoundOptions,
   ) {
     const last = segments.at(-1)
     rewrite.checkUnchanged(segments)
@@ -88,7 +91,7 @@ class CompactionRound {
     this.#reader = new SegmentReader(log, options)
   }
 
-  async run(): Promise<RoundResult> {
+  async run(): Promise<CompactionRoundResult> {
     const log = this.#log
     const { compaction, env } = log
     const firstDirtyOffset = compaction.firstDirtyOffset ?? 0

@@ -16,7 +16,7 @@
  * one relies on. All methods reject with DiskError.
  */
 import { DiskError, sleep } from '../../io/index.ts'
-import type { LogEnv } from '../log-state.ts'
+import type { LogDirContext } from '../log-state.ts'
 import {
   CLEANED_SUFFIX,
   LOG_SUFFIX,
@@ -33,11 +33,11 @@ const RETRIES_MAX = 300
 const RETRY_BACKOFF_MS = 100
 
 export class SwapFiles {
-  readonly #env: Pick<LogEnv, 'disk' | 'clock'>
+  readonly #env: Pick<LogDirContext, 'disk' | 'clock'>
   readonly #path: string
 
   /** @param path the partition's directory */
-  constructor(env: Pick<LogEnv, 'disk' | 'clock'>, path: string) {
+  constructor(env: Pick<LogDirContext, 'disk' | 'clock'>, path: string) {
     this.#env = env
     this.#path = path
   }

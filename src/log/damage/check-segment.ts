@@ -7,8 +7,13 @@
 import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
-import { IndexCheck } from './index-check.ts'
-import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '../log-state.ts'
+import { IndexVerifier } from './index-check.ts'
+import {
+  activeSegment,
+  mayHaveGapsIn,
+  offsetEndOfSegment,
+  beginOptimisticCheck,
+} from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { affectsTransactions } from '../producers/producers.ts'
@@ -81,7 +86,7 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
   const inPageCache = false
   const offsets = yield* segment.indexes.offsets.entries(inPageCache)
-  const indexCheck = new IndexCheck(offsets, yield* segment.indexes.times.entries(inPageCache))
+  const indexCheck = new IndexVerifier(offsets, yield* segment.indexes.times.entries(inPageCache))
   const txnCheck = TxnIndexCheck.of(
     producersWithOpenTxnsAt(log, segment.baseOffset),
     segment.baseOffset < (log.compaction.firstDirtyOffset ?? 0),
@@ -92,7 +97,7 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
     txnCheck?.addBatch(header, buffer)
   })
   if (!isScanValid) return []
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   if (segment.damage.length > 0) {
     yield* reindex(log, segment, builder, end)
     return []
@@ -134,7 +139,7 @@ export function* scanAndRecordDamage(
   segment: Segment,
   visit: BatchCallback,
 ): ReadSteps<boolean> {
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   const { repairWriteCount } = segment
   const range = {
     file: segment.log,
@@ -162,7 +167,7 @@ function* reindex(
   from: number,
 ): ReadSteps<void> {
   const { baseOffset, log: file } = segment
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   const addBatch = (header: BatchHeader, position: number): boolean => {
     builder.addBatch(header, position)
     return true

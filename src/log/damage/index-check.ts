@@ -12,7 +12,7 @@ export interface IndexProblems {
   readonly timeIndex: string | null
 }
 
-export class IndexCheck {
+export class IndexVerifier {
   readonly #offsetEntries: readonly OffsetPosition[]
   readonly #timeEntries: readonly TimestampOffset[]
   /** How many entries of each index have been matched. */

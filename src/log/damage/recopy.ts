@@ -21,7 +21,7 @@ import type { BatchChunk } from '../compaction/reader.ts'
 import { SegmentRewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, watchChanges } from '../log-state.ts'
+import { activeSegment, checkUsable, beginOptimisticCheck } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -108,7 +108,7 @@ async function rollAndFlush(log: LogState): Promise<number> {
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.offsets.logEnd)
     return log.offsets.logEnd
   })
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   for (let polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
     if (!isUnchanged() || log.offsets.logStart >= offsetEnd) break
     if (log.offsets.recoveryPoint >= offsetEnd) return offsetEnd

@@ -7,7 +7,7 @@
 import { INT32_MAX } from '../../base/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
 import { checkAndReindex } from './check-segment.ts'
-import { activeSegment, mayHaveGapsIn, watchChanges } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, beginOptimisticCheck } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchRangeIfSameSize, replaceLogFromReplica } from './recopy.ts'
 import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
@@ -81,7 +81,7 @@ class Repair {
     this.#log = log
     this.#segment = segment
     this.#damage = damage
-    this.#isUnchanged = watchChanges(log)
+    this.#isUnchanged = beginOptimisticCheck(log)
     this.#isAtSegmentEnd =
       damage.positionEnd === segment.sizeBytes && segment !== activeSegment(log)
     this.#position = damage.position

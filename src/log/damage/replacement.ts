@@ -26,7 +26,7 @@ export interface RangeToReplace {
   readonly mustFillExactly: boolean
 }
 
-export type ReplacementCheck =
+export type ReplacementValidationResult =
   /** The batches are valid, and may be written. */
   | {
       readonly kind: 'valid'
@@ -51,7 +51,7 @@ export function validateReplacement(
   bytes: Buffer,
   range: RangeToReplace,
   epochAt: (offset: number) => number,
-): ReplacementCheck {
+): ReplacementValidationResult {
   const walker = new BatchWalker({ offsetMin: range.offset })
   while (walker.sizeBytes < bytes.length && walker.offsetEnd < range.offsetEnd) {
     const { sizeBytes: batchPosition, offsetEnd: expectedOffset } = walker
@@ -87,6 +87,6 @@ export function validateReplacement(
   return { kind: 'valid', sizeBytes: validBytes, offsetEnd: offset }
 }
 
-function refused(message: string): ReplacementCheck {
+function refused(message: string): ReplacementValidationResult {
   return { kind: 'refused', message }
 }

@@ -17,12 +17,12 @@ import {
   producerExpiryContextOf,
   segmentAfter,
   segmentAt,
-  watchChanges,
+  beginOptimisticCheck,
 } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
-import { Producers } from '../producers/producers.ts'
+import { ProducerStateManager } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
@@ -35,16 +35,16 @@ import { checkAndReindex, scanAndRecordDamage } from './check-segment.ts'
 const ATTEMPTS_MAX = 5
 
 /** True if the producer state was built without a range of batches that is still in the log. */
-export function needsProducerRescan(log: LogState): boolean {
+export function needsProducerStateRebuild(log: LogState): boolean {
   return log.segments.some((segment) => missingRangesIn(log, segment).length > 0)
 }
 
 /**
- * Call it after each repair, and when a log opens for which {@link needsProducerRescan} is true;
+ * Call it after each repair, and when a log opens for which {@link needsProducerStateRebuild} is true;
  * one call at a time per log. Also reports the ranges that are still corrupt, which starts their
  * repair. Never rejects.
  */
-export async function rescanProducers(log: LogState): Promise<void> {
+export async function rebuildProducerState(log: LogState): Promise<void> {
   for (let attempts = 0; attempts < ATTEMPTS_MAX && log.phase === 'open'; attempts++) {
     try {
       const first = await runReadsAsync(findFirstRepairedSegment(log))
@@ -88,7 +88,7 @@ class ProducerStateRebuild {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
   readonly #expiryContext: ProducerExpiryContext
-  readonly #rebuiltProducers = new Producers()
+  readonly #rebuiltProducers = new ProducerStateManager()
   /** The offset of the snapshot that the replay began with. */
   #snapshotOffset = 0
   /** The rebuilt state has replaced the log's live producer state. */
@@ -96,7 +96,7 @@ class ProducerStateRebuild {
 
   constructor(log: LogState) {
     this.#log = log
-    this.#isUnchanged = watchChanges(log)
+    this.#isUnchanged = beginOptimisticCheck(log)
     this.#expiryContext = producerExpiryContextOf(log)
   }
 

@@ -5,7 +5,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import { STALE_PRODUCERS_KEPT } from '../producers/stale-producers.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
-import { Producers } from '../producers/producers.ts'
+import { ProducerStateManager } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /**
@@ -25,7 +25,7 @@ const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
  * state at its start.
  */
 export class TxnIndexCheck {
-  readonly #producers = new Producers()
+  readonly #producers = new ProducerStateManager()
   readonly #aborted: AbortedTxn[] = []
   /** Earlier batches or markers are unknown, because they were compacted away or are corrupt. */
   readonly #isHistoryIncomplete: boolean

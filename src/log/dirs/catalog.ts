@@ -35,14 +35,17 @@ const NEW_PARTITION_BYTES = 16 * 1024
  */
 const PREFERRED_DIRS_MAX = 100_000
 
-export class Catalog {
+export class LogRegistry {
   /** The `…-future` and `…-delete` directories that moves between log dirs have left behind. */
-  readonly moveLeftovers = new MoveDirRegistry()
+  readonly moveDirs = new MoveDirRegistry()
   /** Called when a log is deleted, or is marked as a stray. */
   onLogRemoved: (stored: StoredLog) => void = () => {}
   readonly #options: LogManagerOptions
   readonly #operations = new KeyedQueue()
-  /** The replicas of this node, by directory name. */
+  /**
+   * The replicas of this node, by directory name. A `StoredLog` is a handle on a partition's
+   * directory, which opens the log lazily.
+   */
   readonly #logs = new Map<string, StoredLog>()
   /** Directories that are not replicas of this node but still have a partition's name. */
   readonly #strays = new Map<string, StoredLog>()
@@ -90,7 +93,7 @@ export class Catalog {
     this.#namesByDir.set(dir, names)
     const deleted: string[] = []
     for (const name of this.#directoriesIn(dir)) {
-      if (this.moveLeftovers.add(dir, name)) continue
+      if (this.moveDirs.add(dir, name)) continue
       const suffix = parseSuffixedDirName(name)?.suffix
       if (suffix === 'delete') deleted.push(name)
       else if (suffix !== undefined) dir.addStray(name)
@@ -109,7 +112,7 @@ export class Catalog {
    */
   async finishInterruptedChanges(): Promise<void> {
     const isNameInUse = (name: string): boolean => this.#logDirOf(name) !== undefined
-    for (const { dir, name, ...topicPartition } of await this.moveLeftovers.finishCommittedMoves(
+    for (const { dir, name, ...topicPartition } of await this.moveDirs.finishCommittedMoves(
       isNameInUse,
     )) {
       this.#namesByDir.get(dir)?.add(name)
@@ -117,14 +120,14 @@ export class Catalog {
         this.#registerExistingLog(new StoredLog(dir, topicPartition, 'existing', this.#options))
     }
     // Sort the remaining `…-future` directories into moves to resume, leftovers and strays.
-    this.moveLeftovers.classifyFutures((name) => this.get(name))
+    this.moveDirs.classifyFutures((name) => this.get(name))
     // Finish deletions only now, because a write of the checkpoints drops the entries of all
     // partitions that are not registered yet.
     for (const [dir, deleted] of this.#dirsToDelete) {
       if (dir.failure !== null) continue
       await dir.syncLogDirEntries().then(
         () => this.#finishDeletions(dir, deleted),
-        (error: unknown) => dir.health.handleSyncError(error),
+        (error: unknown) => dir.health.handleFsyncError(error),
       )
     }
     this.#dirsToDelete.clear()
@@ -137,10 +140,10 @@ export class Catalog {
    */
   findMissing(): void {
     for (const dir of this.#namesByDir.keys()) {
-      for (const name of dir.checkpoints.loadedNames()) {
+      for (const name of dir.checkpoints.loadedPartitionNames()) {
         if (this.#logDirOf(name) !== undefined || dir.checkpoints.highestOffsetOf(name) === 0)
           continue
-        if (this.moveLeftovers.has(name)) continue
+        if (this.moveDirs.has(name)) continue
         dir.checkpoints.retainEntries(name)
         this.#missingLogs.set(name, dir)
       }
@@ -150,7 +153,7 @@ export class Catalog {
   missing(): MissingLog[] {
     return [
       ...[...this.#missingLogs.keys()].flatMap((name) => parseReplicaDirName(name) ?? []),
-      ...this.moveLeftovers.missingLogs((name) => this.#logs.has(name)),
+      ...this.moveDirs.missingLogs((name) => this.#logs.has(name)),
     ]
   }
 
@@ -188,7 +191,7 @@ export class Catalog {
       stored ??=
         this.#restoreStrayAsReplica(name, topicId) ??
         (await this.#create(topicPartition, name, topicId))
-      return stored.openAs(topicId, config)
+      return stored.openWithTopicId(topicId, config)
     })
   }
 
@@ -212,7 +215,7 @@ export class Catalog {
       await this.#releaseName(parentDir, name)
       await finishDeletion(parentDir, [name], [newName], config.fileDeleteDelayMs)
       // Rename the directories left by moves, so that none of them can bring the deleted log back.
-      if (this.moveLeftovers.has(name)) await this.moveLeftovers.invalidateMoveDirs(name, 'deleted')
+      if (this.moveDirs.has(name)) await this.moveDirs.invalidateMoveDirs(name, 'deleted')
     })
   }
 
@@ -271,7 +274,7 @@ export class Catalog {
    */
   changeLogDir(stored: StoredLog, target: LogDir, sourceDirName: string): void {
     const { parentDir: source, name } = stored
-    this.moveLeftovers.add(source, sourceDirName)
+    this.moveDirs.add(source, sourceDirName)
     this.#namesByDir.get(source)?.delete(name)
     this.#namesByDir.get(target)?.add(name)
     stored.parentDir = target
@@ -288,13 +291,13 @@ export class Catalog {
     topicPartition: TopicPartition,
     directoryId: Uuid | null,
   ): Promise<void> {
-    if (!this.moveLeftovers.has(partitionName(topicPartition))) return
+    if (!this.moveDirs.has(partitionName(topicPartition))) return
     try {
       await this.#runSerialized(topicPartition, async (name) => {
         const parentDir = this.#logDirOf(name)
         if (directoryId !== null && parentDir?.directoryId !== directoryId) return
         // If no log dir has the log, a leftover may be its last copy, and is kept as a stray.
-        await this.moveLeftovers.invalidateMoveDirs(name, parentDir ?? 'unknown')
+        await this.moveDirs.invalidateMoveDirs(name, parentDir ?? 'unknown')
       })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -344,10 +347,10 @@ export class Catalog {
    */
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
     const wasDeleted = originalNameMatcher(deleted)
-    const names = [...dir.checkpoints.loadedNames()].filter(
+    const names = [...dir.checkpoints.loadedPartitionNames()].filter(
       (name) =>
         this.#namesByDir.get(dir)?.has(name) !== true &&
-        !this.moveLeftovers.has(name) &&
+        !this.moveDirs.has(name) &&
         wasDeleted(name),
     )
     // A full disk must not prevent startup.
@@ -368,8 +371,8 @@ export class Catalog {
     }
     this.#logs.set(name, stored)
     parentDir.checkpoints.retainEntries(name)
-    // This may be `metadata.log.dir`, with partitions from when it was one of `log.dirs`. Those
-    // partitions are still served.
+    // Mark the log dir as a data directory. It may be `metadata.log.dir`, with partitions from when
+    // it was one of `log.dirs`. Those partitions are still served.
     parentDir.holdsPartitions = true
   }
 
@@ -389,7 +392,7 @@ export class Catalog {
     await this.#renameConflictingDirs(name)
     // We do not know where the previous log with this name is. A directory left by a move between
     // log dirs may be its last copy, so `'unknown'` keeps that directory as a stray.
-    if (this.moveLeftovers.has(name)) await this.moveLeftovers.invalidateMoveDirs(name, 'unknown')
+    if (this.moveDirs.has(name)) await this.moveDirs.invalidateMoveDirs(name, 'unknown')
     const dir = this.#logDirOf(name) ?? this.#takePreferredDir(name) ?? this.#leastLoadedDir()
     const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
     stored.logEndBeforeLoss = logEndBeforeLoss
@@ -546,7 +549,7 @@ export class Catalog {
 }
 
 function closedError(name: string): LogError {
-  return new LogError('CLOSED', `Cannot change ${name}: the logs are closed`)
+  return new LogError('CLOSED', `Cannot change ${name}: the log manager is closed`)
 }
 
 /**

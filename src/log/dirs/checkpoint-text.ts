@@ -39,7 +39,7 @@ function decodeCheckpoint(text: string, fieldCount: number): string[][] | null {
  * Decodes `leader-epoch-checkpoint`. Each line has an epoch and its start offset, and both must be
  * strictly increasing.
  */
-export function decodeEpochs(text: string): EpochEntry[] | null {
+export function decodeEpochCheckpoint(text: string): EpochEntry[] | null {
   const rows = decodeCheckpoint(text, 2)
   if (rows === null) return null
   const entries: EpochEntry[] = []
@@ -56,7 +56,7 @@ export function decodeEpochs(text: string): EpochEntry[] | null {
   return entries
 }
 
-export function encodeEpochs(entries: readonly EpochEntry[]): string {
+export function encodeEpochCheckpoint(entries: readonly EpochEntry[]): string {
   return encodeCheckpoint(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`))
 }
 
@@ -64,7 +64,7 @@ export function encodeEpochs(entries: readonly EpochEntry[]): string {
  * Decodes an offset checkpoint, whose lines have topic, partition and offset. The result is keyed
  * by `topic-partition`.
  */
-export function decodeOffsets(text: string): Map<string, number> | null {
+export function decodeOffsetCheckpoint(text: string): Map<string, number> | null {
   const rows = decodeCheckpoint(text, 3)
   if (rows === null) return null
   const offsets = new Map<string, number>()

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { RECOVERY_POINT_CHECKPOINT_FILE } from '../names.ts'
-import { decodeOffsets } from './checkpoint-text.ts'
+import { decodeOffsetCheckpoint } from './checkpoint-text.ts'
 import { LogDir } from './log-dir.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 
@@ -46,6 +46,8 @@ test('a large checkpoint is collected over several turns of the event loop, and 
   offset = 9
   await world.settle(Promise.all([running, checkpoints.writeIfChanged('t-0', 'recoveryPoint')]))
 
-  const saved = decodeOffsets(io.disk.readFile(`/log/${RECOVERY_POINT_CHECKPOINT_FILE}`).toString())
+  const saved = decodeOffsetCheckpoint(
+    io.disk.readFile(`/log/${RECOVERY_POINT_CHECKPOINT_FILE}`).toString(),
+  )
   expect([saved?.size, saved?.get('t-0')]).toEqual([LOGS, 9])
 })

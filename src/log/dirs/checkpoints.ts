@@ -11,7 +11,7 @@
  */
 import { TimeSlice, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
-import { decodeOffsets, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
+import { decodeOffsetCheckpoint, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
 import type { LogOffsets } from '../log-offsets.ts'
 import {
@@ -99,7 +99,7 @@ export class Checkpoints {
    * True if startup found the recovery point checkpoint. In that case, a partition without an entry
    * has never advanced its recovery point.
    */
-  get hasRecoveryPoints(): boolean {
+  get hasRecoveryPointCheckpoint(): boolean {
     return this.#files.recoveryPoint.loaded !== null
   }
 
@@ -112,7 +112,7 @@ export class Checkpoints {
       this.#usesCleanerCheckpoint ||= kind === 'firstDirtyOffset'
       const text = disk.readFile(path).toString('utf8')
       if (isEmptyCheckpoint(text)) continue
-      const loaded = decodeOffsets(text)
+      const loaded = decodeOffsetCheckpoint(text)
       this.#files[kind].loaded = loaded
       if (loaded !== null) continue
       const message = `Cannot read ${path}: it is not a valid checkpoint file, and is ignored`
@@ -133,7 +133,7 @@ export class Checkpoints {
   }
 
   /** The partitions that had an entry at startup, except those removed since. */
-  loadedNames(): Set<string> {
+  loadedPartitionNames(): Set<string> {
     return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].loaded?.keys() ?? [])]))
   }
 

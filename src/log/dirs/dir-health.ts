@@ -54,20 +54,20 @@ export class DirHealth {
    * Like {@link handleError}, for an error from fsync. Here ENOSPC also takes the log dir offline,
    * because it means that written data was lost.
    */
-  handleSyncError(error: unknown): LogError {
+  handleFsyncError(error: unknown): LogError {
     if (error instanceof DiskError && error.code === 'NO_SPACE') return this.takeOffline(error)
     return this.handleError(error)
   }
 
   /**
-   * Awaits an fsync or queued writes, and passes an error to {@link handleSyncError}. Rejects with
+   * Awaits an fsync or queued writes, and passes an error to {@link handleFsyncError}. Rejects with
    * LogError, also if the log dir went offline for another reason during the wait.
    */
   async awaitOrTakeOffline(sync: Promise<unknown>): Promise<void> {
     try {
       await sync
     } catch (error) {
-      throw this.handleSyncError(error)
+      throw this.handleFsyncError(error)
     }
     this.throwIfFailed()
   }
@@ -76,7 +76,7 @@ export class DirHealth {
    * Like {@link awaitOrTakeOffline}, for concurrent fsyncs. It waits for all of them, so that an
    * early retriable error cannot hide a later error that means data loss.
    */
-  async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
+  async awaitAllOrTakeOffline(syncs: readonly Promise<unknown>[]): Promise<void> {
     const handledSyncs = syncs.map((sync) => this.awaitOrTakeOffline(sync))
     await Promise.allSettled(handledSyncs)
     this.throwIfFailed()

@@ -12,13 +12,13 @@ import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { DiskReserve } from '../disk/reserve.ts'
 import { withDeviceLimits } from '../disk/device.ts'
 import { LogError } from '../errors.ts'
-import { CommitQueue } from '../flush/commit-queue.ts'
+import { GroupCommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
 import { Flusher } from '../flush/flusher.ts'
 import { removeResizeTempFile } from '../journal/file.ts'
 import { Journal } from '../journal/journal.ts'
 import { discardJournal, replayJournal } from '../journal/replay.ts'
-import type { LogEnv, LogState } from '../log-state.ts'
+import type { LogDirContext, LogState } from '../log-state.ts'
 import { producerExpirationMsOf } from '../manager-options.ts'
 import type { JournalStats, LogDeps, LogDirStatus, LogManagerOptions } from '../manager-options.ts'
 import {
@@ -42,7 +42,7 @@ import {
 import type { CleanShutdown } from './markers.ts'
 import {
   addDirectoryId,
-  checkIdentity,
+  checkClusterAndNodeId,
   readMetaProperties,
   writeMetaProperties,
 } from './meta-properties.ts'
@@ -61,7 +61,7 @@ export interface LogDirOptions extends LogManagerOptions {
   readonly onFailure: (dir: LogDir, error: LogError) => void
 }
 
-export class LogDir implements LogEnv, LogDirStatus {
+export class LogDir implements LogDirContext, LogDirStatus {
   readonly path: string
   readonly writer: DirWriter
   readonly disk: AsyncDisk
@@ -76,7 +76,7 @@ export class LogDir implements LogEnv, LogDirStatus {
    * partitions. Null if it is disabled.
    */
   readonly journal: Journal | null
-  readonly commitQueue: CommitQueue
+  readonly commitQueue: GroupCommitQueue
   /**
    * A ballast file that reserves disk space, so that the node can still delete data on a full disk.
    */
@@ -93,7 +93,7 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   readonly partitionRenamePermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   directoryId: Uuid | null = null
-  /** False for a log dir that holds only the metadata log. */
+  /** True for a data directory; false for a log dir that holds only the metadata log. */
   holdsPartitions: boolean
   /** Whether the previous process shut down cleanly. */
   lastShutdown: CleanShutdown = { clean: false, brokerEpoch: null }
@@ -139,7 +139,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
-    this.commitQueue = new CommitQueue(clock, this.journal)
+    this.commitQueue = new GroupCommitQueue(clock, this.journal)
   }
 
   /**
@@ -259,6 +259,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     this.#options.onDamage(name)
   }
 
+  /** Fsyncs the log dir itself, so that created and renamed partition directories are durable. */
   syncLogDirEntries(): Promise<void> {
     return this.#directorySync.request()
   }
@@ -324,7 +325,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     const { clusterId, nodeId, format } = this.#options
     const meta = readMetaProperties(disk, path)
     if (meta !== null) {
-      checkIdentity(path, meta, { clusterId, nodeId })
+      checkClusterAndNodeId(path, meta, { clusterId, nodeId })
       if (meta.directoryId !== null) return meta.directoryId
     } else if (format) {
       // Overwrite the recovery point checkpoint with an empty file: without `meta.properties`,

@@ -77,14 +77,14 @@ export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): 
  * Returns the end offset before the loss; 0 if the marker is missing or malformed. Throws
  * DiskError.
  */
-export function readLostMarker(disk: AsyncDisk, dir: string): number {
+export function readDataLossMarker(disk: AsyncDisk, dir: string): number {
   const path = `${dir}/${LOST_MARKER_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
   return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
 }
 
 /** @param logEndBeforeLoss 0 removes the marker */
-export async function writeLostMarker(
+export async function writeDataLossMarker(
   disk: AsyncDisk,
   dir: string,
   logEndBeforeLoss: number,

@@ -89,7 +89,7 @@ export async function writeMetaProperties(
 }
 
 /** Throws LogError WRONG_IDENTITY when the dir belongs to another node or cluster. */
-export function checkIdentity(
+export function checkClusterAndNodeId(
   dirPath: string,
   actual: MetaProperties,
   expected: { readonly clusterId: string; readonly nodeId: number },

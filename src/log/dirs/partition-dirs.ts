@@ -16,7 +16,7 @@ import {
 import type { DirSuffix } from '../names.ts'
 import { classifyDirContent } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
-import { decodeOffsets } from './checkpoint-text.ts'
+import { decodeOffsetCheckpoint } from './checkpoint-text.ts'
 import { readCleanShutdown } from './markers.ts'
 import type { CleanShutdown } from './markers.ts'
 import { readPartitionMetadata } from './partition-metadata.ts'
@@ -101,7 +101,7 @@ export function inspectLogDir(disk: AsyncDisk, path: string): LogDirContents {
       ({ name }) =>
         name === RECOVERY_POINT_CHECKPOINT_FILE || name === HIGH_WATERMARK_CHECKPOINT_FILE,
     )
-    .map(({ name }) => decodeOffsets(disk.readFile(`${path}/${name}`).toString('utf8')))
+    .map(({ name }) => decodeOffsetCheckpoint(disk.readFile(`${path}/${name}`).toString('utf8')))
   return {
     partitions: entries
       .filter(({ name, kind }) => kind === 'directory' && parseReplicaDirName(name) !== null)

@@ -12,7 +12,7 @@ import { loadLog } from '../recovery/loader.ts'
 import { classifyDirContent } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
 import type { LogDir } from './log-dir.ts'
-import { readLostMarker, writeLostMarker } from './markers.ts'
+import { readDataLossMarker, writeDataLossMarker } from './markers.ts'
 import {
   readPartitionMetadata,
   syncPartitionMetadata,
@@ -46,7 +46,7 @@ export class StoredLog {
   openedLog: PartitionLog | null = null
   /**
    * If the log has lost records: the end offset that the checkpoints had recorded for it. 0
-   * otherwise, and after {@link clearLoss}.
+   * otherwise, and after {@link clearLossMarker}.
    */
   logEndBeforeLoss = 0
   readonly #options: LogManagerOptions
@@ -93,7 +93,7 @@ export class StoredLog {
    */
   get persistedLogEndBeforeLoss(): number {
     try {
-      return readLostMarker(this.parentDir.disk, this.dir)
+      return readDataLossMarker(this.parentDir.disk, this.dir)
     } catch (error) {
       this.parentDir.health.handleError(error)
       return 0
@@ -187,7 +187,7 @@ export class StoredLog {
   }
 
   /** Like {@link open}, for a caller who knows that the log belongs to this topic. */
-  async openAs(topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
+  async openWithTopicId(topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
     const log = await (this.#existingOpen() ?? this.#open(topicId, config))
     log.configure(config)
     return log
@@ -278,7 +278,7 @@ export class StoredLog {
     // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const markerLogEnd = readLostMarker(parentDir.disk, path)
+    const markerLogEnd = readDataLossMarker(parentDir.disk, path)
     const previousEnd = Math.max(this.#checkpointedEnd, markerLogEnd)
     const loaded = await loadLog({
       env: parentDir,
@@ -312,7 +312,7 @@ export class StoredLog {
    * Clears {@link logEndBeforeLoss}, because the lost records were replicated again or their loss
    * was accepted.
    */
-  clearLoss(): void {
+  clearLossMarker(): void {
     this.logEndBeforeLoss = 0
     if (!this.#isClosed) void this.#persistDataLossMarker()
   }
@@ -321,7 +321,7 @@ export class StoredLog {
    * Runs `work`, which may rename the log's directory, while no write of its `highwater.lost` file
    * is running.
    */
-  withLostMarkerLock<T>(work: () => Promise<T>): Promise<T> {
+  withDataLossMarkerLock<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#dataLossMarkerWrites.then(work)
     this.#dataLossMarkerWrites = Promise.allSettled([done]).then(() => {})
     return done
@@ -336,7 +336,7 @@ export class StoredLog {
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
       return this.#dataLossMarkerWrites
     return (this.#dataLossMarkerWrites = this.#dataLossMarkerWrites
-      .then(() => writeLostMarker(this.parentDir.disk, this.dir, this.logEndBeforeLoss))
+      .then(() => writeDataLossMarker(this.parentDir.disk, this.dir, this.logEndBeforeLoss))
       .catch((error: unknown) => void this.parentDir.health.handleError(error)))
   }
 

@@ -39,7 +39,7 @@ interface RunningSync {
   readonly busyFromMs: number
 }
 
-export class Device {
+export class StorageDevice {
   // Each blocked call occupies a thread of the libuv pool. These limits leave threads for the other
   // devices.
   readonly readPermits = new Semaphore(4)
@@ -113,7 +113,7 @@ export class Device {
 /**
  * Wraps `disk` so that `device` sees every fsync and limits the concurrency of asynchronous calls.
  */
-export function withDeviceLimits(disk: Disk, device: Device): AsyncDisk {
+export function withDeviceLimits(disk: Disk, device: StorageDevice): AsyncDisk {
   const { writePermits } = device
   // `holdsFiles` is true on Windows, where a rename or removal blocks while another program has the
   // file open. Such a call takes no permit, or it would block all other writes.

@@ -2,23 +2,24 @@
  * Performs the file changes of a log dir that an open log does not await: appends, segment rolls,
  * index entries.
  *
- * While the device is idle, a change is made synchronously, on the event loop. Otherwise it is
- * queued, and so are all later changes. Changes thus reach the page cache in order, and a killed
- * process leaves a prefix of them. The exception is that an append may be merged into an earlier
- * queued write to the same file.
+ * A change is made synchronously, on the event loop, unless the storage device is busy: an fsync in
+ * flight or write throttling by the kernel might block the write. Then it is queued, and so are all
+ * later changes. Changes thus reach the page cache in order, and a killed process leaves a prefix
+ * of them. The exception is that an append may be merged into an earlier queued write to the same
+ * file.
  *
  * Small appends are coalesced: if a segment gets several in one event loop iteration, they are
  * queued too, and share one write at the end of the iteration. Only appends to other segments may
  * overtake such a write.
  *
  * A queued change is not yet visible in the file system. Read segment files through `LogFile`,
- * which serves queued bytes from memory. Await {@link DirWriter.whenQueueDrained} before you list or
- * stat files.
+ * which serves queued bytes from memory. Await {@link DirWriter.whenQueueDrained} before you list
+ * or stat files.
  */
 import { BufferPool } from '../../base/index.ts'
 import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
-import { Device } from './device.ts'
+import { StorageDevice } from './device.ts'
 import { FileCache } from './file-cache.ts'
 import type { DiskReserve } from './reserve.ts'
 import { WriteAdmission } from './write-admission.ts'
@@ -65,7 +66,7 @@ export interface FileChange {
 }
 
 export class DirWriter {
-  readonly device: Device
+  readonly device: StorageDevice
   readonly queue: WriteQueue
   /** Admission control: rejects a write if there is no memory or disk space for it. */
   readonly writeAdmission: WriteAdmission
@@ -91,7 +92,7 @@ export class DirWriter {
 
   constructor(options: DirWriterOptions) {
     const { disk, clock } = options
-    this.device = new Device(clock)
+    this.device = new StorageDevice(clock)
     this.queue = new WriteQueue(clock, options.onFailure)
     this.writeAdmission = new WriteAdmission(disk, clock, options.path, options.reserve ?? null)
     this.files = new FileCache(disk, options.openFilesMax)
@@ -157,9 +158,9 @@ export class DirWriter {
   ): void {
     const { queue, device, clock } = this
     if (createsPath !== undefined)
-      this.writeAdmission.checkNewFile(createsPath, queue.addedCount - queue.doneCount)
-    // Return to synchronous writes as soon as the device is idle: under load, the slower thread
-    // pool would never drain the queue.
+      this.writeAdmission.checkSpaceForNewFile(createsPath, queue.addedCount - queue.doneCount)
+    // Return to synchronous writes as soon as the device is no longer busy: under load, the slower
+    // thread pool would never drain the queue.
     const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? runAsync() : runSync())
     queue.add(run, () => {
       if (isCoalesced) this.#coalescedCount -= 1
@@ -254,12 +255,11 @@ export class DirWriter {
   }
 
   /**
-   * On Windows, a rename or removal blocks while another program has the file open. So there it is
-   * queued for the thread pool, unless `synchronousWrites` is set.
+   * On Windows (`holdsFiles`), a rename or removal blocks while another program holds the file
+   * open. So there it is queued for the thread pool, unless `synchronousWrites` is set.
    */
   #renameOrRemove(change: FileChange): void {
-    if (this.#disk.holdsFiles === true && !this.#synchronousWrites)
-      this.queue.add(change.runAsync)
+    if (this.#disk.holdsFiles === true && !this.#synchronousWrites) this.queue.add(change.runAsync)
     else this.#apply(change)
   }
 }

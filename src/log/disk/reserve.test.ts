@@ -63,7 +63,9 @@ test('appends and new partitions are refused before they use the reserve, and th
   const { world, logs, log, held, pass } = await start()
   fill(log)
   await pass()
-  expect(() => log.append(batch({ valueBytes: KIB }), EPOCH)).toThrow(/Delete a topic or its old records/)
+  expect(() => log.append(batch({ valueBytes: KIB }), EPOCH)).toThrow(
+    /Delete a topic or its old records/,
+  )
   const created = world.settle(logs.openOrCreate('u', 0, TOPIC_ID, CONFIG))
   await expect(created).rejects.toMatchObject({ code: 'NO_SPACE' })
   expect(held()).toBe(RESERVE_BYTES)

@@ -84,7 +84,7 @@ export class WriteAdmission {
    * Throws DiskError NO_SPACE unless there is disk space and an inode for a new file, even if each
    * operation in the write queue creates one too.
    */
-  checkNewFile(path: string, queuedOperationCount: number): void {
+  checkSpaceForNewFile(path: string, queuedOperationCount: number): void {
     this.admit(0, path)
     const { freeFiles = Infinity } = this.#disk.space(this.#dirPath)
     if (freeFiles >= queuedOperationCount + SPARE_FILES) return

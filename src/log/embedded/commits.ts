@@ -68,7 +68,7 @@ class PendingCommit implements DurabilityWaiter {
  * resolves. For a small record, a separate write system call would cost more than the rest of the
  * commit.
  */
-export class UnwrittenCommits {
+export class BufferedCommits {
   readonly #partition: PartitionLog
   readonly #callbacks: LogCallbacks
   #commits: PendingCommit[] = []

@@ -12,7 +12,7 @@ import type { LogIo } from './options.ts'
 export const EMBEDDED_TOPIC = 'log'
 
 /** True if the directory holds an embedded log. Throws DiskError. */
-export function hasLog(disk: Disk, path: string): boolean {
+export function hasEmbeddedLog(disk: Disk, path: string): boolean {
   return disk.stat(`${path}/${EMBEDDED_TOPIC}-0`) !== null
 }
 
@@ -32,7 +32,7 @@ export const BACKUP_STATE_FILE = 'backup.json'
  * removes it once it has applied the truncation. So the backup can tell records that were truncated
  * from records that were lost.
  */
-export const TRUNCATED_FILE = 'backup.truncated'
+export const BACKUP_TRUNCATION_MARKER_FILE = 'backup.truncated'
 
 /**
  * The key of the property of an open log that holds its {@link LogInternals}. The two bundles may

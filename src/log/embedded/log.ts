@@ -14,7 +14,7 @@ import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
 import { applyRetention, checkpointRecoveryPoint } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { AppendedRecords, UnwrittenCommits } from './commits.ts'
+import { AppendedRecords, BufferedCommits } from './commits.ts'
 import type {
   Appended,
   IterateOptions,
@@ -28,7 +28,7 @@ import type {
 import { Truncations } from './truncations.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
-import { BACKUP_STATE_FILE, LOG_INTERNALS, TRUNCATED_FILE } from './internals.ts'
+import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
@@ -67,7 +67,7 @@ export class OpenedLog implements Log {
   readonly #batchBytesMax: number
   readonly #changeWaiters: ChangeWaiters
   readonly #truncations = new Truncations()
-  readonly #commits: UnwrittenCommits
+  readonly #commits: BufferedCommits
   #isTruncating = false
   #closing: Promise<void> | null = null
   #appendedRecords = 0
@@ -85,7 +85,7 @@ export class OpenedLog implements Log {
     this.#disk = parts.io.disk
     this.#options = parts.options
     this.#changeWaiters = parts.changeWaiters
-    this.#commits = new UnwrittenCommits(parts.partition, {
+    this.#commits = new BufferedCommits(parts.partition, {
       append: (batches) => this.#appendBufferedBatches(batches),
       failLog: (cause) => this.#failLog(cause),
     })
@@ -515,9 +515,9 @@ export class OpenedLog implements Log {
   async #writeTruncationMarker(): Promise<void> {
     const disk = this.#disk
     const has = (name: string): boolean => disk.exists(`${this.path}/${name}`)
-    if (!has(BACKUP_STATE_FILE) || has(TRUNCATED_FILE)) return
+    if (!has(BACKUP_STATE_FILE) || has(BACKUP_TRUNCATION_MARKER_FILE)) return
     try {
-      await writeDurably(disk, this.path, TRUNCATED_FILE, '')
+      await writeDurably(disk, this.path, BACKUP_TRUNCATION_MARKER_FILE, '')
     } catch (error) {
       // A full disk must not prevent a truncation. The backup then begins a new archive.
       if (!(error instanceof DiskError)) throw error

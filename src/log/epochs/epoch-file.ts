@@ -1,7 +1,7 @@
 import { replaceAtomically } from '../../io/index.ts'
 import type { AsyncDisk } from '../../io/index.ts'
-import { decodeEpochs, encodeEpochs } from '../dirs/checkpoint-text.ts'
-import type { EpochEntry, LeaderEpochs } from './leader-epochs.ts'
+import { decodeEpochCheckpoint, encodeEpochCheckpoint } from '../dirs/checkpoint-text.ts'
+import type { EpochEntry, LeaderEpochCache } from './leader-epochs.ts'
 import { LEADER_EPOCH_CHECKPOINT_FILE } from '../names.ts'
 
 /**
@@ -11,16 +11,16 @@ import { LEADER_EPOCH_CHECKPOINT_FILE } from '../names.ts'
 export class EpochFile {
   readonly #disk: AsyncDisk
   readonly #dirPath: string
-  readonly #epochs: LeaderEpochs
+  readonly #epochs: LeaderEpochCache
   /**
-   * The entries in the file; null if unknown. LeaderEpochs creates a new array for each change, so
+   * The entries in the file; null if unknown. LeaderEpochCache creates a new array for each change, so
    * a comparison by identity shows whether the file is stale.
    */
   #saved: readonly EpochEntry[] | null
   /** The highest epoch that the file has, or will have after a running save. */
   #savedEpochMax = -1
 
-  constructor(disk: AsyncDisk, dirPath: string, epochs: LeaderEpochs) {
+  constructor(disk: AsyncDisk, dirPath: string, epochs: LeaderEpochCache) {
     this.#disk = disk
     this.#dirPath = dirPath
     this.#epochs = epochs
@@ -40,12 +40,12 @@ export class EpochFile {
   }
 
   /**
-   * Loads the file's entries into the LeaderEpochs cache. Returns false when it is missing or
+   * Loads the file's entries into the LeaderEpochCache cache. Returns false when it is missing or
    * malformed.
    */
   load(): boolean {
     if (!this.#disk.exists(this.#path)) return false
-    const entries = decodeEpochs(this.#disk.readFile(this.#path).toString('utf8'))
+    const entries = decodeEpochCheckpoint(this.#disk.readFile(this.#path).toString('utf8'))
     if (entries === null) return false
     for (const { epoch, startOffset } of entries) this.#epochs.assign(epoch, startOffset)
     this.#saved = this.#epochs.entries
@@ -75,7 +75,7 @@ export class EpochFile {
   async save(): Promise<void> {
     const { entries, latest } = this.#epochs
     this.#savedEpochMax = Math.max(this.#savedEpochMax, latest)
-    await replaceAtomically(this.#disk, this.#path, Buffer.from(encodeEpochs(entries)))
+    await replaceAtomically(this.#disk, this.#path, Buffer.from(encodeEpochCheckpoint(entries)))
     this.#saved = entries
     this.#savedEpochMax = latest
   }

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { LeaderEpochs } from './leader-epochs.ts'
+import { LeaderEpochCache } from './leader-epochs.ts'
 
-const of = (...pairs: [number, number][]): LeaderEpochs =>
-  new LeaderEpochs(pairs.map(([epoch, startOffset]) => ({ epoch, startOffset })))
-const pairs = (epochs: LeaderEpochs): number[][] =>
+const of = (...pairs: [number, number][]): LeaderEpochCache =>
+  new LeaderEpochCache(pairs.map(([epoch, startOffset]) => ({ epoch, startOffset })))
+const pairs = (epochs: LeaderEpochCache): number[][] =>
   epochs.entries.map(({ epoch, startOffset }) => [epoch, startOffset])
 
 describe('the end offset of a leader epoch', () => {
@@ -24,7 +24,7 @@ describe('the end offset of a leader epoch', () => {
     expect(epochs.endOffsetFor(1, 40)).toEqual({ leaderEpoch: 1, endOffset: 10 })
     expect(epochs.endOffsetFor(7, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
     expect(epochs.endOffsetFor(-1, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
-    expect(new LeaderEpochs().endOffsetFor(0, 0)).toEqual({ leaderEpoch: -1, endOffset: -1 })
+    expect(new LeaderEpochCache().endOffsetFor(0, 0)).toEqual({ leaderEpoch: -1, endOffset: -1 })
   })
 })
 
@@ -64,7 +64,7 @@ test('leader epochs and their start offsets ascend after any sequence of operati
   const step = fc.tuple(fc.constantFrom('assign', 'end', 'start'), number, number)
   fc.assert(
     fc.property(fc.array(step), (steps) => {
-      const epochs = new LeaderEpochs()
+      const epochs = new LeaderEpochCache()
       for (const [what, a, b] of steps) {
         if (what === 'assign') epochs.assign(a, b)
         else if (what === 'end') epochs.truncateFromEnd(a)

@@ -13,7 +13,7 @@ export interface EpochEntry {
 
 const UNDEFINED_EPOCH_END: EpochEnd = { leaderEpoch: -1, endOffset: -1 }
 
-export class LeaderEpochs {
+export class LeaderEpochCache {
   #entries: readonly EpochEntry[]
 
   constructor(entries: readonly EpochEntry[] = []) {

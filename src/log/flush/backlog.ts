@@ -1,10 +1,10 @@
 /**
- * With this many bytes above its recovery point, a log gets a full flush (see {@link FlushBacklog})
+ * With this many bytes above its recovery point, a log gets a full flush (see {@link FlushState})
  * immediately, so that recovery stays short. Recovery reads about 2 GB/s from the page cache.
  */
 export const BYTES_SINCE_FULL_FLUSH_MAX = 64 * 1024 * 1024
 /**
- * A value for {@link FlushBacklog.dirtySinceMs} that lies so far in the past that the Flusher
+ * A value for {@link FlushState.dirtySinceMs} that lies so far in the past that the Flusher
  * schedules a full flush of the log at its next tick.
  */
 export const FLUSH_REQUESTED_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
@@ -16,7 +16,7 @@ export const FLUSH_REQUESTED_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
  * The code in `write/` adds to the backlog, log-flush.ts does the flushes that reduce it, and
  * recovery/loader.ts sets the initial values.
  */
-export class FlushBacklog {
+export class FlushState {
   /**
    * Bytes appended since the last full flush, which recovery would have to verify. Appends increase
    * the count, a full flush decreases it, and a truncation recomputes it. At

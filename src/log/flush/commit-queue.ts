@@ -15,10 +15,10 @@ import type { LogError } from '../errors.ts'
 import { FrameBuilder } from '../journal/frame-builder.ts'
 import type { Journal } from '../journal/journal.ts'
 import { checkUsable } from '../log-state.ts'
-import type { DurabilityWaiter, DurabilityWaiters, LogState } from '../log-state.ts'
+import type { DurabilityWaiter, GroupCommit, LogState } from '../log-state.ts'
 import { syncRecords } from './log-flush.ts'
 
-export class CommitQueue implements DurabilityWaiters {
+export class GroupCommitQueue implements GroupCommit {
   readonly #clock: Clock
   readonly #journal: Journal | null
   /**

@@ -93,7 +93,7 @@ export function syncSegments(log: LogState): Promise<void> {
   const syncs = segmentsToSync(log).map((segment) =>
     segment === active ? segment.syncAppends() : segment.syncSealed(),
   )
-  return log.env.health.awaitAllOrFailDir(syncs)
+  return log.env.health.awaitAllOrTakeOffline(syncs)
 }
 
 /**
@@ -217,7 +217,7 @@ function writePendingIndexEntries(log: LogState): void {
 }
 
 function syncIndexes(log: LogState): Promise<void> {
-  return log.env.health.awaitAllOrFailDir(
+  return log.env.health.awaitAllOrTakeOffline(
     segmentsToSync(log).flatMap((segment) => segment.syncIndexes()),
   )
 }

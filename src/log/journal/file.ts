@@ -9,7 +9,7 @@ import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, DirectFile, DiskFile } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { closedError } from '../log-state.ts'
-import type { LogEnv } from '../log-state.ts'
+import type { LogDirContext } from '../log-state.ts'
 import { JOURNAL_FILE } from '../names.ts'
 import { encodeHeader, PAGE_BYTES, filePositionOf } from './format.ts'
 import type { JournalHeader } from './format.ts'
@@ -69,13 +69,13 @@ export class JournalFile {
   #isClosed = false
 
   /** Creates an empty journal that survives a power loss. Rejects with DiskError. */
-  static async create(logDir: LogEnv, header: JournalHeader): Promise<JournalFile> {
+  static async create(logDir: LogDirContext, header: JournalHeader): Promise<JournalFile> {
     await writeEmptyJournal(logDir.disk, journalPath(logDir.path), header)
     await logDir.disk.syncDirectory(logDir.path)
     return new JournalFile(logDir, header)
   }
 
-  private constructor({ path, writer }: LogEnv, { id, ringBytes }: JournalHeader) {
+  private constructor({ path, writer }: LogDirContext, { id, ringBytes }: JournalHeader) {
     this.path = journalPath(path)
     this.id = id
     this.idBytes = uuidToBytes(id)
@@ -104,6 +104,7 @@ export class JournalFile {
     if (pendingWrite === null) return done(null)
     const { device, queue } = this.#writer
     const { addedCount } = queue
+    // 'inPlace': the write overwrites preallocated blocks, so its fsync commits no file metadata.
     const endSync = device.beginSync('inPlace')
     const onWritten = (error: unknown): void => {
       endSync()

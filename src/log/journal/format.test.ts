@@ -89,7 +89,7 @@ describe('journal frames', () => {
     expect(first).toEqual({
       logicalPosition: 0,
       previousPosition: -1,
-      oldestNeeded: 0,
+      replayStartPosition: 0,
       entries: [
         { ...entry, name: 'a-0', position: 7, bytes },
         { kind: 'invalidation', name: 'b-1' },
@@ -98,7 +98,7 @@ describe('journal frames', () => {
     expect(second).toMatchObject({
       logicalPosition: PAGE_BYTES,
       previousPosition: 0,
-      oldestNeeded: 0,
+      replayStartPosition: 0,
     })
     expect(second?.entries[0]).toEqual({
       ...entry,
@@ -156,9 +156,11 @@ describe('journal frames', () => {
   test('are not encoded if an entry cannot be filled', () => {
     const entry = { ...written('a-0', Buffer.from('x')), fill: () => false }
     expect(
-      encodeFrame(uuidToBytes(id), { logicalPosition: 0, previousPosition: -1, oldestNeeded: 0 }, [
-        entry,
-      ]),
+      encodeFrame(
+        uuidToBytes(id),
+        { logicalPosition: 0, previousPosition: -1, replayStartPosition: 0 },
+        [entry],
+      ),
     ).toBeNull()
   })
 })

@@ -123,7 +123,7 @@ export interface FramePositions {
    * A replay ignores frames below this logical position, so their space can be reused once this
    * frame is durable.
    */
-  readonly oldestNeeded: number
+  readonly replayStartPosition: number
 }
 
 /** What one flush of the journal wrote. */
@@ -216,7 +216,7 @@ export function encodeFrame(
   frame.set(id, ID_AT)
   writeInt64(frame, positions.logicalPosition, LOGICAL_POSITION_AT)
   writeInt64(frame, positions.previousPosition, PREVIOUS_POSITION_AT)
-  writeInt64(frame, positions.oldestNeeded, OLDEST_NEEDED_AT)
+  writeInt64(frame, positions.replayStartPosition, OLDEST_NEEDED_AT)
   putInt32(frame, entries.length, ENTRY_COUNT_AT)
   putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
   return frame
@@ -259,7 +259,7 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   return {
     logicalPosition: readInt64(frame, LOGICAL_POSITION_AT),
     previousPosition: readInt64(frame, PREVIOUS_POSITION_AT),
-    oldestNeeded: readInt64(frame, OLDEST_NEEDED_AT),
+    replayStartPosition: readInt64(frame, OLDEST_NEEDED_AT),
     entries,
   }
 }
@@ -311,7 +311,7 @@ export interface ReplayPlan {
   /** How many needed frames were written durably, but are now corrupt and cannot be decoded. */
   readonly missingFrameCount: number
   /** The logical position of the oldest frame that a replay reads. */
-  readonly oldestNeeded: number
+  readonly replayStartPosition: number
 }
 
 /**
@@ -319,15 +319,18 @@ export interface ReplayPlan {
  * cancels. `frames` must be sorted by logical position.
  */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
-  let oldestNeeded = 0
-  for (const frame of frames) oldestNeeded = Math.max(oldestNeeded, frame.oldestNeeded)
-  const neededFrames = frames.filter(({ logicalPosition }) => logicalPosition >= oldestNeeded)
+  let replayStartPosition = 0
+  for (const frame of frames)
+    replayStartPosition = Math.max(replayStartPosition, frame.replayStartPosition)
+  const neededFrames = frames.filter(
+    ({ logicalPosition }) => logicalPosition >= replayStartPosition,
+  )
   const neededPositions = new Set(neededFrames.map(({ logicalPosition }) => logicalPosition))
   // A frame is written only after the previous frame is durable, so a missing predecessor was
   // corrupted later.
   const missingFrameCount = neededFrames.filter(
     ({ previousPosition }) =>
-      previousPosition >= oldestNeeded && !neededPositions.has(previousPosition),
+      previousPosition >= replayStartPosition && !neededPositions.has(previousPosition),
   ).length
   const writes = new Map<string, DataEntry[]>()
   for (const { entries } of neededFrames) {
@@ -338,5 +341,5 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
       else partitionWrites.push(entry)
     }
   }
-  return { writes, missingFrameCount, oldestNeeded }
+  return { writes, missingFrameCount, replayStartPosition }
 }

@@ -26,7 +26,7 @@
 import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
 import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
-import type { CommitJournal, LogEnv, LogState } from '../log-state.ts'
+import type { CommitJournal, LogDirContext, LogState } from '../log-state.ts'
 import type { JournalStats, LogManagerOptions } from '../manager-options.ts'
 import { isJournalable, FrameBuilder } from './frame-builder.ts'
 import { JournalFile, removeJournal, removeResizeTempFile } from './file.ts'
@@ -59,7 +59,7 @@ type FrameWriteOutcome = 'durable' | 'declined' | LogError
 export class Journal implements CommitJournal {
   /** Called whenever {@link isIdle} may have become true. */
   onIdle = (): void => {}
-  readonly #logDir: LogEnv
+  readonly #logDir: LogDirContext
   readonly #usesBlockingFlush: boolean
   readonly #entryBytesMax: number
   readonly #ringBytesMax: number
@@ -103,7 +103,7 @@ export class Journal implements CommitJournal {
    * than the limit
    */
   constructor(
-    logDir: LogEnv,
+    logDir: LogDirContext,
     sizeBytesMax: number,
     options: Pick<LogManagerOptions, 'journalEntryBytesMax' | 'blockingFlush'>,
   ) {
@@ -388,7 +388,7 @@ export class Journal implements CommitJournal {
     this.#backgroundTask = work()
       // Ignore the error: if it takes the log dir offline, `health` logs it, and otherwise a later
       // attempt may succeed.
-      .catch((error: unknown) => void this.#logDir.health.handleSyncError(error))
+      .catch((error: unknown) => void this.#logDir.health.handleFsyncError(error))
       .finally(() => (this.#backgroundTask = null))
   }
 

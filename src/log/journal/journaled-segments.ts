@@ -8,7 +8,7 @@ interface JournaledSegment {
   readonly log: LogState
   readonly segment: Segment
   /** The logical position of the first frame that holds bytes which the segment has not fsynced. */
-  readonly firstFrame: number
+  readonly firstFramePosition: number
   /** The journal holds the segment's bytes up to this file position. */
   positionEnd: number
 }
@@ -20,7 +20,7 @@ interface JournaledSegment {
  * with bytes in the frame has been fsynced or removed.
  */
 export class JournaledSegments {
-  /** Ordered by `firstFrame`. */
+  /** Ordered by `firstFramePosition`. */
   #segments = new Map<Segment, JournaledSegment>()
   /**
    * The entries whose fsync is in flight. They are taken out of `#segments`, so that a new frame
@@ -36,16 +36,16 @@ export class JournaledSegments {
       return
     }
     this.#segments.delete(segment)
-    this.#segments.set(segment, { log, segment, firstFrame: framePosition, positionEnd })
+    this.#segments.set(segment, { log, segment, firstFramePosition: framePosition, positionEnd })
   }
 
   /** The logical position of the oldest needed frame; null if no frame is needed. */
   oldestNeededFrame(): number | null {
     let oldest = Infinity
-    for (const entry of this.#flushing) oldest = Math.min(oldest, entry.firstFrame)
+    for (const entry of this.#flushing) oldest = Math.min(oldest, entry.firstFramePosition)
     for (const [segment, entry] of this.#segments) {
       if (!isSyncedOrRemoved(entry)) {
-        oldest = Math.min(oldest, entry.firstFrame)
+        oldest = Math.min(oldest, entry.firstFramePosition)
         break
       }
       this.#segments.delete(segment)
@@ -65,7 +65,7 @@ export class JournaledSegments {
     const covers = (entry: JournaledSegment | undefined): boolean =>
       entry?.segment === segment &&
       entry.positionEnd >= positionEnd &&
-      entry.firstFrame >= replayStart
+      entry.firstFramePosition >= replayStart
     return covers(this.#segments.get(segment)) || [...this.#flushing].some(covers)
   }
 
@@ -83,7 +83,7 @@ export class JournaledSegments {
         flushedCount += 1
       }
     }
-    await health.awaitAllOrFailDir(Array.from({ length: CONCURRENT_FSYNCS }, worker))
+    await health.awaitAllOrTakeOffline(Array.from({ length: CONCURRENT_FSYNCS }, worker))
   }
 
   /**
@@ -116,7 +116,7 @@ export class JournaledSegments {
     const positionEnd = this.#segments.get(segment)?.positionEnd ?? entry.positionEnd
     this.#segments.delete(segment)
     const entries = [{ ...entry, positionEnd }, ...this.#segments.values()].sort(
-      (a, b) => a.firstFrame - b.firstFrame,
+      (a, b) => a.firstFramePosition - b.firstFramePosition,
     )
     this.#segments = new Map(entries.map((other) => [other.segment, other]))
   }

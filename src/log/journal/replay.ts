@@ -208,10 +208,13 @@ export function readJournal(file: Buffer): {
     return { header: null, frames: [], problem }
   }
   const frames = readFrames(file, decoded.header)
-  const { missingFrameCount, oldestNeeded } = planReplay(frames)
+  const { missingFrameCount, replayStartPosition } = planReplay(frames)
   return {
     header: decoded.header,
-    frames: frames.map((frame) => ({ ...frame, isNeeded: frame.logicalPosition >= oldestNeeded })),
+    frames: frames.map((frame) => ({
+      ...frame,
+      isNeeded: frame.logicalPosition >= replayStartPosition,
+    })),
     problem:
       missingFrameCount === 0 ? null : `${missingFrameCount} frames that were flushed are damaged`,
   }

@@ -8,7 +8,7 @@
  * frame crosses the end of the new ring, because the new size is a multiple of the old size.
  */
 import { assert } from '../../base/index.ts'
-import type { LogEnv } from '../log-state.ts'
+import type { LogDirContext } from '../log-state.ts'
 import { resizeTempFilePath, WRITE_BYTES_MAX, writeEmptyJournal } from './file.ts'
 import type { JournalFile } from './file.ts'
 import { PAGE_BYTES, filePositionOf } from './format.ts'
@@ -44,12 +44,12 @@ export function initialRingBytes(bytesMax: number): number {
 export class JournalResize {
   readonly path: string
   readonly ringBytes: number
-  readonly #logDir: LogEnv
+  readonly #logDir: LogDirContext
   readonly #oldFile: JournalFile
   /** The needed frames below this logical position have been copied to the new file. */
   #copiedEnd = 0
 
-  constructor(logDir: LogEnv, oldFile: JournalFile, ringBytes: number) {
+  constructor(logDir: LogDirContext, oldFile: JournalFile, ringBytes: number) {
     assert(ringBytes % oldFile.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
     this.path = resizeTempFilePath(logDir.path)
     this.ringBytes = ringBytes

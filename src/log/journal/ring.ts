@@ -52,12 +52,12 @@ export class JournalRing {
    * Chooses the position for a frame of `bytes` (whole pages), or returns null if the ring is full.
    * The space counts as used only after {@link markDurable}.
    *
-   * @param oldestNeeded the logical position of the oldest needed frame, to record in the new frame
+   * @param replayStartPosition the logical position of the oldest needed frame, to record in the new frame
    * @param mayUseReserved the frame may use the reserved part of the ring
    */
   allocate(
     bytes: number,
-    oldestNeeded: number | null,
+    replayStartPosition: number | null,
     mayUseReserved: boolean,
   ): FramePositions | null {
     const bytesToRingEnd = this.ringBytes - (this.#head % this.ringBytes)
@@ -69,7 +69,7 @@ export class JournalRing {
     return {
       logicalPosition,
       previousPosition: this.#previousPosition,
-      oldestNeeded: oldestNeeded ?? logicalPosition,
+      replayStartPosition: replayStartPosition ?? logicalPosition,
     }
   }
 
@@ -77,7 +77,10 @@ export class JournalRing {
    * Asserts that a replay will find a frame at these positions, and that it overwrites no needed
    * frame.
    */
-  assertValidPlacement({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
+  assertValidPlacement(
+    { logicalPosition, replayStartPosition }: FramePositions,
+    bytes: number,
+  ): void {
     const { ringBytes, head, replayStart } = this
     assert(logicalPosition >= head, 'a journal frame follows the previous one')
     assert(
@@ -88,17 +91,17 @@ export class JournalRing {
       logicalPosition + bytes - replayStart <= ringBytes,
       'a journal frame overwrites no frame that a replay needs',
     )
-    assert(oldestNeeded >= replayStart, 'the replay start of the journal never moves back')
+    assert(replayStartPosition >= replayStart, 'the replay start of the journal never moves back')
     assert(
-      oldestNeeded <= logicalPosition,
+      replayStartPosition <= logicalPosition,
       'the replay start is not past the frame that records it',
     )
   }
 
   /** Records that the frame is durable. Only then may the next frame be allocated. */
-  markDurable({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
+  markDurable({ logicalPosition, replayStartPosition }: FramePositions, bytes: number): void {
     this.#head = logicalPosition + bytes
     this.#previousPosition = logicalPosition
-    this.#replayStart = Math.max(this.#replayStart, oldestNeeded)
+    this.#replayStart = Math.max(this.#replayStart, replayStartPosition)
   }
 }

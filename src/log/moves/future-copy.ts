@@ -12,7 +12,7 @@
 import type { Uuid } from '../../base/index.ts'
 import { DiskError, writeWholeFile } from '../../io/index.ts'
 import type { AsyncFile } from '../../io/index.ts'
-import type { Catalog } from '../dirs/catalog.ts'
+import type { LogRegistry } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { LogFile } from '../disk/log-file.ts'
@@ -294,7 +294,7 @@ export class FutureCopy {
  * restarts the move.
  */
 export function removeFutureDir(
-  catalog: Catalog,
+  catalog: LogRegistry,
   { dir, name, path }: FutureDir,
   { keepsDirectory = false } = {},
 ): Promise<void> {
@@ -317,7 +317,7 @@ export function removeFutureDir(
  * left.
  */
 export async function tryToRemoveFutureDir(
-  catalog: Catalog,
+  catalog: LogRegistry,
   future: FutureDir,
   { keepsDirectory = false } = {},
 ): Promise<void> {

@@ -53,7 +53,7 @@ test('the loss of records can be forgotten at any moment of a move', async () =>
       slowDownRemovals(scene)
       const moved = scene.move('/b')
       await sleep(scene.io.clock, delayMs)
-      stored.clearLoss()
+      stored.clearLossMarker()
       await moved
       await sleep(scene.io.clock, 5_000)
       const errors = scene.telemetry.lines.filter(({ event }) => event === 'log.dir.failed')

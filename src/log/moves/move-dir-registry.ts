@@ -145,7 +145,7 @@ export class MoveDirRegistry {
     return interrupted
   }
 
-  takeLeftoverFutureDirs(): MoveLeftoverDir[] {
+  takeObsoleteFutureDirs(): MoveLeftoverDir[] {
     return this.#obsoleteFutures.splice(0)
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Uuid } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
-import type { Catalog } from '../dirs/catalog.ts'
+import type { LogRegistry } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
@@ -29,7 +29,7 @@ const CHUNKS_PER_SECOND = 10
 
 export interface MoveContext {
   /** The node's registry of partition directories. */
-  readonly catalog: Catalog
+  readonly catalog: LogRegistry
   /** This move's share of the node's throttle rate for moves. */
   bytesPerSecond(): number
   /**
@@ -50,8 +50,8 @@ export class Move {
   readonly #copy: FutureCopy
   #switchOver: SwitchOver | null = null
   /**
-   * Why the move was aborted; null if it was not. `stop` means a shutdown, after which the next
-   * startup restarts the move.
+   * Why the move was aborted; null if it was not. `stop` means a broker shutdown, after which the
+   * next startup restarts the move.
    */
   #abortReason: 'cancel' | 'stop' | null = null
   readonly #wakeup: Wakeup
@@ -97,7 +97,7 @@ export class Move {
       await this.#cleanUp()
       throw error
     }
-    const { partition, from, to } = this.#logFields
+    const { partition, from, to } = this.#logEventFields
     const message = `Moving ${partition} (${sizeBytes} bytes) from ${from} to ${to}`
     target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
   }
@@ -123,7 +123,7 @@ export class Move {
     try {
       await this.#copyAndSwitch()
       const tookMs = Math.round(this.target.clock.monotonicMs() - startedMs)
-      const { partition, from, to } = this.#logFields
+      const { partition, from, to } = this.#logEventFields
       const message = `${partition} has moved from ${from} to ${to} in ${tookMs} ms`
       this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
     } catch (error) {
@@ -224,7 +224,7 @@ export class Move {
 
   #logAbort({ code, message }: LogError): void {
     const { telemetry } = this.target
-    const { partition, from, to } = this.#logFields
+    const { partition, from, to } = this.#logEventFields
     const until = this.#abortReason === 'stop' ? ' until the next startup' : ''
     if (code === 'CLOSED') {
       const text = `Stopped moving ${partition} from ${from} to ${to}${until}`
@@ -236,12 +236,16 @@ export class Move {
   }
 
   #logSlowSwitch(pauseMs: number): void {
-    const { partition, from, to } = this.#logFields
+    const { partition, from, to } = this.#logEventFields
     const message = `The final copy of ${partition} from ${from} to ${to} did not finish within ${pauseMs} ms. Appends resume, and the switch will be retried`
     this.target.telemetry.log('warn', 'log.move.slow', message, { partition, from, to })
   }
 
-  get #logFields(): { readonly partition: string; readonly from: string; readonly to: string } {
+  get #logEventFields(): {
+    readonly partition: string
+    readonly from: string
+    readonly to: string
+  } {
     return { partition: this.stored.name, from: this.#source.path, to: this.target.path }
   }
 }

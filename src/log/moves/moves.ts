@@ -5,7 +5,7 @@
  */
 import { partitionName, present } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
-import type { Catalog } from '../dirs/catalog.ts'
+import type { LogRegistry } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
@@ -24,14 +24,14 @@ interface ScheduledMove {
   readonly ended: Promise<void>
 }
 
-export class Moves {
+export class LogDirMoves {
   /**
    * Called when a log has moved. The callback must report the new log dir to the controller, and
    * then call {@link confirm}.
    */
   onMoved: (log: StoredLog) => void = () => {}
   /** The registry of this node's logs, open or not, by partition name. */
-  readonly #catalog: Catalog
+  readonly #catalog: LogRegistry
   readonly #dirs: readonly LogDir[]
   readonly #settings: () => MoveSettings
   readonly #moveContext: MoveContext
@@ -40,7 +40,7 @@ export class Moves {
   readonly #queuedMoves = new Set<ScheduledMove>()
   #isStopped = false
 
-  constructor(catalog: Catalog, dirs: readonly LogDir[], settings: () => MoveSettings) {
+  constructor(catalog: LogRegistry, dirs: readonly LogDir[], settings: () => MoveSettings) {
     this.#catalog = catalog
     this.#dirs = dirs
     this.#settings = settings
@@ -80,7 +80,7 @@ export class Moves {
    * The moved logs whose new log dir the controller has not acknowledged yet (see {@link confirm}).
    */
   logsAwaitingControllerAck(): StoredLog[] {
-    return this.#catalog.moveLeftovers
+    return this.#catalog.moveDirs
       .movedPartitionNames()
       .flatMap((name) => this.#catalog.get(name) ?? [])
   }
@@ -99,12 +99,12 @@ export class Moves {
    * restarts the moves that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
-    for (const futureDir of this.#catalog.moveLeftovers.takeLeftoverFutureDirs()) {
+    for (const futureDir of this.#catalog.moveDirs.takeObsoleteFutureDirs()) {
       void this.#requestQueue.run(futureDir.name, async () => {
         if (!this.#isStopped) await tryToRemoveFutureDir(this.#catalog, futureDir)
       })
     }
-    for (const futureDir of this.#catalog.moveLeftovers.takeInterruptedFutureDirs()) {
+    for (const futureDir of this.#catalog.moveDirs.takeInterruptedFutureDirs()) {
       const resumed = this.#requestQueue.run(futureDir.name, () => this.#resume(futureDir))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error

@@ -4,10 +4,10 @@
  * target log dir.
  */
 import type { Clock, Timer } from '../../io/index.ts'
-import { FlushBacklog } from '../flush/backlog.ts'
+import { FlushState } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
 import { LogOffsets, PageCacheEnd } from '../log-offsets.ts'
-import type { LogEnv, LogState } from '../log-state.ts'
+import type { LogDirContext, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
 /**
@@ -31,18 +31,21 @@ export class MovePause {
    * Requests await this promise during the pause. It resolves when the pause ends or their wait
    * times out, and the field is null from then on.
    */
-  requestGate: Promise<void> | null
+  requestsResumed: Promise<void> | null
   readonly #ended = Promise.withResolvers<void>()
   readonly #timers: readonly Timer[]
   readonly #openRequestGate: () => void
 
   constructor(clock: Clock, durationMsMax: number) {
-    const [timedOut, requestGate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const [timedOut, requestsResumed] = [
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+    ]
     this.timedOut = timedOut.promise
-    this.requestGate = requestGate.promise
+    this.requestsResumed = requestsResumed.promise
     this.#openRequestGate = () => {
-      this.requestGate = null
-      requestGate.resolve()
+      this.requestsResumed = null
+      requestsResumed.resolve()
     }
     this.#timers = [
       clock.after(durationMsMax, timedOut.resolve),
@@ -66,7 +69,7 @@ export class MovePause {
  * identical files. Does no I/O, so it cannot fail. In-flight operations on the old LogState behave
  * as if the log had been deleted.
  */
-export function relocate(oldState: LogState, env: LogEnv): LogState {
+export function relocate(oldState: LogState, env: LogDirContext): LogState {
   const { name, flushState } = oldState
   const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.offsets
   if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('exclusive'))
@@ -87,11 +90,11 @@ export function relocate(oldState: LogState, env: LogEnv): LogState {
     snapshots: oldState.snapshots.cloneForDir(env.writer, path),
     epochFile: oldState.epochFile.cloneForDir(env.disk, path),
     directorySync: new DirectorySync(env, path, false),
-    flushState: new FlushBacklog(),
+    flushState: new FlushState(),
     lock: new LogLock(),
-    pageCacheRange: null,
+    recentlyWrittenRange: null,
     readHints: null,
-    tailCache: null,
+    cacheForAppends: null,
   }
   if (!oldState.directorySync.isDurable) log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true

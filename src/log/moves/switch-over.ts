@@ -15,9 +15,9 @@
  * records whenever a crash could leave either of them as the log.
  */
 import { sleep } from '../../io/index.ts'
-import type { Catalog } from '../dirs/catalog.ts'
+import type { LogRegistry } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
-import { writeLostMarker } from '../dirs/markers.ts'
+import { writeDataLossMarker } from '../dirs/markers.ts'
 import { renamePartitionDir } from '../dirs/rename-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
@@ -34,7 +34,7 @@ const RETRIES_MAX = 300
 const RETRY_MS = 100
 
 export interface SwitchContext {
-  readonly catalog: Catalog
+  readonly catalog: LogRegistry
   readonly stored: StoredLog
   readonly log: PartitionLog
   readonly target: LogDir
@@ -67,7 +67,8 @@ export class SwitchOver {
     const hasSwitched = await catalog.runExclusively(stored, async () => {
       // The directory must not be renamed while its `highwater.lost` file, the marker of a log that
       // has lost records, is being written.
-      if (!(await stored.withLostMarkerLock(() => this.#pauseAndSwitch(pauseMsMax)))) return false
+      if (!(await stored.withDataLossMarkerLock(() => this.#pauseAndSwitch(pauseMsMax))))
+        return false
       // If this fails, the next startup removes the source's checkpoint entries.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
@@ -106,7 +107,7 @@ export class SwitchOver {
   }
 
   /**
-   * Step 1. Returns false if appends have resumed meanwhile. `pause.requestGate` is the promise
+   * Step 1. Returns false if appends have resumed meanwhile. `pause.requestsResumed` is the promise
    * that blocks them, and is null once they have resumed.
    */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
@@ -114,19 +115,19 @@ export class SwitchOver {
     const { name, offsets, compaction } = state
     await whenDurable(state, offsets.logEnd).catch(ignoreTruncation)
     await flushFullyExclusive(state)
-    if (pause.requestGate === null) return false
+    if (pause.requestsResumed === null) return false
     // Copy the remaining bytes without throttling.
     await copy.catchUp(async (sizeBytes) => sizeBytes)
     // If the log has lost records, carry over the `highwater.lost` file, which holds the log end
     // offset from before the loss.
     await target.health.withErrorHandling(() =>
-      writeLostMarker(target.disk, copy.path, stored.logEndBeforeLoss),
+      writeDataLossMarker(target.disk, copy.path, stored.logEndBeforeLoss),
     )
     await copy.finish()
-    if (pause.requestGate === null) return false
+    if (pause.requestsResumed === null) return false
     // The target's commit journal may still have entries of an earlier log with this name.
     await target.journal?.invalidate(name)
-    if (pause.requestGate === null) return false
+    if (pause.requestsResumed === null) return false
     const { logStart, highWatermark, logEnd } = offsets
     await target.checkpoints.add({
       name,

@@ -11,13 +11,13 @@ import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
-import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
+import { segmentAfter, segmentAt, beginOptimisticCheck } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { EvictedProducers, EvictedRange } from './evicted-producers.ts'
 import { visitBatchesInRange, loadEarlierBatches } from './producer-replay.ts'
-import { Producers } from './producers.ts'
+import { ProducerStateManager } from './producers.ts'
 
 /**
  * At most this many producers wait for a search. Any further producer is queued when it retries
@@ -42,7 +42,7 @@ async function runPendingSearches(
   evicted: EvictedProducers,
   pendingIds: Set<number>,
 ): Promise<void> {
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   evicted.pendingSearchIds = pendingIds
   try {
     // The loop also visits the ids that are added while it waits.
@@ -78,8 +78,8 @@ function* searchRange(
   log: LogState,
   range: EvictedRange,
   ids: ReadonlySet<number>,
-): ReadSteps<Producers | null> {
-  const rebuiltState = new Producers()
+): ReadSteps<ProducerStateManager | null> {
+  const rebuiltState = new ProducerStateManager()
   const apply: BatchCallback = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
     rebuiltState.apply(header, header.baseOffset, buffer, range.lastSeenMs)
@@ -106,7 +106,7 @@ function* searchSegment(
 ): ReadSteps<boolean> {
   const { producers } = log
   const { repairWriteCount } = segment
-  const isUnchanged = watchChanges(log)
+  const isUnchanged = beginOptimisticCheck(log)
   const corruptRanges = yield* visitBatchesInRange(log, segment, range, visit)
   if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
   // A corrupt range may hide a batch of an evicted producer. Record that the producer state lacks

@@ -21,7 +21,7 @@ import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import type { Damage } from '../results.ts'
-import type { OffsetRange, Producers } from './producers.ts'
+import type { OffsetRange, ProducerStateManager } from './producers.ts'
 
 /**
  * How many bytes before a snapshot are read again. The snapshot holds only each producer's last
@@ -105,7 +105,7 @@ export function* visitBatchesInRange(
 export function* loadSnapshot(
   log: LogState,
   offsetMax: number,
-  producers: Producers = log.producers,
+  producers: ProducerStateManager = log.producers,
 ): ReadSteps<number> {
   const expiryContext = producerExpiryContextOf(log)
   const snapshot = log.snapshots.read(offsetMax, expiryContext.monotonicMs)
@@ -130,7 +130,7 @@ export function* loadSnapshot(
  */
 export function* loadEarlierBatches(
   log: LogState,
-  producers: Producers,
+  producers: ProducerStateManager,
   offset: number,
 ): ReadSteps<void> {
   let segment = segmentAt(log, offset)
@@ -153,7 +153,7 @@ export function* loadEarlierBatches(
 }
 
 function* loadEarlierBatchesFrom(
-  producers: Producers,
+  producers: ProducerStateManager,
   segment: Segment,
   positionMin: number,
   end: number,

@@ -2,7 +2,7 @@
  * The producer state of one log: each producer's epoch and sequence numbers, and the open
  * transactions (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives
  * from the batches alone: leaders, followers and recovery all pass each batch to
- * {@link Producers.apply}, or to {@link Producers.replay} if it may be old.
+ * {@link ProducerStateManager.apply}, or to {@link ProducerStateManager.replay} if it may be old.
  *
  * Two things differ from Kafka. A producer whose timestamps look expired is only "stale", and the
  * oldest stale producers are "evicted": reduced to id ranges, from which a search of the log can
@@ -76,7 +76,7 @@ export function affectsTransactions({ producerId, currentTxnFirstOffset }: Produ
   return currentTxnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
 }
 
-export class Producers {
+export class ProducerStateManager {
   // The maps are allocated on demand: most logs have no idempotent producers or transactions.
   #entries: Map<number, ProducerEntry> = NO_ENTRIES
   /**
@@ -313,7 +313,7 @@ export class Producers {
    * Replaces this state with `replayed`, which was rebuilt up to the same log end offset. Keeps the
    * current entries of the producers that `replayed` does not have.
    */
-  replaceWithReplayed(replayed: Producers, highWatermark: number): void {
+  replaceWithReplayed(replayed: ProducerStateManager, highWatermark: number): void {
     // Close all transactions that the replay did not find: compaction has removed their batches and
     // markers.
     for (const entry of this.#entries.values()) entry.currentTxnFirstOffset = -1

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
-import { Producers } from './producers.ts'
+import { ProducerStateManager } from './producers.ts'
 import { ProducerSnapshots } from './snapshots.ts'
 import {
   FaultyDisk,
@@ -11,7 +11,7 @@ import {
   writerOn,
 } from '../logs.fixture.ts'
 
-const producers = new Producers()
+const producers = new ProducerStateManager()
 let path = ''
 
 beforeEach(() => void (path = temporaryDirectory()))

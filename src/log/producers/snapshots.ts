@@ -15,7 +15,7 @@ import {
   readSnapshot,
 } from './producer-snapshot.ts'
 import type { StoredProducer, StoredEvictedRange } from './producer-snapshot.ts'
-import type { Producers } from './producers.ts'
+import type { ProducerStateManager } from './producers.ts'
 import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
 interface SnapshotFile {
@@ -73,7 +73,7 @@ export class ProducerSnapshots {
    * Writes the producer state at `offset`, without an fsync. Does nothing if the newest snapshot is
    * at that offset. To replace a snapshot, {@link remove} it first.
    */
-  write(offset: number, producers: Producers): void {
+  write(offset: number, producers: ProducerStateManager): void {
     if (this.latestOffset === offset) return
     const { clock } = this.#writer
     const wallOffsetMs = clock.wallMs() - clock.monotonicMs()

@@ -36,7 +36,7 @@ export interface BatchExtent {
    * How many bytes from `position` the read examined. No further complete batch ends within them,
    * so a read whose size limit ends there would get no more data from the segment.
    */
-  readonly examinedBytes: number
+  readonly scannedBytes: number
   /**
    * True if the batches end at the reader's offset limit, such as the high watermark or the log end
    * offset.
@@ -138,7 +138,7 @@ export class CachedRange {
     const isSufficient =
       endsInsideRange ||
       this.offsetEnd === offsetEndMax ||
-      start + maxBytes <= extent.examinedBytes ||
+      start + maxBytes <= extent.scannedBytes ||
       // A reader that sets `neededNowBytes` uses the rest of `maxBytes` only as read-ahead.
       end - start >= (options.neededNowBytes ?? Infinity) ||
       (options.isConsumer === true &&

@@ -156,7 +156,7 @@ export class ReadCache {
       (lastRange?.origin === 'append' && !lastRange.hasServedRead)
     ) {
       // Stop caching this log's appends until a reader tails it again.
-      log.tailCache = null
+      log.cacheForAppends = null
       return
     }
     // Size the new block at four times the bytes of the previous range, so that a busy log gets
@@ -173,7 +173,7 @@ export class ReadCache {
         ...location,
         block,
         sizeBytes,
-        examinedBytes: 0,
+        scannedBytes: 0,
         isTail: true,
       }),
     )
@@ -366,7 +366,8 @@ export class ReadCache {
   #evict(range: CachedRange): void {
     const { ranges } = this.#entries.get(range.log) as LogCacheEntry
     const isLast = range === ranges.at(-1)
-    if (isLast && range.origin === 'append' && !range.hasServedRead) range.log.tailCache = null
+    if (isLast && range.origin === 'append' && !range.hasServedRead)
+      range.log.cacheForAppends = null
     if (range.origin === 'readAhead') this.#readAheadBytes -= range.blockBytes
     ranges.splice(ranges.indexOf(range), 1)
     this.#ranges.delete(range)

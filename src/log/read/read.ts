@@ -61,7 +61,7 @@ export function readBatches(
   const { cache } = requestedOptions
   if (offset >= Math.min(requestedOptions.offsetEndMax, logEnd)) {
     // The reader is tailing the log, so cache the next appends for it.
-    if (cache !== undefined) log.tailCache = cache
+    if (cache !== undefined) log.cacheForAppends = cache
     const segment = activeSegment(log)
     if (offset === logEnd) addReadHint(log, logEnd, segment, segment.sizeBytes)
     return batchesResult(
@@ -81,11 +81,11 @@ export function readBatches(
   const { swapCount } = log.compaction
   // After a truncation, a compaction or a move between log dirs, the file positions found so far
   // are invalid.
-  const isOutdated = () =>
+  const arePositionsStale = () =>
     log.offsets.truncationCount !== truncationCount || log.compaction.swapCount !== swapCount
-  const restartIfOutdated = () =>
-    isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null
-  const read = () => runReads(readSteps(log, offset, options, cached), restartIfOutdated)
+  const restartIfStale = () =>
+    arePositionsStale() ? source.read(offset, { ...options, hasWaited: true }) : null
+  const read = () => runReads(readSteps(log, offset, options, cached), restartIfStale)
   if (cache === undefined || cached !== null) return read()
   return cache.readOrJoin(source, offset, options, isBulkRead(options, options.maxBytes), read)
 }
@@ -131,7 +131,8 @@ function isRecentlyWritten(log: LogState, offset: number): boolean {
   // read of that page would block the event loop. (`writer` holds the log dir's shared I/O state,
   // which reads use too.)
   return (
-    log.pageCacheRange?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
+    log.recentlyWrittenRange?.includes(offset, nowMs) === true &&
+    !log.env.writer.device.isStalled(nowMs)
   )
 }
 
@@ -321,9 +322,9 @@ function* readAt(
   if (sizeBytes === 0 || segment.isRemoved) return emptyRead
   // True if another read has ended at the same offset, so that these batches are worth caching.
   const isRepeated = addReadHint(log, offsetEnd, segment, position + sizeBytes)
-  const examinedBytes = stoppedAtOffsetLimit ? sizeBytes : bytes.length
+  const scannedBytes = stoppedAtOffsetLimit ? sizeBytes : bytes.length
   const isTail = offsetEnd === offsetEndMax
-  const extent = { segment, position, offset, offsetEnd, block, sizeBytes, examinedBytes, isTail }
+  const extent = { segment, position, offset, offsetEnd, block, sizeBytes, scannedBytes, isTail }
   options.cache?.offer(log, extent, options, isRepeated)
   return batchesResult(block, offsetEnd)
 }
@@ -437,7 +438,7 @@ function* collectAbortedTxns(
   while (segment !== null) {
     const { indexes, baseOffset } = segment
     if (
-      indexes.mayHaveAborts &&
+      indexes.mayHaveAbortedTxns &&
       (yield* indexes.txns.collectAbortedTxns(offset, offsetEnd, abortedTxns, inPageCache))
     )
       break

@@ -11,9 +11,9 @@ import { hasContiguousMarker } from '../dirs/markers.ts'
 import { runReadsAsync, runReadsThrottled } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
-import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
-import { FlushBacklog } from '../flush/backlog.ts'
+import { FlushState } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
 import {
   lowerCleanerCheckpoint,
@@ -28,11 +28,11 @@ import {
   segmentAt,
   unsyncedBytesOf,
 } from '../log-state.ts'
-import type { LogEnv, LogState } from '../log-state.ts'
+import type { LogDirContext, LogState } from '../log-state.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
 import { CLEAN_SHUTDOWN_FILE, INDEX_SUFFIX, offsetFileName } from '../names.ts'
 import { loadSnapshot, reloadProducers } from '../producers/producer-replay.ts'
-import { Producers } from '../producers/producers.ts'
+import { ProducerStateManager } from '../producers/producers.ts'
 import { ProducerSnapshots } from '../producers/snapshots.ts'
 import type { RecoveryOutcome } from '../results.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
@@ -44,7 +44,7 @@ import { syncLogEnd } from '../write/truncate.ts'
 import { QuarantineDir } from './quarantine-dir.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
-import { recover } from './recovery.ts'
+import { recoverLog } from './recovery.ts'
 import type { RecoveryInput, RecoveryResult } from './recovery.ts'
 
 /**
@@ -64,7 +64,7 @@ const NOTHING_RECOVERED: Omit<RecoveryResult, 'logEnd'> = {
 /** `isDataLog` is false only for the KRaft metadata log. */
 export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog'> {
   /** The log dir that holds the partition: its path, disk, write queue and checkpoint files. */
-  readonly env: LogEnv
+  readonly env: LogDirContext
   readonly config: LogConfig
   /**
    * True if the directory is new, or its log dir was shut down cleanly. Even then the log may have
@@ -131,7 +131,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
   const checkpointedLogStart = env.checkpoints.offsetOf(name, 'logStart')
   const logStart = Math.max(checkpointedLogStart ?? 0, files.baseOffsets[0] ?? 0)
   const recoveryPoint = env.checkpoints.offsetOf(name, 'recoveryPoint') ?? 0
-  const epochs = new LeaderEpochs()
+  const epochs = new LeaderEpochCache()
   return {
     env,
     path,
@@ -150,16 +150,16 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     logStartAfterRetention: 0,
     deleteRecordsRange: null,
     pageCacheEnd: new PageCacheEnd(env.writer.queue),
-    producers: new Producers(),
+    producers: new ProducerStateManager(),
     snapshots: new ProducerSnapshots(env.writer, path, files.snapshots, recoveryPoint),
     epochs,
     epochFile: new EpochFile(env.disk, path, epochs),
     directorySync: new DirectorySync(env, path, request.isNewDirectory),
-    flushState: new FlushBacklog(),
+    flushState: new FlushState(),
     lock: new LogLock(),
-    pageCacheRange: null,
+    recentlyWrittenRange: null,
     readHints: null,
-    tailCache: null,
+    cacheForAppends: null,
     compaction: new CompactionState(
       env.checkpoints.offsetOf(name, 'firstDirtyOffset'),
       env.clock.wallMs() + config.deleteRetentionMs,
@@ -199,7 +199,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     fileSizes,
     recoveryPoint,
     // The metadata log needs no checkpoint: its recovery point is always 0, which is exact.
-    hasCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPoints,
+    hasRecoveryPointCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPointCheckpoint,
     isContiguous: !isClean && hasValidContiguousMarker(log),
     quarantineDir,
     beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
@@ -207,14 +207,14 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     highWatermark,
     producerSnapshotOffset,
     hasEpochCheckpoint,
-    replayFrom: hasEpochCheckpoint ? producerSnapshotOffset : 0,
+    replayFromOffset: hasEpochCheckpoint ? producerSnapshotOffset : 0,
   }
   // After a crash, recovery rewrites each batch that it verifies, because a failed fsync may have
   // left the batch only in the page cache. Wait for those writes before each read, so that the
   // write queue stays short.
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.offsets.logStart }
-    : await runReadsThrottled(recover(log, input), () => env.writer.whenQueueDrained())
+    : await runReadsThrottled(recoverLog(log, input), () => env.writer.whenQueueDrained())
   const { tornSegment } = recovered
   if (tornSegment !== null) {
     await quarantineDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)

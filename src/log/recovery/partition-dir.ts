@@ -5,7 +5,7 @@
  */
 import type { AsyncDisk } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
-import type { LogEnv } from '../log-state.ts'
+import type { LogDirContext } from '../log-state.ts'
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
@@ -50,11 +50,14 @@ export function classifyDirContent(disk: AsyncDisk, path: string): DirContent {
 }
 
 /** Cleans up the directory and lists its segments and snapshots. */
-export async function readPartitionDir(env: LogEnv, path: string): Promise<PartitionFiles> {
-  const { disk } = env
+export async function readPartitionDir(
+  logDir: LogDirContext,
+  path: string,
+): Promise<PartitionFiles> {
+  const { disk } = logDir
   let names = namesIn(disk, path)
   if (names.some(isLeftover)) {
-    await cleanUpLeftovers(env, path, names)
+    await cleanUpLeftovers(logDir, path, names)
     names = namesIn(disk, path)
   }
   const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
@@ -91,7 +94,7 @@ function isLeftover(name: string): boolean {
  * shows that the swap was not committed (KAFKA-6264). It is safe to interrupt and repeat.
  */
 async function cleanUpLeftovers(
-  env: LogEnv,
+  logDir: LogDirContext,
   path: string,
   names: readonly string[],
 ): Promise<void> {
@@ -102,23 +105,26 @@ async function cleanUpLeftovers(
   )
   const swaps = leftovers.filter((name) => name.endsWith(SWAP_SUFFIX))
   if (swaps.length > 0 || minCleanedOffset < Infinity) {
-    const files = new SwapFiles(env, path)
+    const files = new SwapFiles(logDir, path)
     // `remove` also fsyncs the directory. That makes the renames of a killed process durable before
     // the swap is completed.
     await files.remove(swaps.filter((name) => offsetOf(name) >= minCleanedOffset))
     const committedSwaps = swaps
       .filter((name) => offsetOf(name) < minCleanedOffset)
       .map((name) => name.slice(0, -SWAP_SUFFIX.length))
-    await files.complete(committedSwaps, await segmentsReplacedBy(env, path, names, committedSwaps))
+    await files.complete(
+      committedSwaps,
+      await segmentsReplacedBy(logDir, path, names, committedSwaps),
+    )
   }
   for (const name of leftovers) {
-    if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeAsync(`${path}/${name}`)
+    if (!name.endsWith(SWAP_SUFFIX)) await logDir.disk.removeAsync(`${path}/${name}`)
   }
 }
 
 /** The base offsets of the segments that the `.swap` files in `committedSwaps` replace. */
 async function segmentsReplacedBy(
-  env: LogEnv,
+  logDir: LogDirContext,
   path: string,
   names: readonly string[],
   committedSwaps: readonly string[],
@@ -127,7 +133,7 @@ async function segmentsReplacedBy(
   const [first, last] = [baseOffsets[0], baseOffsets.at(-1)]
   if (first === undefined || last === undefined) return []
   const end = await readEndOffset(
-    env,
+    logDir,
     `${path}/${offsetFileName(last, LOG_SUFFIX)}${SWAP_SUFFIX}`,
     last,
   )
@@ -136,7 +142,7 @@ async function segmentsReplacedBy(
 }
 
 async function readEndOffset(
-  { writer }: LogEnv,
+  { writer }: LogDirContext,
   path: string,
   baseOffset: number,
 ): Promise<number> {

@@ -1,7 +1,7 @@
 /**
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
- * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
+ * {@link recoverLog} takes a log that has its segments, its epoch file and a producer snapshot loaded,
  * and the {@link RecoveryInput} from the checkpoints. {@link RecoveryResult} says what the caller
  * must still do. Recovery fsyncs nothing. Its generators yield file reads (disk/read-steps.ts).
  *
@@ -63,7 +63,7 @@ export interface RecoveryInput {
    */
   readonly recoveryPoint: number
   /** The log dir has a recovery point checkpoint. Without one, `recoveryPoint` is a guess. */
-  readonly hasCheckpoint: boolean
+  readonly hasRecoveryPointCheckpoint: boolean
   /**
    * True if each unflushed segment is known to have begun where the previous segment ended, even in
    * a compacted log.
@@ -89,7 +89,7 @@ export interface RecoveryInput {
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
   readonly hasEpochCheckpoint: boolean
   /** Recovery must read the headers from this offset on, for producers and leader epochs. */
-  readonly replayFrom: number
+  readonly replayFromOffset: number
 }
 
 export interface RecoveryResult {
@@ -108,7 +108,7 @@ export interface RecoveryResult {
 }
 
 /** Makes the segments, indexes, epochs and producers of `log` match the valid batches on disk. */
-export function* recover(log: LogState, input: RecoveryInput): ReadSteps<RecoveryResult> {
+export function* recoverLog(log: LogState, input: RecoveryInput): ReadSteps<RecoveryResult> {
   const recovery = new Recovery(log, input)
   const outcome = yield* recovery.run()
   const { logEnd, damagedSegments, tornSegment, endsInDamage } = recovery
@@ -222,9 +222,9 @@ class Recovery {
    * the topic may have been compacted in the past.
    */
   #continuesPrevious(segment: Segment, offsetEnd: number): boolean {
-    const { hasCheckpoint, isContiguous, recoveryPoint } = this.#input
+    const { hasRecoveryPointCheckpoint, isContiguous, recoveryPoint } = this.#input
     const gap = segment.baseOffset - offsetEnd
-    if (gap <= 0 || !hasCheckpoint) return gap >= 0
+    if (gap <= 0 || !hasRecoveryPointCheckpoint) return gap >= 0
     if (!mayHaveGapsIn(this.#log)) return false
     const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.firstDirtyOffset ?? 0)
     return !isContiguous || segment.baseOffset <= flushedEnd || gap >= OFFSET_OVERFLOW_GAP
@@ -268,10 +268,10 @@ class Recovery {
 
   /**
    * Rebuilds the producer state and leader epochs from the flushed segments before index `first`.
-   * Skips the batches below `replayFrom`, which the snapshot and the epoch checkpoint cover.
+   * Skips the batches below `replayFromOffset`, which the snapshot and the epoch checkpoint cover.
    */
   *#replayOlderSegments(first: number): ReadSteps<void> {
-    const { fileSizes, replayFrom } = this.#input
+    const { fileSizes, replayFromOffset } = this.#input
     const log = this.#log
     for (let index = 0; index < first; index++) {
       const segment = log.segments[index] as Segment
@@ -279,8 +279,8 @@ class Recovery {
       segment.sizeBytes = end
       segment.durability.assumeSynced()
       const next = log.segments[index + 1]
-      if (next === undefined || next.baseOffset <= replayFrom) continue
-      const from = yield* positionOfOffset(log, segment, replayFrom)
+      if (next === undefined || next.baseOffset <= replayFromOffset) continue
+      const from = yield* positionOfOffset(log, segment, replayFromOffset)
       const range = this.#flushedRange(segment, from, end, next.baseOffset)
       const { damage } = yield* scanFlushedBatches(range, (header, _, buffer) => {
         this.#applyBatch(header, buffer)
@@ -297,12 +297,12 @@ class Recovery {
    * rest must be truncated.
    */
   *#recoverSegment(segment: Segment): ReadSteps<number> {
-    const { fileSizes, recoveryPoint, replayFrom } = this.#input
+    const { fileSizes, recoveryPoint, replayFromOffset } = this.#input
     const end = fileSizes.get(segment) ?? 0
     segment.sizeBytes = end
     let from = 0
     if (recoveryPoint > segment.baseOffset) {
-      const replayPosition = yield* positionOfOffset(this.#log, segment, replayFrom)
+      const replayPosition = yield* positionOfOffset(this.#log, segment, replayFromOffset)
       const reindexPosition = yield* this.#truncateIndexesToRecoveryPoint(segment, end)
       from = Math.min(replayPosition, reindexPosition)
     } else {
@@ -407,14 +407,14 @@ class Recovery {
   }
 
   #flushedRange(segment: Segment, from: number, end: number, offsetEnd: number): FlushedRange {
-    const { hasCheckpoint } = this.#input
+    const { hasRecoveryPointCheckpoint } = this.#input
     return {
       file: segment.log,
       from,
       end,
       baseOffset: segment.baseOffset,
       offsetEnd,
-      mayHaveGaps: mayHaveGapsIn(this.#log) || !hasCheckpoint,
+      mayHaveGaps: mayHaveGapsIn(this.#log) || !hasRecoveryPointCheckpoint,
     }
   }
 

@@ -18,9 +18,9 @@ import {
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
-import { encodeEpochs } from '../dirs/checkpoint-text.ts'
+import { encodeEpochCheckpoint } from '../dirs/checkpoint-text.ts'
 import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
-import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
 import {
   INDEX_SUFFIX,
@@ -35,7 +35,7 @@ import {
   TXN_INDEX_SUFFIX,
 } from '../names.ts'
 import { encodeSnapshot } from '../producers/producer-snapshot.ts'
-import { Producers } from '../producers/producers.ts'
+import { ProducerStateManager } from '../producers/producers.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import type { IndexContents } from '../segments/index-builder.ts'
 import { encodeOffsetEntries } from '../segments/offset-index.ts'
@@ -80,13 +80,13 @@ interface ActiveSegment {
 export class LogBuilder {
   spec: LogSpec
   /** The batches below this offset were already on disk when {@link resume} ran. */
-  resumedEnd = 0
+  logEndAtResume = 0
   /** True if some offsets have no batch, as after compaction. */
   hasOffsetGaps = false
   readonly #disk: Disk
   readonly #path: string
-  readonly #epochs = new LeaderEpochs()
-  readonly #producers = new Producers()
+  readonly #epochs = new LeaderEpochCache()
+  readonly #producers = new ProducerStateManager()
   #segment: ActiveSegment | null = null
   /** The offset after the last batch added so far. */
   #offsetEnd: number
@@ -133,11 +133,11 @@ export class LogBuilder {
       }
       if (keptBytes === 0) await disk.removeAsync(path)
     }
-    if (this.#segment !== null) this.resumedEnd = this.#offsetEnd
+    if (this.#segment !== null) this.logEndAtResume = this.#offsetEnd
   }
 
   /** Raises the log end offset of the spec to `end`, if that is higher. */
-  raiseEnd(end: number): void {
+  raiseTargetLogEnd(end: number): void {
     if (end > this.spec.end) this.spec = { ...this.spec, end }
   }
 
@@ -187,7 +187,7 @@ export class LogBuilder {
     this.#epochs.truncateFromStart(start)
     this.#appendToFile(
       LEADER_EPOCH_CHECKPOINT_FILE,
-      Buffer.from(encodeEpochs(this.#epochs.entries)),
+      Buffer.from(encodeEpochCheckpoint(this.#epochs.entries)),
     )
     if (topicId !== null) this.#appendToFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
   }
@@ -209,7 +209,7 @@ export class LogBuilder {
   }
 
   get #skipBelowOffset(): number {
-    return this.#segment === null ? this.spec.start : this.resumedEnd
+    return this.#segment === null ? this.spec.start : this.logEndAtResume
   }
 
   /**

@@ -7,7 +7,7 @@ export interface IndexContents {
   readonly offsets: OffsetPosition[]
   readonly times: TimestampOffset[]
   /** The file position in the last entry of `offsets`; 0 if there is none. */
-  readonly indexedPosition: number
+  readonly lastIndexedPosition: number
 }
 
 export class IndexBuilder {
@@ -58,7 +58,7 @@ export class IndexBuilder {
     return {
       offsets: this.#offsets,
       times: this.#times,
-      indexedPosition: this.#lastIndexedPosition,
+      lastIndexedPosition: this.#lastIndexedPosition,
     }
   }
 

@@ -79,7 +79,8 @@ it('a read of the largest timestamp keeps the one that an index rebuild has foun
   runReadsSync(indexes.times.open(true))
 
   // The rebuilt index is shorter, so the waiting read of its second entry finds nothing.
-  const rebuild = async () => indexes.replace({ offsets: [], times: [largest], indexedPosition: 0 })
+  const rebuild = async () =>
+    indexes.replace({ offsets: [], times: [largest], lastIndexedPosition: 0 })
   const found = await world.settle(runReadsThrottled(indexes.readMaxTimestamp(false), rebuild))
   expect([found, indexes.maxTimestampSoFar]).toEqual([largest, largest])
 })

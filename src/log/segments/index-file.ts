@@ -227,7 +227,7 @@ export class IndexFile {
    * entry at a position in a buffer. If the keys do not ascend (a corrupt index), the result is
    * arbitrary, so callers must verify it against the log.
    */
-  *countUpTo(
+  *countKeysAtMost(
     target: number,
     keyAt: (buffer: Buffer, position: number) => number,
     inPageCache: boolean,

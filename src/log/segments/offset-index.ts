@@ -48,7 +48,7 @@ export class OffsetIndex {
 
   /** The entry with the largest offset at or below `offset`; null when there is none. */
   *floor(offset: number, inPageCache: boolean): ReadSteps<OffsetPosition | null> {
-    const count = yield* this.file.countUpTo(
+    const count = yield* this.file.countKeysAtMost(
       offset - this.#baseOffset,
       relativeOffsetAt,
       inPageCache,
@@ -60,12 +60,12 @@ export class OffsetIndex {
 
   /** How many entries lie below `offset`. */
   countBelow(offset: number, inPageCache: boolean): ReadSteps<number> {
-    return this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, inPageCache)
+    return this.file.countKeysAtMost(offset - 1 - this.#baseOffset, relativeOffsetAt, inPageCache)
   }
 
   /** The largest indexed position at or below `position`; 0 when there is none. */
   *floorPosition(position: number, inPageCache: boolean): ReadSteps<number> {
-    const count = yield* this.file.countUpTo(position, positionAt, inPageCache)
+    const count = yield* this.file.countKeysAtMost(position, positionAt, inPageCache)
     return count === 0 ? 0 : positionAt(yield* this.file.readEntry(count - 1, inPageCache), 0)
   }
 }

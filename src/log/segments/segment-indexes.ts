@@ -10,7 +10,7 @@ import type { TimeEntriesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
 
 /** How many entries each index keeps when the indexes are truncated at an offset. */
-export interface IndexTruncation {
+export interface IndexTruncationPlan {
   readonly offsetCount: number
   /** The file position in the last kept entry of the offset index; 0 if there is none. */
   readonly position: number
@@ -42,7 +42,7 @@ export class SegmentIndexes {
   /** True if `#txns` was released because the index had no entries and no file. */
   #isTxnIndexKnownAbsent = false
   /** The position in the last entry of the offset index. */
-  #indexedPosition = 0
+  #lastIndexedPosition = 0
 
   /** @param pathPrefix the path of the segment's files without their suffix */
   constructor(writer: DirWriter, pathPrefix: string, baseOffset: number) {
@@ -77,7 +77,7 @@ export class SegmentIndexes {
   }
 
   /** False if the transaction index is known to be empty. */
-  get mayHaveAborts(): boolean {
+  get mayHaveAbortedTxns(): boolean {
     if (this.#txns === null) return !this.#isTxnIndexKnownAbsent
     return !this.#txns.file.isOpen || this.#txns.file.count > 0
   }
@@ -151,10 +151,10 @@ export class SegmentIndexes {
     if (this.maxTimestampSoFar === null || maxTimestamp > this.maxTimestampSoFar.timestampMs) {
       this.maxTimestampSoFar = { timestampMs: maxTimestamp, offset: lastOffset }
     }
-    if (position - this.#indexedPosition <= intervalBytes) return
+    if (position - this.#lastIndexedPosition <= intervalBytes) return
     this.offsets.add(lastOffset, position)
     this.addTimeEntry()
-    this.#indexedPosition = position
+    this.#lastIndexedPosition = position
   }
 
   /**
@@ -172,7 +172,7 @@ export class SegmentIndexes {
   }
 
   /** Plans a truncation at `offset`. Only reads, so a failure leaves the indexes unchanged. */
-  *planTruncation(offset: number, inPageCache: boolean): ReadSteps<IndexTruncation> {
+  *planTruncation(offset: number, inPageCache: boolean): ReadSteps<IndexTruncationPlan> {
     const offsetCount = yield* this.offsets.countBelow(offset, inPageCache)
     const position = (yield* this.offsets.floor(offset - 1, inPageCache))?.position ?? 0
     const times = yield* this.times.entriesBelow(offset, inPageCache)
@@ -188,13 +188,13 @@ export class SegmentIndexes {
    * Applies the result of {@link planTruncation}. The batches from `plan.position` on must then be
    * indexed again.
    */
-  applyTruncation(plan: IndexTruncation): void {
+  applyTruncation(plan: IndexTruncationPlan): void {
     this.offsets.file.truncateToEntries(plan.offsetCount)
     this.times.truncate(plan.times)
     this.txns.file.truncateToEntries(plan.txnCount)
     this.#releaseAbsentTxnIndex()
     this.maxTimestampSoFar = plan.times.last
-    this.#indexedPosition = plan.position
+    this.#lastIndexedPosition = plan.position
   }
 
   /** Replaces the contents of the offset and time indexes. */
@@ -204,7 +204,7 @@ export class SegmentIndexes {
     this.times.reset()
     for (const { timestampMs, offset } of contents.times) this.times.add(timestampMs, offset)
     this.writePending()
-    this.#indexedPosition = contents.indexedPosition
+    this.#lastIndexedPosition = contents.lastIndexedPosition
     this.maxTimestampSoFar = contents.times.at(-1) ?? this.maxTimestampSoFar
   }
 
@@ -251,7 +251,7 @@ export class SegmentIndexes {
     this.isOffsetIndexVerified = other.isOffsetIndexVerified
     this.isTimeIndexVerified = other.isTimeIndexVerified
     this.maxTimestampSoFar = other.maxTimestampSoFar
-    this.#indexedPosition = other.#indexedPosition
+    this.#lastIndexedPosition = other.#lastIndexedPosition
     this.offsets.file.copyStateFrom(other.offsets.file)
     this.times.copyStateFrom(other.times)
     this.txns.file.copyStateFrom(other.txns.file)

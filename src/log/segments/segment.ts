@@ -55,7 +55,7 @@ export class Segment {
    * When this process last appended to the segment, or else when it opened or created the segment
    * (monotonic).
    */
-  appendedMs: number
+  lastAppendAtMs: number
 
   readonly #writer: DirWriter
   readonly #dirPath: string
@@ -79,7 +79,7 @@ export class Segment {
     this.#dirPath = dirPath
     this.#createdMs = writer.clock.wallMs()
     // Round, because V8 stores a small integer without a heap allocation.
-    this.appendedMs = Math.ceil(writer.clock.monotonicMs())
+    this.lastAppendAtMs = Math.ceil(writer.clock.monotonicMs())
   }
 
   /**
@@ -94,9 +94,9 @@ export class Segment {
     return (this.#indexes ??= new SegmentIndexes(this.#writer, this.#pathOf(''), this.baseOffset))
   }
 
-  /** The time since {@link appendedMs}. */
+  /** The time since {@link lastAppendAtMs}. */
   get msSinceLastAppend(): number {
-    return this.#writer.clock.monotonicMs() - this.appendedMs
+    return this.#writer.clock.monotonicMs() - this.lastAppendAtMs
   }
 
   /** True if the bytes, the file's length and the indexes are all durable. */
@@ -302,7 +302,7 @@ export class Segment {
     clone.onDisk = this.onDisk
     clone.wasScannedForDamage = this.wasScannedForDamage
     clone.damage = this.damage
-    clone.appendedMs = this.appendedMs
+    clone.lastAppendAtMs = this.lastAppendAtMs
     clone.durability.syncedBytes = this.durability.syncedBytes
     clone.durability.isLengthSynced = this.durability.isLengthSynced
     clone.#jitterMs = this.#jitterMs

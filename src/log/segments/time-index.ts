@@ -82,13 +82,13 @@ export class TimeIndex {
 
   /** The entry with the largest timestamp at or below `timestampMs`; null when there is none. */
   *floor(timestampMs: number, inPageCache: boolean): ReadSteps<TimestampOffset | null> {
-    const count = yield* this.file.countUpTo(timestampMs, readInt64, inPageCache)
+    const count = yield* this.file.countKeysAtMost(timestampMs, readInt64, inPageCache)
     return count === 0 ? null : this.#parse(yield* this.file.readEntry(count - 1, inPageCache))
   }
 
   /** How many entries lie below `offset`, and the last of them. */
   *entriesBelow(offset: number, inPageCache: boolean): ReadSteps<TimeEntriesBelow> {
-    const count = yield* this.file.countUpTo(
+    const count = yield* this.file.countKeysAtMost(
       offset - 1 - this.#baseOffset,
       relativeOffsetAt,
       inPageCache,

@@ -65,7 +65,7 @@ export class TxnIndex {
     abortedTxns: { producerId: number; firstOffset: number }[],
     inPageCache: boolean,
   ): ReadSteps<boolean> {
-    const first = yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
+    const first = yield* this.file.countKeysAtMost(offset - 1, lastOffsetAt, inPageCache)
     for (let index = first; index < this.file.count; index++) {
       const txn = parse(yield* this.file.readEntry(index, inPageCache))
       if (txn.firstOffset < offsetEnd) {
@@ -82,7 +82,7 @@ export class TxnIndex {
     // Only a new or recovered segment has pending entries. Its file holds no garbage, so a binary
     // search is safe.
     const hasPending = this.file.count > stored.length
-    if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
+    if (hasPending) return yield* this.file.countKeysAtMost(offset - 1, lastOffsetAt, inPageCache)
     // A power loss can leave zeros or garbage at the end, which would mislead a binary search.
     const last = stored.findLastIndex(
       ({ firstOffset, lastOffset }) =>

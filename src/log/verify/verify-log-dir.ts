@@ -6,7 +6,7 @@
 import { basename } from 'node:path'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeOffsets, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
+import { decodeOffsetCheckpoint, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
 import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
@@ -21,7 +21,7 @@ import {
   parsePartitionDirName,
   RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../names.ts'
-import type { Finding, VerifyTotals } from './verify-segment.ts'
+import type { VerifyFinding, VerifyTotals } from './verify-segment.ts'
 import { verifyPartition } from './verify-partition.ts'
 
 /**
@@ -33,7 +33,7 @@ export async function* verifyLogDir(
   disk: Disk,
   dir: string,
   totals: VerifyTotals,
-): AsyncGenerator<Finding> {
+): AsyncGenerator<VerifyFinding> {
   const entries = disk.list(dir)
   const hasSegments = entries.some(({ name }) => offsetOfFileName(name, LOG_SUFFIX) !== null)
   // `dir` is one partition's directory, not a log dir, so there are no checkpoint files.
@@ -59,7 +59,7 @@ export async function* verifyLogDir(
   ]) {
     const file = `${dir}/${name}`
     const text = disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
-    const offsets = decodeOffsets(text)
+    const offsets = decodeOffsetCheckpoint(text)
     if (offsets !== null) checkpoints.set(name, offsets)
     else if (!isEmptyCheckpoint(text)) {
       yield { severity: 'derived', file, message: 'it is not a valid offset checkpoint file' }
@@ -97,8 +97,8 @@ export async function* verifyLogDir(
 async function* ignoringDeletedPartition(
   disk: Disk,
   path: string,
-  findings: AsyncGenerator<Finding>,
-): AsyncGenerator<Finding> {
+  findings: AsyncGenerator<VerifyFinding>,
+): AsyncGenerator<VerifyFinding> {
   const isDeleted = (): boolean => disk.stat(path) === null
   try {
     for await (const finding of findings) if (!isDeleted()) yield finding
@@ -108,7 +108,7 @@ async function* ignoringDeletedPartition(
   if (isDeleted()) yield { severity: 'note', file: path, message: 'it was removed during this run' }
 }
 
-function* verifyMetaProperties(disk: Disk, dir: string): Generator<Finding> {
+function* verifyMetaProperties(disk: Disk, dir: string): Generator<VerifyFinding> {
   const file = `${dir}/${META_PROPERTIES}`
   try {
     if (readMetaProperties(disk, dir) !== null) return

@@ -5,8 +5,8 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeEpochs, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
-import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { decodeEpochCheckpoint, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
+import { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import {
   CLEANED_SUFFIX,
   LEADER_EPOCH_CHECKPOINT_FILE,
@@ -21,7 +21,7 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { decodeSnapshot } from '../producers/producer-snapshot.ts'
 import { affectsTransactions } from '../producers/producers.ts'
-import type { Finding, VerifyTotals } from './verify-segment.ts'
+import type { VerifyFinding, VerifyTotals } from './verify-segment.ts'
 import { verifySegment } from './verify-segment.ts'
 
 /**
@@ -47,7 +47,7 @@ export async function* verifyPartition(
   dir: string,
   offsets: PartitionOffsets,
   totals: VerifyTotals,
-): AsyncGenerator<Finding> {
+): AsyncGenerator<VerifyFinding> {
   const names = disk.list(dir).map(({ name }) => name)
   totals.partitions += 1
   if (readPartitionMetadata(disk, dir) === null) {
@@ -81,7 +81,7 @@ export async function* verifyPartition(
       nextBaseOffset: baseOffsets.slice(index + 1).find(segmentExists) ?? null,
       logEnd: offsets.isCleanShutdown ? offsets.recoveryPoint : null,
       recoveryPoint: offsets.isCleanShutdown ? Infinity : (offsets.recoveryPoint ?? 0),
-      epochs: epochs ?? new LeaderEpochs(),
+      epochs: epochs ?? new LeaderEpochCache(),
       isCompacted: baseOffset < (offsets.firstDirtyOffset ?? 0),
       producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
     }
@@ -103,7 +103,10 @@ async function nullIfRemoved<T>(read: () => T | Promise<T>): Promise<T | null> {
   }
 }
 
-function* reportCompactionLeftovers(dir: string, names: readonly string[]): Generator<Finding> {
+function* reportCompactionLeftovers(
+  dir: string,
+  names: readonly string[],
+): Generator<VerifyFinding> {
   for (const name of names) {
     if (![CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) => name.endsWith(LOG_SUFFIX + suffix)))
       continue
@@ -118,7 +121,7 @@ function* verifyCheckpointedOffsets(
   { recoveryPoint, logStart, highWatermark, firstDirtyOffset }: PartitionOffsets,
   firstBaseOffset: number,
   logEnd: number,
-): Generator<Finding> {
+): Generator<VerifyFinding> {
   if (recoveryPoint !== null && recoveryPoint > logEnd) {
     const message = `flushed records are missing at the end: the log ends at ${logEnd}, but was flushed to ${recoveryPoint}`
     yield { severity: 'damage', file: dir, message, offset: logEnd, offsetEnd: recoveryPoint }
@@ -138,10 +141,10 @@ function* verifyCheckpointedOffsets(
 }
 
 /** Returns null for a malformed file, and empty epochs for a missing or empty one. */
-function readEpochs(disk: Disk, dir: string): LeaderEpochs | null {
+function readEpochs(disk: Disk, dir: string): LeaderEpochCache | null {
   const path = `${dir}/${LEADER_EPOCH_CHECKPOINT_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('utf8') : ''
-  if (isEmptyCheckpoint(text)) return new LeaderEpochs()
-  const entries = decodeEpochs(text)
-  return entries === null ? null : new LeaderEpochs(entries)
+  if (isEmptyCheckpoint(text)) return new LeaderEpochCache()
+  const entries = decodeEpochCheckpoint(text)
+  return entries === null ? null : new LeaderEpochCache(entries)
 }

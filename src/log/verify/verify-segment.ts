@@ -1,11 +1,11 @@
 /** Verifies one segment and its three indexes without changing them. */
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
-import { IndexCheck } from '../damage/index-check.ts'
+import { IndexVerifier } from '../damage/index-check.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 import { TxnIndexCheck } from '../damage/txn-check.ts'
 import { runReadsAsync } from '../disk/read-steps.ts'
-import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import type { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import {
   INDEX_SUFFIX,
   LOG_SUFFIX,
@@ -19,7 +19,7 @@ import { decodeTimeEntries } from '../segments/time-index.ts'
 import { decodeAbortedTxns } from '../segments/txn-index.ts'
 
 /** One problem or remark that the verification of a log dir reports. */
-export interface Finding {
+export interface VerifyFinding {
   /**
    * - `damage`: records or an essential file are corrupt.
    * - `derived`: a file that is derived from the records (an index, snapshot or checkpoint) is
@@ -56,14 +56,14 @@ export interface SegmentToVerify {
   readonly logEnd: number | null
   /** All records below this offset are known to be flushed. */
   readonly recoveryPoint: number
-  readonly epochs: LeaderEpochs
+  readonly epochs: LeaderEpochCache
   readonly isCompacted: boolean
   /** The producers with open transactions at the start of the segment; null if unknown. */
   readonly producers: readonly ProducerEntry[] | null
 }
 
 export interface VerifiedSegment {
-  readonly findings: Finding[]
+  readonly findings: VerifyFinding[]
   /** The offset after the last valid batch. */
   readonly offsetEnd: number
 }
@@ -82,7 +82,7 @@ export async function verifySegment(
     readIfExists(TIME_INDEX_SUFFIX),
     readIfExists(TXN_INDEX_SUFFIX),
   ]
-  const indexCheck = new IndexCheck(
+  const indexCheck = new IndexVerifier(
     decodeOffsetEntries(offsetIndexBytes ?? NO_BYTES, baseOffset),
     decodeTimeEntries(timeIndexBytes ?? NO_BYTES, baseOffset),
   )
@@ -112,7 +112,7 @@ export async function verifySegment(
     )
     totals.segments += 1
     totals.bytes += sizeBytes
-    const findings: Finding[] = []
+    const findings: VerifyFinding[] = []
     for (const corruptRange of corruptRanges) {
       const isTail = nextBaseOffset === null && corruptRange.positionEnd === sizeBytes
       const severity =

@@ -12,7 +12,7 @@ import {
   SMALL,
   temporaryDirectory,
 } from '../logs.fixture.ts'
-import type { Finding } from './verify-segment.ts'
+import type { VerifyFinding } from './verify-segment.ts'
 import { verifyLogDir } from './verify-log-dir.ts'
 
 let path = ''
@@ -33,8 +33,8 @@ beforeEach(async () => {
 
 afterEach(() => realDisk.removeTree(path))
 
-async function findings(disk = realDisk): Promise<Finding[]> {
-  const found: Finding[] = []
+async function findings(disk = realDisk): Promise<VerifyFinding[]> {
+  const found: VerifyFinding[] = []
   const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
   for await (const finding of verifyLogDir(disk, path, totals)) found.push(finding)
   expect(totals.partitions).toBe(2)
@@ -103,7 +103,7 @@ test('log verify reports flushed records that are missing at the end as damage',
 })
 
 /** Verifies the log dir, and runs `change` right before or after the listing of `t-0`. */
-async function findingsBeside(when: string, change: () => void): Promise<Finding[]> {
+async function findingsBeside(when: string, change: () => void): Promise<VerifyFinding[]> {
   const list = (dir: string): ReturnType<typeof realDisk.list> => {
     if (when === 'before' && dir.endsWith('/t-0')) change()
     const entries = realDisk.list(dir)
@@ -111,7 +111,7 @@ async function findingsBeside(when: string, change: () => void): Promise<Finding
     return entries
   }
   const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
-  const found: Finding[] = []
+  const found: VerifyFinding[] = []
   for await (const finding of verifyLogDir({ ...realDisk, list }, path, totals)) found.push(finding)
   return found
 }

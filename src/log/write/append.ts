@@ -386,10 +386,10 @@ function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): vo
 function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
   const { env, flushState } = log
   const sizeBytes = bytes.length
-  log.tailCache?.onAppend(log, bytes, baseOffset)
-  activeSegment(log).appendedMs = Math.ceil(nowMs)
-  log.pageCacheRange ??= new RecentlyWrittenRange(baseOffset)
-  log.pageCacheRange.recordAppend(baseOffset, log.offsets.logEnd, sizeBytes, nowMs)
+  log.cacheForAppends?.onAppend(log, bytes, baseOffset)
+  activeSegment(log).lastAppendAtMs = Math.ceil(nowMs)
+  log.recentlyWrittenRange ??= new RecentlyWrittenRange(baseOffset)
+  log.recentlyWrittenRange.recordAppend(baseOffset, log.offsets.logEnd, sizeBytes, nowMs)
   flushState.needsFlushOnClose = true
   flushState.bytesSinceFullFlush += sizeBytes
   flushState.bytesSinceSnapshot += sizeBytes

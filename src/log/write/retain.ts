@@ -7,7 +7,7 @@ import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { largestTimestampOf } from '../read/timestamps.ts'
 import { ageOf } from '../retention-clock.ts'
-import type { WallTime } from '../retention-clock.ts'
+import type { ClockReading } from '../retention-clock.ts'
 import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { deleteOldestSegments } from './log-start.ts'
@@ -15,7 +15,7 @@ import { deleteOldestSegments } from './log-start.ts'
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function deleteExpiredSegments(
   log: LogState,
-  clockReading: WallTime,
+  clockReading: ClockReading,
 ): Promise<number> {
   // An empty active segment is never deleted. Return early, because inspecting it would allocate
   // its lazily created file objects.
@@ -122,7 +122,7 @@ interface SegmentRetentionInfo {
   readonly msSinceLastAppend?: number
 }
 
-export interface LogRetentionInfo extends WallTime {
+export interface LogRetentionInfo extends ClockReading {
   readonly logStart: number
   readonly highWatermark: number
   /** The size of the segments after the given ones, if the log has more. */

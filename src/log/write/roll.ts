@@ -80,7 +80,7 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
   } catch (error) {
     // Take the log dir offline: a file that can be neither renamed nor removed would become part of
     // the log again at the next startup.
-    throw health.handleSyncError(error)
+    throw health.handleFsyncError(error)
   }
   log.segments = shrinkToFit(log.segments.filter(({ isRemoved }) => !isRemoved))
 }

@@ -36,7 +36,7 @@ interface TruncationPlan {
  * Removes all batches that contain `offset` or higher offsets, and the leader epochs that then have
  * no batch.
  */
-export async function truncateEnd(log: LogState, offset: number): Promise<void> {
+export async function truncateLogTo(log: LogState, offset: number): Promise<void> {
   if (offset >= log.offsets.logEnd && !log.flushState.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
@@ -59,7 +59,7 @@ export async function truncateFullyAndStartAt(log: LogState, offset: number): Pr
   // The metadata log has no checkpointed log start offset, so if only a later segment survived a
   // power loss, it would be mistaken for the log's start. So durably remove the later segments
   // first, while the first segment still exists.
-  if (!log.isDataLog) await truncateEnd(log, log.offsets.logStart)
+  if (!log.isDataLog) await truncateLogTo(log, log.offsets.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
   const truncation = { recoveryPointMax: 0, apply: () => truncateFullyAt(log, offset) }
@@ -164,7 +164,7 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
 function truncateFullyAt(log: LogState, offset: number): void {
   deleteSegments(log, log.segments.toReversed())
   log.segments = [newSegment(log, offset)]
-  log.offsets.resetTo(offset)
+  log.offsets.truncateFullyAndStartAt(offset)
   log.onLogStartChange?.()
   log.producers.clear()
   log.epochs.truncateFromEnd(0)
@@ -218,7 +218,7 @@ function applyTruncation(
  */
 function truncateDerivedState(log: LogState, offset: number): void {
   log.flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
-  log.pageCacheRange = null
+  log.recentlyWrittenRange = null
   log.readHints = null
   // `pageCacheEnd` tracks the offset up to which appends are written, but not necessarily fsynced.
   log.pageCacheEnd.recordTruncation(offset)

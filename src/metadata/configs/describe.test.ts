@@ -6,7 +6,7 @@ import {
   describeTopicConfigs,
 } from './describe.ts'
 import { reasonInDocumentation } from './ineffective.ts'
-import type { ConfigRow } from './describe.ts'
+import type { DescribedConfig } from './describe.ts'
 
 type Props = Record<string, string>
 
@@ -16,10 +16,14 @@ function settings(fixed: Props, dynamic: Props = {}, forAll: Props = {}): Broker
   return new BrokerSettings(map(fixed)).withDynamic(map(dynamic), map(forAll))
 }
 
-const topicRow = (name: string, topic: Props, broker: BrokerSettings): ConfigRow | undefined => {
+const topicRow = (
+  name: string,
+  topic: Props,
+  broker: BrokerSettings,
+): DescribedConfig | undefined => {
   return describeTopicConfigs(map(topic), broker, [name])[0]
 }
-const brokerRow = (name: string, broker: BrokerSettings): ConfigRow | undefined => {
+const brokerRow = (name: string, broker: BrokerSettings): DescribedConfig | undefined => {
   return describeBrokerConfigs(broker, [name])[0]
 }
 

@@ -48,7 +48,7 @@ export interface ConfigSynonym {
 }
 
 /** One row of DescribeConfigs. */
-export interface ConfigRow {
+export interface DescribedConfig {
   readonly name: string
   /** null: none, or secret. */
   readonly value: string | null
@@ -77,9 +77,9 @@ export function describeTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
   names: readonly string[] | null = null,
-): ConfigRow[] {
+): DescribedConfig[] {
   const wanted = names === null ? null : new Set(names)
-  const isListed = ({ name, source }: ConfigRow): boolean =>
+  const isListed = ({ name, source }: DescribedConfig): boolean =>
     wanted !== null ||
     source !== configSources.DEFAULT_CONFIG ||
     (topicConfig(name)?.origin !== 'Apache Kafka 4.4' && name !== RESTORE_KEY)
@@ -96,7 +96,7 @@ export function describeTopicConfigs(
   return [...known.filter(isListed), ...unknown]
 }
 
-function withHindrance(row: ConfigRow, reason: string | undefined): ConfigRow {
+function withHindrance(row: DescribedConfig, reason: string | undefined): DescribedConfig {
   if (reason === undefined) return row
   return { ...row, documentation: documentHindered(row.documentation, reason) }
 }
@@ -107,7 +107,7 @@ function unknownRow(
   value: string,
   source: ConfigSource,
   whyIneffective: (key: string, text: string) => string | undefined,
-): ConfigRow {
+): DescribedConfig {
   return {
     name,
     value,
@@ -124,7 +124,7 @@ function topicRow(
   name: TopicConfigName,
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
-): ConfigRow {
+): DescribedConfig {
   const definition = topicConfigs[name] as ConfigDefinition
   const inherited = inheritedTopicValues(name, broker)
   const main = synonymsOfTopicKey(name)[0]?.key
@@ -150,7 +150,7 @@ export function describeGroupConfigs(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
   names: readonly string[] | null = null,
-): ConfigRow[] {
+): DescribedConfig[] {
   const settings = new GroupSettings(overrides, broker)
   const unknown = [...overrides]
     .filter(([name]) => groupConfig(name) === undefined)
@@ -162,7 +162,11 @@ export function describeGroupConfigs(
   return rows.filter(({ name }) => wanted === null || wanted.has(name))
 }
 
-function groupRow(name: GroupConfigName, group: GroupSettings, broker: BrokerSettings): ConfigRow {
+function groupRow(
+  name: GroupConfigName,
+  group: GroupSettings,
+  broker: BrokerSettings,
+): DescribedConfig {
   const definition = groupConfigs[name] as GroupConfigDefinition
   const value = formatConfig(definition, group.get(name))
   const own =
@@ -178,7 +182,7 @@ function groupRow(name: GroupConfigName, group: GroupSettings, broker: BrokerSet
 export function describeBrokerConfigs(
   broker: BrokerSettings,
   names: readonly string[] | null = null,
-): ConfigRow[] {
+): DescribedConfig[] {
   const wanted = names === null ? null : new Set(names)
   const listed = brokerConfigNames.filter((name) => !brokerConfigs[name].internal)
   return [...new Set([...listed, ...broker.names()])]
@@ -188,7 +192,7 @@ export function describeBrokerConfigs(
 }
 
 /** The row of a name, or none if a broker does not show it. */
-function brokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
+function brokerRows(name: string, broker: BrokerSettings): DescribedConfig[] {
   const definition = brokerConfig(name)
   if (definition?.internal) return []
   if (definition !== undefined) {
@@ -200,7 +204,7 @@ function brokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
 }
 
 /** Shows an unknown key if it is set through the cluster. Its value may be a secret. */
-function unknownBrokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
+function unknownBrokerRows(name: string, broker: BrokerSettings): DescribedConfig[] {
   const synonyms = broker.textsOf(name).map(({ source }) => ({ name, value: null, source }))
   const source = synonyms[0]?.source
   if (source === undefined || !isDynamic(source) || mayBeTornSecret(name)) return []
@@ -214,7 +218,7 @@ function isDynamic(source: ConfigSource): boolean {
 }
 
 /** A value that is set through the cluster may be without effect although its key has one. */
-function withDynamicReason(row: ConfigRow, broker: BrokerSettings): ConfigRow {
+function withDynamicReason(row: DescribedConfig, broker: BrokerSettings): DescribedConfig {
   if (!isDynamic(row.source) || whyWithoutEffect(row.name) !== undefined) return row
   const isOwn = row.source === configSources.DYNAMIC_BROKER_CONFIG
   const reason = whyIneffectiveOnBroker(row.name, isOwn ? broker : null)
@@ -222,7 +226,7 @@ function withDynamicReason(row: ConfigRow, broker: BrokerSettings): ConfigRow {
 }
 
 /** The row of `name`, which is `key` with a listener's prefix. */
-function listenerRow(name: string, key: BrokerConfigName, broker: BrokerSettings): ConfigRow {
+function listenerRow(name: string, key: BrokerConfigName, broker: BrokerSettings): DescribedConfig {
   const own = broker
     .textsOf(name)
     .filter(({ text }) => parseConfig(name, brokerConfigs[key] as ConfigDefinition, text).ok)
@@ -236,7 +240,7 @@ function listenerRow(name: string, key: BrokerConfigName, broker: BrokerSettings
 export function describeDefaultBrokerConfigs(
   dynamicDefault: ReadonlyMap<string, string>,
   names: readonly string[] | null = null,
-): ConfigRow[] {
+): DescribedConfig[] {
   const source = configSources.DYNAMIC_DEFAULT_BROKER_CONFIG
   const set = (names ?? [...dynamicDefault.keys()]).filter((name) => dynamicDefault.has(name))
   return describeBrokerConfigs(new BrokerSettings(new Map(), new Map(), dynamicDefault), set)
@@ -245,7 +249,11 @@ export function describeDefaultBrokerConfigs(
 }
 
 /** A logger with the level in effect. Kafka gives all loggers the same source (KIP-412). */
-export function describeLogger(name: string, level: string, documentation: string): ConfigRow {
+export function describeLogger(
+  name: string,
+  level: string,
+  documentation: string,
+): DescribedConfig {
   return {
     name,
     value: level,
@@ -258,7 +266,7 @@ export function describeLogger(name: string, level: string, documentation: strin
   }
 }
 
-function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): ConfigRow {
+function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): DescribedConfig {
   const definition = brokerConfigs[name] as ConfigDefinition
   const synonyms = candidates.map((value) => asSynonym(definition, value))
   // Skip values of other keys that rank before this key's first value.
@@ -280,7 +288,7 @@ function row(
   value: string | null,
   synonyms: readonly ConfigSynonym[],
   readOnly: boolean,
-): ConfigRow {
+): DescribedConfig {
   return {
     name,
     value,

@@ -17,7 +17,7 @@ import type {
   PartitionImage,
   TopicSettings,
 } from '../../metadata/index.ts'
-import type { TopicPolicy } from '../../replication/index.ts'
+import type { EffectiveTopicConfig } from '../../replication/index.ts'
 
 /** Kafka's "no limit" (Long.MAX_VALUE) and beyond. */
 const NO_LIMIT = 2 ** 62
@@ -33,7 +33,7 @@ const COORDINATOR_SEGMENT_BYTES = 4 * 1024 * 1024
  * settings share one object, because ten thousand partitions usually have one configuration.
  */
 export class TopicPolicies {
-  readonly #known = new WeakMap<TopicSettings, Map<boolean, TopicPolicy>>()
+  readonly #known = new WeakMap<TopicSettings, Map<boolean, EffectiveTopicConfig>>()
   /** The configurations that were searched last, and a topic in them that asks for a flush. */
   #searched = emptyImage.configs
   #flushedTopic: string | null = null
@@ -43,7 +43,7 @@ export class TopicPolicies {
     broker: BrokerSettings,
     topic: string,
     partition: Pick<PartitionImage, 'replicas'>,
-  ): TopicPolicy {
+  ): EffectiveTopicConfig {
     const own = image.configs.ofTopic(topic)
     const settings = topicSettings(own, broker)
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
@@ -59,7 +59,7 @@ export class TopicPolicies {
       const segmentBytes = Math.min(settings.segmentBytes, segmentBytesMax)
       return policyOf({ ...settings, segmentBytes }, flushBeforeAck)
     }
-    const known = this.#known.get(settings) ?? new Map<boolean, TopicPolicy>()
+    const known = this.#known.get(settings) ?? new Map<boolean, EffectiveTopicConfig>()
     this.#known.set(settings, known)
     const policy = known.get(flushBeforeAck) ?? policyOf(settings, flushBeforeAck)
     known.set(flushBeforeAck, policy)
@@ -94,10 +94,10 @@ function limit(value: number): number {
   return value >= NO_LIMIT ? Infinity : value
 }
 
-function policyOf(settings: TopicSettings, flushBeforeAck: boolean): TopicPolicy {
+function policyOf(settings: TopicSettings, flushBeforeAck: boolean): EffectiveTopicConfig {
   return {
     log: logConfigOf(settings, flushBeforeAck),
-    produceRules: {
+    validationConfig: {
       maxMessageBytes: settings.maxMessageBytes,
       maxDecompressedMessageBytes: settings.maxDecompressedMessageBytes,
       segmentBytes: settings.segmentBytes,

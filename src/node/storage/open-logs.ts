@@ -2,7 +2,7 @@ import type { BufferPool } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { LogManager } from '../../log/index.ts'
 import type { CleanerSettings } from '../../log/index.ts'
-import { topicRefusal } from '../../metadata/index.ts'
+import { unsupportedTopicReason } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { isOnlyVoter } from './evidence.ts'
 import type { Identity } from './identity.ts'
@@ -48,7 +48,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
       const known = metadata.image.topics.byName(topic)
       const isHere = known?.partitions[index]?.replicas.includes(identity.nodeId) === true
       // Without an id no log opens, not even for recovery, retention or a scrub.
-      return isHere && topicRefusal(metadata.image.configs.ofTopic(topic)) === null
+      return isHere && unsupportedTopicReason(metadata.image.configs.ofTopic(topic)) === null
         ? known.id
         : null
     },

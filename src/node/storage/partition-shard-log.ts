@@ -4,7 +4,7 @@ import type { AppendedBatch, ShardLog } from '../../coordinators/runtime/index.t
 import { LogError } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
-import type { CommitOutcome, Partition } from '../../replication/index.ts'
+import type { ProduceWaitOutcome, Partition } from '../../replication/index.ts'
 
 /** Bytes per read while a shard replays its log. */
 const READ_BYTES = 256 * 1024
@@ -45,8 +45,8 @@ export class PartitionShardLog implements ShardLog {
   }
 
   get mayHaveLostRecords(): boolean {
-    const { possibleLossEpoch, policy } = this.#partition
-    return possibleLossEpoch === this.currentEpoch && !policy.log.flushBeforeAck
+    const { leaderEpochWithPossibleLoss, policy } = this.#partition
+    return leaderEpochWithPossibleLoss === this.currentEpoch && !policy.log.flushBeforeAck
   }
 
   get pause(): Promise<void> | null {
@@ -81,7 +81,7 @@ export class PartitionShardLog implements ShardLog {
   }
 
   get batchBytesMax(): number {
-    return this.#partition.produceRules.maxMessageBytes
+    return this.#partition.validationConfig.maxMessageBytes
   }
 
   async read(fromOffset: number): Promise<Buffer> {
@@ -139,7 +139,7 @@ export class PartitionShardLog implements ShardLog {
     })
   }
 
-  #lost(outcome: Exclude<CommitOutcome, 'committed'>): ShardLogError {
+  #lost(outcome: Exclude<ProduceWaitOutcome, 'committed'>): ShardLogError {
     const { topic, index } = this.#partition
     const errorCode =
       outcome === 'storageFailed'

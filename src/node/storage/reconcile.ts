@@ -7,7 +7,11 @@ import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { StoredLog } from '../../log/index.ts'
-import { directoryIds, LOG_DIRECTORIES_SINCE, topicRefusal } from '../../metadata/index.ts'
+import {
+  directoryIds,
+  LOG_DIRECTORIES_SINCE,
+  unsupportedTopicReason,
+} from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
 import type { Partitions } from '../../replication/index.ts'
 import type { NodeCore } from '../node-core.ts'
@@ -36,7 +40,7 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   })
   const canDeclare = image.features.metadataVersion >= LOG_DIRECTORIES_SINCE
   if (canDeclare) {
-    for (const { topicId, partition } of lost) partitions.reportLost(topicId, partition)
+    for (const { topicId, partition } of lost) partitions.reportReplicaLost(topicId, partition)
     await metadata.when(({ topics }) =>
       lost.every(({ topicId, partition }) => {
         const directory = directoryOf(topics.partition(topicId, partition), identity.nodeId)
@@ -94,7 +98,7 @@ function reportLostReplicas({ io, logs, metadata, identity }: NodeCore): void {
       !usable.has(directory) &&
       logs.get(topic, partition) === null &&
       // The broker has given up the replicas of a refused topic, and says so itself.
-      topicRefusal(metadata.image.configs.ofTopic(topic)) === null,
+      unsupportedTopicReason(metadata.image.configs.ofTopic(topic)) === null,
   )
   for (const [directory, replicas] of Map.groupBy(lost, (replica) => replica.directory)) {
     const cause =

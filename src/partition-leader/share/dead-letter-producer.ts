@@ -102,7 +102,7 @@ export class DeadLetterProducer {
       )
     }
     if (typeof partition === 'number') return refusal(partition)
-    const rules = { ...partition.produceRules, nowMs: clock.wallMs(), zstdAllowed: true }
+    const rules = { ...partition.validationConfig, nowMs: clock.wallMs(), zstdAllowed: true }
     const checked = checkProduced(batch, rules)
     if (!checked.ok) return refusal(errorCodes.INVALID_RECORD, checked.refusal.message)
     const appended = partition.append(checked.batch, -1)

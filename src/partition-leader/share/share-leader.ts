@@ -7,7 +7,7 @@ import { SHARE_VERSION } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ShareAcknowledgeRequest, ShareFetchRequest } from '../../protocol/index.ts'
 import type { LoadSharePartitionsRequest } from '../../protocol/extensions/index.ts'
-import { awaitBytes } from '../../replication/index.ts'
+import { awaitMinBytes } from '../../replication/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { findPartition, withPartition } from '../lookup.ts'
 import type { LeadingNode } from '../lookup.ts'
@@ -41,7 +41,7 @@ interface Named extends PartitionRef {
   readonly batches: AcknowledgementBatch[]
 }
 
-export class ShareLeader {
+export class SharePartitionManager {
   readonly #node: LeadingNode
   readonly #shares: SharePartitions
   readonly #sessions = new ShareSessions(({ groupId, memberId }) => {
@@ -129,7 +129,7 @@ export class ShareLeader {
       // A client asks again at once, and the limit will not have changed by then.
       if (session.errorCode === errorCodes.SHARE_SESSION_LIMIT_REACHED) {
         const waitMs = Math.max(0, request.maxWaitMs)
-        await awaitBytes(this.#node.io.clock, [], { minBytes: 1 }, waitMs, caller.onDisconnect)
+        await awaitMinBytes(this.#node.io.clock, [], { minBytes: 1 }, waitMs, caller.onDisconnect)
       }
       return session
     }

@@ -168,11 +168,11 @@ export class SharePartitionDriver {
       this.#isReading = true
       outcome = await outcome.finally(() => (this.#isReading = false))
     }
-    const { errorCode, records, neededBytes } = outcome
-    if (neededBytes !== undefined) {
+    const { errorCode, records, oversizedBatchBytes } = outcome
+    if (oversizedBatchBytes !== undefined) {
       // Other fetches have waited for the end of this read.
       this.#changed()
-      return neededBytes
+      return oversizedBatchBytes
     }
     // The log start has passed the offset meanwhile.
     const isFailed = errorCode !== 0 && errorCode !== errorCodes.OFFSET_OUT_OF_RANGE

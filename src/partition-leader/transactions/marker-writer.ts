@@ -11,7 +11,7 @@ import type { Partition } from '../../replication/index.ts'
 import { findWritableLeader } from '../lookup.ts'
 import type { PartitionOrError, LeadingNode } from '../lookup.ts'
 import { hasOpenTransaction } from './verifier.ts'
-import type { Verifier } from './verifier.ts'
+import type { TransactionVerifier } from './verifier.ts'
 
 const COMMIT_TIMEOUT_MS = 5_000
 
@@ -25,10 +25,10 @@ const GROUP_COORDINATOR_ERRORS: ReadonlySet<number> = new Set([
 /** Appends transaction markers to the partitions that this node leads. */
 export class MarkerWriter {
   readonly #node: LeadingNode
-  readonly #verifier: Verifier
+  readonly #verifier: TransactionVerifier
   readonly #groups: GroupCoordinator
 
-  constructor(node: LeadingNode, verifier: Verifier, groups: GroupCoordinator) {
+  constructor(node: LeadingNode, verifier: TransactionVerifier, groups: GroupCoordinator) {
     this.#node = node
     this.#verifier = verifier
     this.#groups = groups

@@ -3,7 +3,7 @@ import type { TransactionCoordinator } from '../../coordinators/transactions/ind
 import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { LeadingNode } from '../lookup.ts'
-import { Verifier } from './verifier.ts'
+import { TransactionVerifier } from './verifier.ts'
 
 /** Verifies a write on node 1. Node 2 coordinates in epoch 3, and must not be asked. */
 function verdictWithoutAsking(transactionalId: string, coordinatorEpoch: number): Promise<number> {
@@ -21,7 +21,7 @@ function verdictWithoutAsking(transactionalId: string, coordinatorEpoch: number)
     log,
   } as unknown as Partition
   const producer = { transactionalId, producerId: 7, producerEpoch: 0 }
-  const verifier = new Verifier(node, coordinator, () =>
+  const verifier = new TransactionVerifier(node, coordinator, () =>
     Promise.reject(new Error('must not connect')),
   )
   return verifier.verify(

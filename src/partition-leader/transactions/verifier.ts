@@ -85,7 +85,7 @@ export interface TransactionalWrite {
 }
 
 /** Asks transaction coordinators for the verdicts of a {@link Verification}. */
-export class Verifier {
+export class TransactionVerifier {
   /** How many partitions have failed their verification, for metrics. */
   failureCount = 0
   readonly #node: LeadingNode

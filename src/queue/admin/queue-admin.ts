@@ -16,7 +16,7 @@ import {
   checkOptions,
   invalidArgumentError,
   SCHEDULE_NAME,
-  TIMING_OPTIONS,
+  SCHEDULE_TIMING_OPTIONS,
 } from '../arguments.ts'
 import { QueueError } from '../errors.ts'
 import { isDiscarded, toJobRef, SCHEDULES_MAX } from '../state/machine.ts'
@@ -309,7 +309,7 @@ function subtractDiscardedJobs(
 }
 
 function checkTiming(action: string, options: TimingOptions, nowMs: number) {
-  checkOptions(action, options, TIMING_OPTIONS)
+  checkOptions(action, options, SCHEDULE_TIMING_OPTIONS)
   const { cron, timeZone, everyMs } = options
   let timing: Timing
   if (cron !== undefined && everyMs === undefined) {

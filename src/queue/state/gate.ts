@@ -158,13 +158,13 @@ export class AdmissionGate {
    * Tells the other workers that a job is done. Never rejects: if the report is lost, at worst
    * another worker runs the job again.
    */
-  async reportDone(job: JobRecord): Promise<void> {
+  async publishCompletion(job: JobRecord): Promise<void> {
     const nowMs = this.#sharedState.client.io.clock.wallMs()
     await this.#sharedState.commit('finish', { job: toFinishedJobRef(job), nowMs }).catch(() => {})
   }
 
-  /** True if a worker has called {@link reportDone} for the job. Never rejects. */
-  async isReportedDone(job: JobRecord): Promise<boolean> {
+  /** True if a worker has called {@link publishCompletion} for the job. Never rejects. */
+  async isCompletionPublished(job: JobRecord): Promise<boolean> {
     if (!this.#isAccessDenied) await this.#refreshFromAllBrokers().catch(() => {})
     const state = this.#sharedState.current
     return state !== null && isFinished(state, job)

@@ -1,11 +1,15 @@
 import { expect, it } from 'vitest'
 import { apply, initialState, DEDUP_KEYS_MAX } from './machine.ts'
-import type { ChangeType, FieldsOf, JobRef, QueueState } from './machine.ts'
+import type { CommandType, CommandFields, JobRef, QueueState } from './machine.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 
 const DAY_MS = 86_400_000
 
-function commit<Type extends ChangeType>(state: QueueState, type: Type, fields: FieldsOf<Type>) {
+function commit<Type extends CommandType>(
+  state: QueueState,
+  type: Type,
+  fields: CommandFields<Type>,
+) {
   return apply(state, { type, ...fields }, 0)
 }
 

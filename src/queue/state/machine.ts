@@ -323,13 +323,13 @@ const COMMANDS = {
   },
 }
 
-export type ChangeType = keyof typeof COMMANDS
-export type FieldsOf<Type extends ChangeType> = Parameters<(typeof COMMANDS)[Type]>[1]
-export type ResultOf<Type extends ChangeType> = ReturnType<(typeof COMMANDS)[Type]>
+export type CommandType = keyof typeof COMMANDS
+export type CommandFields<Type extends CommandType> = Parameters<(typeof COMMANDS)[Type]>[1]
+export type CommandResult<Type extends CommandType> = ReturnType<(typeof COMMANDS)[Type]>
 /** A command as it is stored in the log: its type, and the fields of that type. */
-export type Change = { readonly type: ChangeType }
+export type QueueCommand = { readonly type: CommandType }
 
-export function apply(state: QueueState, command: Change, offset: number): unknown {
+export function apply(state: QueueState, command: QueueCommand, offset: number): unknown {
   if (!Object.hasOwn(COMMANDS, command.type)) {
     throw new Error(`the command '${command.type}' needs a later version of Highwater`)
   }

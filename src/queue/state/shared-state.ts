@@ -17,14 +17,21 @@ import { QueueError } from '../errors.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
 import { apply, initialState, toJobRef } from './machine.ts'
-import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from './machine.ts'
+import type {
+  QueueCommand,
+  CommandType,
+  CommandFields,
+  JobRef,
+  QueueState,
+  CommandResult,
+} from './machine.ts'
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
-import { TopicFinder } from './topic-finder.ts'
+import { TopicExistenceChecker } from './topic-finder.ts'
 import type { TopicPresence } from './topic-finder.ts'
 
 /** A `Change` is a command of the state machine. */
-type StateMachine = ReplicatedMachine<QueueState, Change, unknown>
+type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
 
 /** A call that takes this long may be waiting for a topic that has been deleted. */
 const DELETION_CHECK_MS = 1_000
@@ -32,8 +39,8 @@ const DELETION_CHECK_MS = 1_000
 const CLOSE_GRACE_MS = 5_000
 
 const CHANGE_FORMAT = {
-  encode: (change: Change) => JSON.stringify(change),
-  decode: (bytes: Buffer) => JSON.parse(bytes.toString()) as Change,
+  encode: (change: QueueCommand) => JSON.stringify(change),
+  decode: (bytes: Buffer) => JSON.parse(bytes.toString()) as QueueCommand,
 }
 
 export class SharedState {
@@ -41,7 +48,7 @@ export class SharedState {
   readonly layout: QueueLayout
   /** Called when the state has changed, or was loaded or unloaded. Listeners must not throw. */
   readonly listeners = new Set<() => void>()
-  readonly #topicFinder: TopicFinder
+  readonly #topicFinder: TopicExistenceChecker
   readonly #machine: LazyHandle<StateMachine>
   readonly #log: LazyHandle<ReplicatedLog>
   /** Batches `claim` changes, each of which reserves jobs' deduplication keys for a time window. */
@@ -59,7 +66,7 @@ export class SharedState {
   ) {
     this.client = client
     this.layout = layout
-    this.#topicFinder = new TopicFinder(client, layout.state)
+    this.#topicFinder = new TopicExistenceChecker(client, layout.state)
     const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
@@ -75,7 +82,7 @@ export class SharedState {
       return ReplicatedLog.open(fork, layout.state, { onEvent })
     })
     this.#dedupBatcher = new Batcher(client.io.clock, (jobs) => {
-      const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as Change)
+      const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as QueueCommand)
       return this.#useWithRetry(this.#log, (log) => log.commit(change))
     })
   }
@@ -112,27 +119,34 @@ export class SharedState {
    * Applies a change, and returns its result. The first commit creates the state's topics. Throws
    * QueueError.
    */
-  commit<Type extends ChangeType>(type: Type, fields: FieldsOf<Type>): Promise<ResultOf<Type>> {
+  commit<Type extends CommandType>(
+    type: Type,
+    fields: CommandFields<Type>,
+  ): Promise<CommandResult<Type>> {
     const change = { type, ...fields }
-    return this.#useWithRetry(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>)
+    return this.#useWithRetry(
+      this.#machine,
+      (it) => it.commit(change) as Promise<CommandResult<Type>>,
+    )
   }
 
   /**
    * As {@link commit}, but never creates the state, which another client may just have deleted.
    * Resolves with null if the state machine is not open.
    */
-  commitIfMachineOpen<Type extends ChangeType>(
+  commitIfMachineOpen<Type extends CommandType>(
     type: Type,
-    fields: FieldsOf<Type>,
-  ): Promise<ResultOf<Type> | null> {
+    fields: CommandFields<Type>,
+  ): Promise<CommandResult<Type> | null> {
     if (this.#machine.value === null) return Promise.resolve(null)
     const change = { type, ...fields }
-    return this.#use(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>).catch(
-      (error: unknown) => {
-        if (this.#machine.value === null) return null
-        throw error
-      },
-    )
+    return this.#use(
+      this.#machine,
+      (it) => it.commit(change) as Promise<CommandResult<Type>>,
+    ).catch((error: unknown) => {
+      if (this.#machine.value === null) return null
+      throw error
+    })
   }
 
   /**

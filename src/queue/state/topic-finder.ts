@@ -22,7 +22,7 @@ const OTHER_RESPONSES_MS = 500
 
 const batchers = new WeakMap<NodeConnection, Batcher<string, Decoded<typeof MetadataResponse>>>()
 
-export class TopicFinder {
+export class TopicExistenceChecker {
   readonly #client: ClusterClient
   readonly #topic: string
   #brokerIds: readonly number[] = []

@@ -3,7 +3,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.ts'
-import type { Committed, GroupRef, PartitionLag } from '../../client/admin/index.ts'
+import type { CommittedPartitionOffset, GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
@@ -12,7 +12,7 @@ import { isClockProbe, decodeJob } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
-import type { Range } from './pages.ts'
+import type { PartitionOffsetRange } from './pages.ts'
 import { fetchFinishedEndOffset } from './share-state.ts'
 
 /** A `waiting` job is due and waits for a worker. A `delayed` one is not due yet. */
@@ -28,7 +28,7 @@ export interface StoredJob {
 }
 
 /** The range of a partition that its group has not consumed yet. */
-export interface Backlog extends Range {
+export interface Backlog extends PartitionOffsetRange {
   /** The log start offset. */
   readonly start: number
   /**
@@ -130,7 +130,10 @@ export async function* readJobs(
  *
  * @param end the log end offset, read before the lag was
  */
-function estimateAcquiredEnd({ offset, lag }: Committed, end: number | undefined): number {
+function estimateAcquiredEnd(
+  { offset, lag }: CommittedPartitionOffset,
+  end: number | undefined,
+): number {
   const finishedCount = lag === undefined || end === undefined ? 0 : end - offset - lag
   return finishedCount > 0 ? offset + finishedCount + 1 : offset
 }
@@ -140,7 +143,10 @@ function groupOf({ name, delayed }: QueueLayout, state: JobState): GroupRef {
 }
 
 /** The group's committed offsets. Empty if no worker has joined yet, so that it does not exist. */
-async function offsetsOf(client: ClusterClient, group: GroupRef): Promise<Committed[]> {
+async function offsetsOf(
+  client: ClusterClient,
+  group: GroupRef,
+): Promise<CommittedPartitionOffset[]> {
   // On a cluster without any group, the coordinator lookup would create `__consumer_offsets`.
   if (await client.lacksCoordinatorTopicFor('group')) return []
   try {

@@ -8,14 +8,14 @@ import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
-import { failureOf, decodeJob, newDedupClaim, originOf } from './job-record.ts'
-import type { Failure, JobRecord } from './job-record.ts'
+import { failureOf, decodeJob, newDedupClaim, deadLetterOriginOf } from './job-record.ts'
+import type { JobFailure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
-import type { Range } from './pages.ts'
+import type { PartitionOffsetRange } from './pages.ts'
 
-export interface StoredDeadLetter extends Failure {
+export interface StoredDeadLetter extends JobFailure {
   readonly job: JobRecord
   readonly timestampMs: number
   readonly offset: number
@@ -119,7 +119,7 @@ export async function removeDeadLetters(
 /** Returns the offset after the last dead letter to remove, or `range.from` if there is none. */
 async function findRemovalEnd(
   { client, layout }: JobStore,
-  range: Range,
+  range: PartitionOffsetRange,
   shouldRemove: (letter: StoredDeadLetter) => boolean,
 ): Promise<number> {
   let end = range.from
@@ -144,7 +144,7 @@ async function rangesOf(
   client: ClusterClient,
   { dead }: QueueLayout,
   endsMax?: readonly number[],
-): Promise<Range[]> {
+): Promise<PartitionOffsetRange[]> {
   const partitions = await partitionsOf(client, [dead], null)
   const offsets = await listStartAndEndOffsets(client, partitions)
   return partitions.map((partition) => {
@@ -158,7 +158,7 @@ async function rangesOf(
 async function* deadLettersIn(
   client: ClusterClient,
   { name }: QueueLayout,
-  range: Range,
+  range: PartitionOffsetRange,
 ): AsyncGenerator<StoredDeadLetter[]> {
   for await (const page of fetchRecordPages(client, range)) {
     yield page.map((record) => deadLetterOf(record, range, name))
@@ -172,7 +172,7 @@ function deadLetterOf(
 ): StoredDeadLetter {
   const { offset, timestampMs } = record
   // Include the timestamp, because a recreated or restored topic reuses offsets.
-  const origin = originOf(record) ?? `${partition.partition}@${offset}/${timestampMs}`
+  const origin = deadLetterOriginOf(record) ?? `${partition.partition}@${offset}/${timestampMs}`
   const job = decodeJob(record, partitionName(partition))
   const letter = { ...failureOf(record), job, origin, offset, timestampMs, isForeign: false }
   const group = record.headers.findLast(({ key }) => key === GROUP_HEADER)

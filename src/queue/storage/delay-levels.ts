@@ -9,10 +9,10 @@
 /** The highest level holds a job for 18 hours. One that must wait longer enters it again. */
 export const DELAY_LEVEL_COUNT = 20
 /** The hold time of level 0, and how late a job may leave its last level. */
-export const PRECISION_MS = 125
+export const DELAY_PRECISION_MS = 125
 
 function holdMs(level: number): number {
-  return PRECISION_MS * 2 ** level
+  return DELAY_PRECISION_MS * 2 ** level
 }
 
 /**
@@ -21,7 +21,7 @@ function holdMs(level: number): number {
  * lower ones.
  */
 export function delayLevelFor(remainingMs: number): number {
-  const level = Math.floor(Math.log2((remainingMs + PRECISION_MS - 1) / PRECISION_MS))
+  const level = Math.floor(Math.log2((remainingMs + DELAY_PRECISION_MS - 1) / DELAY_PRECISION_MS))
   return Math.min(Math.max(level, 0), DELAY_LEVEL_COUNT - 1)
 }
 

@@ -48,7 +48,7 @@ export interface DedupClaim {
 }
 
 /** Why a job is a dead letter. */
-export interface Failure {
+export interface JobFailure {
   readonly error: string
   readonly stack: string | null
   /**
@@ -92,7 +92,7 @@ export function newDedupClaim(
   return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + windowMs }
 }
 
-export function encodeJob(job: JobRecord, failure?: Failure): ProducedRecord {
+export function encodeJob(job: JobRecord, failure?: JobFailure): ProducedRecord {
   const headers = [...job.headers]
   const addHeader = (name: JobHeaderName, value: string | number | null | undefined): void => {
     if (value) headers.push({ key: PREFIX + name, value: Buffer.from(String(value)) })
@@ -167,7 +167,7 @@ export function decodeJob(record: ConsumedRecord, partitionLabel: string): JobRe
 }
 
 /** The failure in a dead letter, which a worker or a broker may have written. */
-export function failureOf(record: ConsumedRecord): Failure {
+export function failureOf(record: ConsumedRecord): JobFailure {
   const error = headerText(record, `${PREFIX}error`)
   if (error !== null) return { error, stack: headerText(record, `${PREFIX}stack`) }
   const [topic, partition, offset, message] = ['topic', 'partition', 'offset', 'message'].map(
@@ -181,7 +181,7 @@ export function failureOf(record: ConsumedRecord): Failure {
 }
 
 /** The original position of a dead letter. Null if it has never been copied. */
-export function originOf(record: ConsumedRecord): string | null {
+export function deadLetterOriginOf(record: ConsumedRecord): string | null {
   return headerText(record, `${PREFIX}origin`)?.slice(0, ID_LENGTH_MAX / 2) ?? null
 }
 

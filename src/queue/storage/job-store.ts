@@ -6,7 +6,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import { delayLevelFor } from './delay-levels.ts'
 import { batchBytesOf, newJob, encodeJob, withWaitHeader } from './job-record.ts'
-import type { Failure, JobRecord } from './job-record.ts'
+import type { JobFailure, JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
 import { TopicWriter } from './topic-writer.ts'
@@ -61,7 +61,7 @@ export class JobStore {
   }
 
   /** @param timestampMs when the job first became a dead letter; default: now */
-  async writeDeadLetter(job: JobRecord, failure: Failure, timestampMs?: number): Promise<void> {
+  async writeDeadLetter(job: JobRecord, failure: JobFailure, timestampMs?: number): Promise<void> {
     const time = timestampMs === undefined ? {} : { timestampMs }
     try {
       await this.#deadLetterWriter.write({ ...encodeJob({ ...job, dueMs: 0 }, failure), ...time })

@@ -5,7 +5,7 @@ import type { FetchedBatch } from '../../client/consumer/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
 import type { Isolation } from '../../client/offsets/index.ts'
 
-export interface Range extends TopicPartition {
+export interface PartitionOffsetRange extends TopicPartition {
   readonly from: number
   /** Exclusive. */
   readonly to: number
@@ -20,7 +20,7 @@ const PAGE_BYTES = 4 * 1024 * 1024
  */
 export async function* fetchRecordPages(
   client: ClusterClient,
-  range: Range,
+  range: PartitionOffsetRange,
   isolation: Isolation = 'read_uncommitted',
 ): AsyncGenerator<ConsumedRecord[]> {
   for (let { from } = range; from < range.to;) {

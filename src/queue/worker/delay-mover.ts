@@ -29,19 +29,19 @@ import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { levelExitTimeMs, DELAY_LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
+import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../storage/delay-levels.ts'
 import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
 import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
-import { Trimmer } from './trimmer.ts'
+import { ConsumedRecordDeleter } from './trimmer.ts'
 
 /**
  * The backoff after a failed fetch. Also how often to poll the application's custom clock, if it
  * supplies one with the option `now`.
  */
-const POLL_INTERVAL_MS = 2 * PRECISION_MS
+const POLL_INTERVAL_MS = 2 * DELAY_PRECISION_MS
 /** How often to read the system clock, which jumps when the machine resumes from sleep. */
 const CLOCK_CHECK_MS = 5_000
 /** Highwater reassigns a member's partitions this long after its connection has closed. */
@@ -83,7 +83,7 @@ export async function moveDelayedJobs(
     topics: [layout.delayed],
     rebalanceMs: REBALANCE_TIMEOUT_MS,
     // A mover that has all levels can heartbeat rarely: revoking some is never urgent.
-    intervalMsMin: (levelCount) =>
+    heartbeatIntervalMsMin: (levelCount) =>
       Math.min(
         limits.heartbeatMsMax ?? 0,
         levelCount < DELAY_LEVEL_COUNT ? REBALANCE_TIMEOUT_MS : Infinity,
@@ -139,9 +139,9 @@ class DelayMover {
     const levels = await this.#findLevels()
     // Only one worker needs to delete the queue's consumed records: the owner of partition 0.
     const ownsFirstPartition = levels.some(({ partition }) => partition === 0)
-    const trimmer = ownsFirstPartition ? new Trimmer(this.#context) : null
-    // `outdated` is aborted when a rebalance changes the assignment, or the membership fails.
-    const signals = [stopping, this.#assignment.outdated]
+    const trimmer = ownsFirstPartition ? new ConsumedRecordDeleter(this.#context) : null
+    // `changedSignal` is aborted when a rebalance changes the assignment, or the membership fails.
+    const signals = [stopping, this.#assignment.changedSignal]
     for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
     try {
       while (!this.#mustStop) {
@@ -166,7 +166,7 @@ class DelayMover {
    */
   get #mustStop(): boolean {
     const hasJumped = this.#clocks?.hasLocalClockJumped === true
-    return hasJumped || this.#assignment.outdated.aborted || this.#context.stopping.aborted
+    return hasJumped || this.#assignment.changedSignal.aborted || this.#context.stopping.aborted
   }
 
   #msUntilNextMove(levels: readonly DelayLevel[]): number {

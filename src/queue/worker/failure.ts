@@ -1,7 +1,7 @@
 /**
  * Turns what user code has thrown into text. That can be any value, even one whose getters throw.
  */
-import type { Failure } from '../storage/job-record.ts'
+import type { JobFailure } from '../storage/job-record.ts'
 
 /**
  * The limits apply to each error of a chain, so that a long message does not crowd out its causes.
@@ -18,7 +18,7 @@ const DELAY_MS_MAX = 366 * 86_400_000
  * Describes the error, its causes and the errors of an AggregateError, with their codes and stacks.
  * Other properties of an error are omitted, because they may contain secrets. Never throws.
  */
-export function describeFailure(thrown: unknown): Failure {
+export function describeFailure(thrown: unknown): JobFailure {
   const seen: unknown[] = []
   const describe = (error: unknown): string => {
     if (Object(error) === error && seen.includes(error)) return 'an error already listed'

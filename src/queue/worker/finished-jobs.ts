@@ -15,13 +15,13 @@ import type { Delivery } from './leader-session.ts'
 const RETENTION_MS = 15 * 60_000
 
 /** One delivery of a job to this worker. */
-export interface Task {
+export interface DeliveredJob {
   readonly job: JobRecord
   readonly delivery: Delivery
 }
 
 interface FinishedAttempt {
-  readonly task: Task
+  readonly task: DeliveredJob
   /**
    * True if the handler succeeded. False if the attempt failed, and the job was requeued for a
    * retry or made a dead letter.
@@ -39,13 +39,13 @@ export class FinishedJobs {
     this.#clock = clock
   }
 
-  add(task: Task, isDone: boolean): void {
+  add(task: DeliveredJob, isDone: boolean): void {
     this.#attempts.delete(task.job.id)
     this.#attempts.set(task.job.id, { task, isDone, finishedMs: this.#clock.monotonicMs() })
   }
 
   /** Forgets the job. Call it when the leader has confirmed the ACCEPT of this delivery. */
-  confirm(task: Task): void {
+  confirm(task: DeliveredJob): void {
     const finished = this.#attempts.get(task.job.id)
     if (finished?.task === task || this.isRedeliveryOfFinished(task))
       this.#attempts.delete(task.job.id)
@@ -55,7 +55,7 @@ export class FinishedJobs {
    * True if the handler has succeeded for this delivery, and not just for another delivery of the
    * same job.
    */
-  isDone(task: Task): boolean {
+  isDone(task: DeliveredJob): boolean {
     const finished = this.#attempts.get(task.job.id)
     return finished?.task === task && finished.isDone
   }
@@ -63,7 +63,7 @@ export class FinishedJobs {
   /**
    * True if this is a redelivery of a finished attempt, which must be acknowledged without running.
    */
-  isRedeliveryOfFinished({ job, delivery }: Task): boolean {
+  isRedeliveryOfFinished({ job, delivery }: DeliveredJob): boolean {
     this.#dropExpired()
     const finished = this.#attempts.get(job.id)
     if (finished === undefined || !isSameAttempt(finished.task.job, job)) return false
@@ -71,8 +71,9 @@ export class FinishedJobs {
     // For a failed job require the same record: a retried dead letter has the same id, value and
     // attempt count, and must run.
     if (!finished.isDone) return isRedelivered && isSameRecord(finished.task.delivery, delivery)
-    // `interruptions` counts the deliveries that were never acknowledged. A higher count means that
-    // another worker got the redelivery, and requeued the job as a new record.
+    // `interruptions` is the job's stalled count: its deliveries that were never acknowledged. A
+    // higher count means that another worker got the redelivery, and requeued the job as a new
+    // record.
     return isRedelivered || job.interruptions > finished.task.job.interruptions
   }
 
@@ -88,15 +89,15 @@ export class FinishedJobs {
  * True if two records with the same job id are the same attempt of the same job. An id may be
  * reused for a new job, so this also compares the values and the deduplication tokens (`claim`).
  */
-function isSameAttempt(one: JobRecord, other: JobRecord): boolean {
-  const isSameValue = one.value !== null && other.value?.equals(one.value) === true
-  return isSameValue && one.attempts === other.attempts && one.claim?.token === other.claim?.token
+function isSameAttempt(a: JobRecord, b: JobRecord): boolean {
+  const isSameValue = a.value !== null && b.value?.equals(a.value) === true
+  return isSameValue && a.attempts === b.attempts && a.claim?.token === b.claim?.token
 }
 
-function isSameRecord(one: Delivery, other: Delivery): boolean {
+function isSameRecord(a: Delivery, b: Delivery): boolean {
   return (
-    one.record.offset === other.record.offset &&
-    one.partition.topicId === other.partition.topicId &&
-    one.partition.partition === other.partition.partition
+    a.record.offset === b.record.offset &&
+    a.partition.topicId === b.partition.topicId &&
+    a.partition.partition === b.partition.partition
   )
 }

@@ -6,7 +6,7 @@ import { partitionName } from '../../base/index.ts'
 import { describeConfigsAt } from '../../client/admin/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import { QueueError } from '../errors.ts'
-import type { Task } from './finished-jobs.ts'
+import type { DeliveredJob } from './finished-jobs.ts'
 import type { WorkerContext } from './retries.ts'
 
 const RECORD_LOCKS_MAX_KEY = 'share.partition.max.record.locks'
@@ -17,7 +17,7 @@ const RECORD_LOCKS_MAX_KEY = 'share.partition.max.record.locks'
  */
 export async function reportHeadOfLineBlocking(
   { store: { client, layout }, report }: WorkerContext,
-  { job, delivery: { partition, record } }: Task,
+  { job, delivery: { partition, record } }: DeliveredJob,
 ): Promise<boolean> {
   const { end = 0 } =
     (await listStartAndEndOffsets(client, [partition])).get(partitionName(partition)) ?? {}

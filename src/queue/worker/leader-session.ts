@@ -16,7 +16,7 @@ import type {
   AcknowledgeType,
   AssignedPartition,
   PartitionAcknowledgements,
-  SharedPartition,
+  ShareFetchPartition,
 } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
@@ -24,7 +24,7 @@ import { nextTurn, sleep, Wakeup } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import type { Fetcher, SlotReservation, Slots } from './slots.ts'
+import type { JobFetcher, SlotReservation, ConcurrencySlots } from './slots.ts'
 
 /** The fetch's max wait on Apache Kafka. It cannot be interrupted there, so it delays a close. */
 const LONG_WAIT_MS = 500
@@ -74,12 +74,12 @@ export interface Delivery {
   accept(): Promise<boolean>
 }
 
-export interface SessionOptions {
+export interface WorkerShareSessionOptions {
   readonly client: ClusterClient
   readonly groupId: string
   readonly memberId: string
   readonly leaderId: number
-  readonly slots: Slots
+  readonly slots: ConcurrencySlots
   readonly receive: (deliveries: readonly Delivery[]) => void
   /**
    * Called with a partition's oldest running job if fetches return nothing while it runs for long,
@@ -102,8 +102,8 @@ interface PartitionLocks {
   readonly done: Map<number, AcknowledgeType>
 }
 
-export class LeaderSession implements Fetcher {
-  readonly #options: SessionOptions
+export class WorkerShareSession implements JobFetcher {
+  readonly #options: WorkerShareSessionOptions
   readonly #wakeup: Wakeup
   /** By {@link keyOf}. Contains only partitions with running jobs or unsent acknowledgements. */
   readonly #locks = new Map<string, PartitionLocks>()
@@ -121,7 +121,7 @@ export class LeaderSession implements Fetcher {
   #longPollingSession: ShareSession | null = null
   #pendingInterrupt: Promise<void> | null = null
 
-  constructor(options: SessionOptions) {
+  constructor(options: WorkerShareSessionOptions) {
     this.#options = options
     this.#wakeup = new Wakeup(options.client.io.clock)
   }
@@ -329,7 +329,7 @@ export class LeaderSession implements Fetcher {
     })
   }
 
-  #checkFetched(fetched: SharedPartition): void {
+  #checkFetched(fetched: ShareFetchPartition): void {
     const { errorCode, errorMessage, acknowledgeErrorCode, acknowledgeErrorMessage } = fetched
     const name = partitionName(fetched)
     if (acknowledgeErrorCode !== 0) {
@@ -364,7 +364,7 @@ export class LeaderSession implements Fetcher {
     }
   }
 
-  #addDeliveries(session: ShareSession, fetched: SharedPartition): Delivery[] {
+  #addDeliveries(session: ShareSession, fetched: ShareFetchPartition): Delivery[] {
     if (fetched.acquiredRecords.length === 0) return []
     const { topic, topicId, partition: index } = fetched
     const partition = { topic, topicId, partition: index }

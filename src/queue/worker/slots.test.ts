@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { Slots } from './slots.ts'
+import { ConcurrencySlots } from './slots.ts'
 
 /** A session that always wants jobs, and that acts only when it is awake. */
 class Session {
@@ -20,12 +20,12 @@ class Session {
 }
 
 class Model {
-  readonly slots: Slots
+  readonly slots: ConcurrencySlots
   readonly sessions: Session[]
   running = 0
 
   constructor(total: number, sessionCount: number) {
-    this.slots = new Slots(total)
+    this.slots = new ConcurrencySlots(total)
     this.sessions = Array.from({ length: sessionCount }, () => new Session())
     for (const session of this.sessions) this.slots.join(session)
   }

@@ -5,14 +5,14 @@
  */
 
 /** A share session that competes for slots. */
-export interface Fetcher {
+export interface JobFetcher {
   /** True if its last fetch returned jobs. */
   readonly lastFetchHadJobs: boolean
   /** True while it has a long poll in flight. */
   readonly isLongPolling: boolean
   /** Makes its long poll return early, which releases the slots that it has reserved. */
   interrupt(): void
-  /** Prompts the fetcher to call {@link Slots.reserve} again. */
+  /** Prompts the fetcher to call {@link ConcurrencySlots.reserve} again. */
   wake(): void
 }
 
@@ -26,15 +26,15 @@ export interface SlotReservation {
   readonly mayLongPoll: boolean
 }
 
-export class Slots {
+export class ConcurrencySlots {
   /** The number of slots that are neither reserved by a fetch nor used by a job. */
   #free: number
   /** How many more jobs the rate limit lets start. */
   #permits: number
   #isFetchingEnabled = true
-  readonly #fetchers = new Set<Fetcher>()
+  readonly #fetchers = new Set<JobFetcher>()
   /** The fetchers that wait for a slot, in FIFO order. */
-  readonly #waiting = new Set<Fetcher>()
+  readonly #waiting = new Set<JobFetcher>()
 
   constructor(total: number, permits = Infinity) {
     this.#free = total
@@ -49,11 +49,11 @@ export class Slots {
     this.#wakeNext()
   }
 
-  join(fetcher: Fetcher): void {
+  join(fetcher: JobFetcher): void {
     this.#fetchers.add(fetcher)
   }
 
-  leave(fetcher: Fetcher): void {
+  leave(fetcher: JobFetcher): void {
     this.#fetchers.delete(fetcher)
     this.stopWaiting(fetcher)
   }
@@ -62,7 +62,7 @@ export class Slots {
    * Reserves slots for one fetch. Returns null if the fetcher must wait. The fetcher is woken when
    * it is first in line, and must then call `reserve` or `stopWaiting`.
    */
-  reserve(fetcher: Fetcher): SlotReservation | null {
+  reserve(fetcher: JobFetcher): SlotReservation | null {
     const [first] = this.#waiting.add(fetcher)
     const mayReserve = this.#isFetchingEnabled && this.#available > 0 && first === fetcher
     if (!mayReserve || fetcher.lastFetchHadJobs) this.#interruptAll()
@@ -81,7 +81,7 @@ export class Slots {
   }
 
   /** Removes a fetcher from the wait queue, because it will not fetch now. */
-  stopWaiting(fetcher: Fetcher): void {
+  stopWaiting(fetcher: JobFetcher): void {
     if (this.#waiting.delete(fetcher)) this.#wakeNext()
   }
 

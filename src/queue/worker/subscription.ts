@@ -10,8 +10,8 @@ import { findLeaders, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { LeaderSession } from './leader-session.ts'
-import type { SessionOptions } from './leader-session.ts'
+import { WorkerShareSession } from './leader-session.ts'
+import type { WorkerShareSessionOptions } from './leader-session.ts'
 import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 
@@ -19,7 +19,7 @@ import type { WorkerContext } from './retries.ts'
 const UNASSIGNED_MS = 30_000
 
 interface SubscriptionCallbacks extends Pick<
-  SessionOptions,
+  WorkerShareSessionOptions,
   'slots' | 'receive' | 'onBlockedByLongJob'
 > {
   /**
@@ -27,7 +27,7 @@ interface SubscriptionCallbacks extends Pick<
    * queue's topics are not writable.
    */
   readonly onFailure: () => void
-  readonly onJoining: (topic: string, member: Membership) => void
+  readonly onMemberCreated: (topic: string, member: Membership) => void
 }
 
 export class Subscription {
@@ -38,7 +38,7 @@ export class Subscription {
   readonly #wakeup: Wakeup
   readonly #retries: RetryTracker
   /** By leader id. A session stays in the map until it has closed its connection. */
-  readonly #sessions = new Map<number, { session: LeaderSession; ended: Promise<void> }>()
+  readonly #sessions = new Map<number, { session: WorkerShareSession; ended: Promise<void> }>()
   /** The latest failure since the leaders were looked up. */
   #failure: unknown = null
   /** The topic's partition count at the last metadata lookup. */
@@ -54,12 +54,17 @@ export class Subscription {
     this.#retries = new RetryTracker(context, `fetch jobs from topic '${topic}'`)
     // A member that has all partitions can heartbeat rarely: learning of a reassignment late cannot
     // make it miss any jobs.
-    const intervalMsMin = (count: number): number =>
+    const heartbeatIntervalMsMin = (count: number): number =>
       count >= this.#partitionCount ? (limits.heartbeatMsMax ?? 0) : 0
     // A fenced share group member rejoins and keeps its locks, so that needs no warning.
-    const options = { groupId: layout.name, topics: [topic], intervalMsMin, warn: () => {} }
+    const options = {
+      groupId: layout.name,
+      topics: [topic],
+      heartbeatIntervalMsMin,
+      warn: () => {},
+    }
     this.#member = new Membership(client, 'share', options)
-    callbacks.onJoining(topic, this.#member)
+    callbacks.onMemberCreated(topic, this.#member)
   }
 
   /**
@@ -83,17 +88,17 @@ export class Subscription {
   }
 
   /** Routes each partition to the session with its current leader, until the assignment changes. */
-  async #serveAssignment({ partitions, outdated }: Assignment): Promise<void> {
+  async #serveAssignment({ partitions, changedSignal }: Assignment): Promise<void> {
     const { store, stopping, report } = this.#context
     const { clock } = store.client.io
-    outdated.addEventListener('abort', this.#wakeup.wake)
+    changedSignal.addEventListener('abort', this.#wakeup.wake)
     if (partitions.length === 0) this.#callbacks.onFailure()
     const timer = clock.after(UNASSIGNED_MS, () => {
       if (partitions.length > 0) return
       const message = `Group '${store.layout.name}' has assigned this worker no partition of topic '${this.#topic}' for ${UNASSIGNED_MS / 1000} s. Is the cluster down, or are there too few brokers for __share_group_state?`
       report(new QueueError('UNAVAILABLE', message))
     })
-    while (!outdated.aborted && !stopping.aborted) {
+    while (!changedSignal.aborted && !stopping.aborted) {
       await this.#routeToLeaders(partitions).catch(this.#recordFailure)
       await this.#wakeup.sleep()
       if (this.#failure === null || stopping.aborted) continue
@@ -125,7 +130,7 @@ export class Subscription {
 
   #openSession(leaderId: number): void {
     const { client, layout } = this.#context.store
-    const session = new LeaderSession({
+    const session = new WorkerShareSession({
       ...this.#callbacks,
       client,
       groupId: layout.name,

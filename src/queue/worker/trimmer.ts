@@ -7,7 +7,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
-import type { Committed } from '../../client/admin/index.ts'
+import type { CommittedPartitionOffset } from '../../client/admin/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -23,7 +23,7 @@ const INTERVAL_MS = 30_000
 /** The interval after three polls in a row that have found no change. */
 const IDLE_INTERVAL_MS = 120_000
 
-export class Trimmer {
+export class ConsumedRecordDeleter {
   readonly #context: WorkerContext
   readonly #stop = new AbortController()
   /** The groups' offsets at the last poll, by {@link partitionName}. */
@@ -97,7 +97,7 @@ export class Trimmer {
       this.#logStartOffsets.set(partitionName(deletion), deletion.newStart)
   }
 
-  async #readOffsets(): Promise<Committed[]> {
+  async #readOffsets(): Promise<CommittedPartitionOffset[]> {
     const { client, layout } = this.#context.store
     const { name, delayed } = layout
     const shareOffsets = await groupOffsets(client, { group: name, kind: 'share' })

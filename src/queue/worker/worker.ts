@@ -18,7 +18,7 @@ import { AdmissionGate } from '../state/gate.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { decodeJob } from '../storage/job-record.ts'
-import type { Failure, JobRecord } from '../storage/job-record.ts'
+import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import type { SetupOptions } from '../storage/setup.ts'
 import { Attempt } from './attempt.ts'
@@ -26,14 +26,14 @@ import type { AttemptOptions } from './attempt.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
 import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
 import { FinishedJobs } from './finished-jobs.ts'
-import type { Task } from './finished-jobs.ts'
+import type { DeliveredJob } from './finished-jobs.ts'
 import { reportHeadOfLineBlocking } from './head-of-line-blocking.ts'
 import type { Delivery } from './leader-session.ts'
 import { runWithRestarts } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
-import { Slots } from './slots.ts'
+import { ConcurrencySlots } from './slots.ts'
 import { Subscription } from './subscription.ts'
-import { WriteCheck } from './write-check.ts'
+import { WritabilityMonitor } from './write-check.ts'
 
 export interface WorkerOptions<T> {
   readonly handler: Handler<T>
@@ -68,9 +68,9 @@ export class Worker<T> {
   readonly #context: WorkerContext
   readonly #options: WorkerOptions<T> & AttemptOptions<T>
   /** The worker's concurrency: one slot for each job that may be acquired. */
-  readonly #slots: Slots
+  readonly #slots: ConcurrencySlots
   /** Retries the worker's writes, and stops the fetching while the topics are not writable. */
-  readonly #writeCheck: WriteCheck
+  readonly #writeCheck: WritabilityMonitor
   readonly #finished: FinishedJobs
   /** Decides whether a job may start, given cancellations, duplicates and a paused queue. */
   readonly #gate: AdmissionGate
@@ -78,7 +78,7 @@ export class Worker<T> {
    * Tasks that were delivered but have not started, fewest interruptions first. While there are
    * any, nothing is fetched.
    */
-  readonly #waiting: Task[] = []
+  readonly #waiting: DeliveredJob[] = []
   readonly #attempts = new Set<Attempt<T>>()
   /** Each returns one permit of the rate limit when it fires. */
   readonly #rateLimitTimers = new Set<Timer>()
@@ -107,16 +107,16 @@ export class Worker<T> {
     setMaxListeners(0, context.stopping)
     this.#context = context
     this.#options = { ...options, clock: client.io.clock }
-    this.#slots = new Slots(options.concurrency, options.rateLimit?.jobs)
+    this.#slots = new ConcurrencySlots(options.concurrency, options.rateLimit?.jobs)
     this.#finished = new FinishedJobs(client.io.clock)
-    this.#writeCheck = new WriteCheck(context, options.queue, () => this.#dispatch())
+    this.#writeCheck = new WritabilityMonitor(context, options.queue, () => this.#dispatch())
     this.#gate = new AdmissionGate(context, shared, () => this.#dispatch())
     const callbacks = {
       slots: this.#slots,
       receive: this.#receive,
       onBlockedByLongJob: this.#onBlockedByLongJob,
       onFailure: this.#writeCheck.recheck,
-      onJoining: this.#gate.addMember,
+      onMemberCreated: this.#gate.addMember,
     }
     const { topic: externalTopic, now } = options.queue
     const hasCustomClock = now !== undefined
@@ -158,7 +158,7 @@ export class Worker<T> {
   }
 
   readonly #receive = (deliveries: readonly Delivery[]): void => {
-    const tasks: Task[] = []
+    const tasks: DeliveredJob[] = []
     for (const delivery of deliveries) {
       const task = { delivery, job: this.#jobOf(delivery) }
       if (this.#finished.isRedeliveryOfFinished(task))
@@ -214,7 +214,7 @@ export class Worker<T> {
     )
   }
 
-  #mayRun(task: Task): boolean {
+  #mayRun(task: DeliveredJob): boolean {
     if (isPoisonSuspect(task)) return this.#activeCount === 0
     const runningCount = this.#attempts.size + this.#admittingCount
     return this.#exclusiveCount === 0 && runningCount < this.#options.concurrency
@@ -224,7 +224,7 @@ export class Worker<T> {
    * Runs `work`, and then acknowledges the delivery. `work` must resolve when the job is done, a
    * new copy is stored, or the lock is lost. It must never reject.
    */
-  #startTask(task: Task, isExclusive: boolean, work: () => Promise<unknown>): void {
+  #startTask(task: DeliveredJob, isExclusive: boolean, work: () => Promise<unknown>): void {
     const { delivery } = task
     this.#activeCount += 1
     if (isExclusive) this.#exclusiveCount += 1
@@ -246,11 +246,13 @@ export class Worker<T> {
    * that blocks for longer than the lock would run on one worker after another, and end as a dead
    * letter.
    */
-  #publishCompletion({ job }: Task): void {
-    this.#completionsPublished = this.#completionsPublished.then(() => this.#gate.reportDone(job))
+  #publishCompletion({ job }: DeliveredJob): void {
+    this.#completionsPublished = this.#completionsPublished.then(() =>
+      this.#gate.publishCompletion(job),
+    )
   }
 
-  async #runJob(task: Task): Promise<void> {
+  async #runJob(task: DeliveredJob): Promise<void> {
     const { job, delivery } = task
     let verdict = this.#gate.admit(job, delivery)
     if (typeof verdict !== 'string') {
@@ -290,7 +292,7 @@ export class Worker<T> {
    * Requeues a failed job with a backoff, or makes it a dead letter. Like the methods below, it
    * resolves with false if the lock was lost before the new copy was stored.
    */
-  async #retry(task: Task, cause: unknown): Promise<boolean> {
+  async #retry(task: DeliveredJob, cause: unknown): Promise<boolean> {
     const { store, report } = this.#context
     const { attempts: attemptsMax, pauseMs: initialBackoffMs, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
@@ -317,8 +319,8 @@ export class Worker<T> {
     return isStored
   }
 
-  async #handleRedelivery(task: Task, countsAsInterruption: boolean): Promise<boolean> {
-    if (isPoisonSuspect(task) && (await this.#gate.isReportedDone(task.job))) return true
+  async #handleRedelivery(task: DeliveredJob, countsAsInterruption: boolean): Promise<boolean> {
+    if (isPoisonSuspect(task) && (await this.#gate.isCompletionPublished(task.job))) return true
     const job = {
       ...task.job,
       interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
@@ -329,8 +331,8 @@ export class Worker<T> {
   }
 
   async #moveToDeadLetters(
-    { job, delivery }: Task,
-    failure: Failure,
+    { job, delivery }: DeliveredJob,
+    failure: JobFailure,
     cause?: unknown,
   ): Promise<boolean> {
     const { store, report } = this.#context
@@ -343,15 +345,15 @@ export class Worker<T> {
     return true
   }
 
-  #requeue({ delivery }: Task, job: JobRecord): Promise<boolean> {
+  #requeue({ delivery }: DeliveredJob, job: JobRecord): Promise<boolean> {
     return this.#writeCheck.write(delivery, () => this.#context.store.requeue(job))
   }
 }
 
-function isPoisonSuspect({ job }: Task): boolean {
+function isPoisonSuspect({ job }: DeliveredJob): boolean {
   return job.interruptions >= POISON_SUSPECT_INTERRUPTIONS
 }
 
-function byInterruptions(one: Task, other: Task): number {
+function byInterruptions(one: DeliveredJob, other: DeliveredJob): number {
   return one.job.interruptions - other.job.interruptions
 }

@@ -14,7 +14,7 @@ const SLOW_WRITE_MS = 1_000
 /** A topic that is missing for this long was deleted, and is not just unknown to one broker. */
 const TOPIC_MISSING_MS_MAX = 1_000
 
-export class WriteCheck {
+export class WritabilityMonitor {
   readonly #context: WorkerContext
   readonly #setup: SetupOptions
   readonly #onChange: () => void

@@ -5,7 +5,7 @@ import { INT64_MAX } from '../../base/index.ts'
 import { buildBatch } from './build.ts'
 import type { RecordDraft } from './build.ts'
 import { checkProduced } from '../gateway/check.ts'
-import type { ProduceRules } from '../gateway/check-rules.ts'
+import type { BatchValidationConfig } from '../gateway/check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { RecordsError } from '../error.ts'
 import { readBatchHeader } from '../batch/header.ts'
@@ -13,7 +13,7 @@ import { verifyBatch } from '../batch/iterate.ts'
 import { readRecords } from './read.ts'
 
 const codecs: readonly Codec[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
-const rules: ProduceRules = {
+const rules: BatchValidationConfig = {
   maxMessageBytes: 10_000_000,
   segmentBytes: 2 ** 30,
   timestampType: 'CreateTime',

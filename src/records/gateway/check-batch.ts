@@ -7,7 +7,7 @@
  * transit then gets CORRUPT_MESSAGE, and the client sends it again.
  */
 import { crc32c } from '../../base/index.ts'
-import type { ProduceRules, Refusal } from './check-rules.ts'
+import type { BatchValidationConfig, Refusal } from './check-rules.ts'
 import {
   AT,
   BATCH_HEADER_SIZE,
@@ -22,7 +22,7 @@ import { PRODUCED_RECORDS_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
 /** Requires exactly one complete batch of format 2, with base offset 0 and an allowed size. */
-export function checkFrame(records: Buffer, rules: ProduceRules): Refusal | null {
+export function checkFrame(records: Buffer, rules: BatchValidationConfig): Refusal | null {
   if (records.length === 0) return refuse('invalidRecord', 'Cannot append: found no record batch')
   if (records.length > AT.magic && records.readInt8(AT.magic) !== MAGIC) {
     const magic = records.readInt8(AT.magic)
@@ -62,7 +62,7 @@ function lengthProblem(records: Buffer): Refusal | null {
 /**
  * Enforces `max.message.bytes` and `segment.bytes`. The gateway calls it again for a rebuilt batch.
  */
-export function checkSize(sizeBytes: number, rules: ProduceRules): Refusal | null {
+export function checkSize(sizeBytes: number, rules: BatchValidationConfig): Refusal | null {
   if (sizeBytes > rules.maxMessageBytes) {
     return refuse(
       'messageTooLarge',
@@ -86,11 +86,11 @@ export function checkCrc(records: Buffer): Refusal | null {
 }
 
 /** Checks that a client may send this header. The caller has verified the CRC. */
-export function checkHeader(header: BatchHeader, rules: ProduceRules): Refusal | null {
+export function checkHeader(header: BatchHeader, rules: BatchValidationConfig): Refusal | null {
   return checkCodec(header, rules) ?? checkCounts(header) ?? checkOrigin(header)
 }
 
-function checkCodec(header: BatchHeader, rules: ProduceRules): Refusal | null {
+function checkCodec(header: BatchHeader, rules: BatchValidationConfig): Refusal | null {
   const codec = codecOf(header)
   if (codec === null) {
     const id = header.attributes & 0x07

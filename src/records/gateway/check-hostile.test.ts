@@ -4,7 +4,7 @@ import { crc32c, INT64_MAX, Prng, varint } from '../../base/index.ts'
 import { buildBatch } from '../encoding/build.ts'
 import type { RecordDraft } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
-import type { Checked, ProduceRules } from './check-rules.ts'
+import type { Checked, BatchValidationConfig } from './check-rules.ts'
 import { readBatchHeader } from '../batch/header.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress } from '../compression/compress.ts'
@@ -16,7 +16,7 @@ import { readRecords } from '../encoding/read.ts'
 
 const MIB = 1024 * 1024
 const NOW = 1_700_000_000_000
-const rules: ProduceRules = {
+const rules: BatchValidationConfig = {
   maxMessageBytes: 1_048_588,
   segmentBytes: 2 ** 30,
   timestampType: 'CreateTime',

@@ -10,12 +10,12 @@ import type { Codec } from '../compression/codec.ts'
 import { compress } from '../compression/compress.ts'
 import { buildBatch } from '../encoding/build.ts'
 import { readRecords } from '../encoding/read.ts'
-import type { ProduceRules } from './check-rules.ts'
+import type { BatchValidationConfig } from './check-rules.ts'
 import { checkProduced } from './check.ts'
 import { replaceRecords } from './correct.ts'
 import { summarizeBatch } from './summary.ts'
 
-const rules: ProduceRules = {
+const rules: BatchValidationConfig = {
   maxMessageBytes: 1_048_588,
   segmentBytes: 2 ** 30,
   timestampType: 'CreateTime',

@@ -2,7 +2,7 @@
  * Checks each record of a produced batch (Kafka's DefaultRecord.readFrom and
  * LogValidator.validateRecord).
  */
-import type { ProduceRules, RecordError, Refusal, BatchSummary } from './check-rules.ts'
+import type { BatchValidationConfig, RecordError, Refusal, BatchSummary } from './check-rules.ts'
 import { codecOf } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { RecordCursor } from '../encoding/record-cursor.ts'
@@ -28,14 +28,14 @@ export class RecordsCheck {
   summary: BatchSummary | null = null
 
   readonly #header: BatchHeader
-  readonly #rules: ProduceRules
+  readonly #rules: BatchValidationConfig
   readonly #oldestMs: number
   readonly #newestMs: number
   readonly #recordBytesMax: number
   readonly #errors: RecordError[] = []
   #hasInvalidTimestamp = false
 
-  constructor(header: BatchHeader, rules: ProduceRules) {
+  constructor(header: BatchHeader, rules: BatchValidationConfig) {
     this.#header = header
     this.#rules = rules
     const isCreateTime = rules.timestampType === 'CreateTime'

@@ -8,7 +8,7 @@ export type TimestampType = 'CreateTime' | 'LogAppendTime'
 export type CompressionType = 'producer' | Codec
 
 /** The topic settings and request details that the gateway checks a batch against. */
-export interface ProduceRules {
+export interface BatchValidationConfig {
   /** `max.message.bytes`: maximum size of the compressed batch, including its 12-byte prefix. */
   readonly maxMessageBytes: number
   /**

@@ -3,7 +3,7 @@ import { crc32c, INT64_MAX, writeInt64 } from '../../base/index.ts'
 import { buildBatch } from '../encoding/build.ts'
 import type { BatchOptions, RecordDraft } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
-import type { CheckedBatch, ProduceRules, Refusal } from './check-rules.ts'
+import type { CheckedBatch, BatchValidationConfig, Refusal } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { buildEndTransactionMarker } from '../encoding/control.ts'
 import { codecOf, isLogAppendTime } from '../batch/header.ts'
@@ -13,7 +13,7 @@ import { compress } from '../compression/compress.ts'
 
 const NOW = 1_700_000_000_000
 const HOUR = 3_600_000
-const defaults: ProduceRules = {
+const defaults: BatchValidationConfig = {
   maxMessageBytes: 1_048_588,
   segmentBytes: 2 ** 30,
   timestampType: 'CreateTime',
@@ -56,12 +56,15 @@ function batchAround(records: string, recordCount: number, codec: Codec = 'uncom
   return sealed(batch)
 }
 
-function refusalOf(records: Buffer | null, rules: Partial<ProduceRules> = {}): Refusal | null {
+function refusalOf(
+  records: Buffer | null,
+  rules: Partial<BatchValidationConfig> = {},
+): Refusal | null {
   const checked = checkProduced(records, { ...defaults, ...rules })
   return checked.ok ? null : checked.refusal
 }
 
-function taken(records: Buffer, rules: Partial<ProduceRules> = {}): CheckedBatch {
+function taken(records: Buffer, rules: Partial<BatchValidationConfig> = {}): CheckedBatch {
   const checked = checkProduced(records, { ...defaults, ...rules })
   if (!checked.ok) throw new Error(checked.refusal.message)
   const { buffer } = checked.batch
@@ -232,7 +235,7 @@ describe.each(codecs)('the records of a produced batch: %s', (codec) => {
   })
 
   it('checks timestamps against both limits', () => {
-    const at = (timestampMs: number, rules: Partial<ProduceRules> = {}): Refusal | null =>
+    const at = (timestampMs: number, rules: Partial<BatchValidationConfig> = {}): Refusal | null =>
       refusalOf(buildBatch([recordOf('a'), recordOf('b', { timestampMs })], { codec }), rules)
     expect(at(NOW + HOUR)).toBeNull()
     expect(at(NOW + HOUR + 1)).toMatchObject({

@@ -4,7 +4,13 @@
  */
 import { checkCrc, checkFrame, checkHeader, checkSize } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
-import type { Checked, CheckedBatch, ProduceRules, Refusal, BatchSummary } from './check-rules.ts'
+import type {
+  Checked,
+  CheckedBatch,
+  BatchValidationConfig,
+  Refusal,
+  BatchSummary,
+} from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress, decompressBriefly } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
@@ -36,7 +42,7 @@ const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
  */
 export function checkProduced(
   records: Buffer | null,
-  rules: ProduceRules,
+  rules: BatchValidationConfig,
   summary?: BatchSummary,
 ): Checked {
   if (records === null) return refused(refuse('invalidRecord', 'Cannot append: found no records'))
@@ -77,7 +83,11 @@ function refused(refusal: Refusal, decompressedBytes = 0): Checked {
 }
 
 /** Returns the uncompressed records without the batch header, valid until the next check. */
-function decompressed(records: Buffer, codec: Codec, rules: ProduceRules): Buffer | Refusal {
+function decompressed(
+  records: Buffer,
+  codec: Codec,
+  rules: BatchValidationConfig,
+): Buffer | Refusal {
   try {
     const limitBytes = producedLimitBytes(records.length, rules.maxMessageBytes)
     return decompressBriefly(codec, records.subarray(BATCH_HEADER_SIZE), limitBytes)
@@ -100,7 +110,7 @@ function rebuild(
   plain: Buffer,
   wanted: Codec,
   check: RecordsCheck,
-  rules: ProduceRules,
+  rules: BatchValidationConfig,
 ): Buffer | Refusal {
   if (!check.isInOrder && plain.length > RENUMBERED_BYTES_MAX) {
     const message = `Cannot append: the offsets of ${plain.length} bytes of records do not count 0, 1, 2 …`
@@ -117,7 +127,7 @@ function correctInPlace(
   buffer: Buffer,
   header: BatchHeader,
   check: RecordsCheck,
-  rules: ProduceRules,
+  rules: BatchValidationConfig,
 ): CheckedBatch {
   const isLogAppendTime = rules.timestampType === 'LogAppendTime'
   const maxTimestamp = maxTimestampOf(check, rules)
@@ -129,11 +139,11 @@ function correctInPlace(
   return { buffer, header: readBatchHeader(buffer, 0) }
 }
 
-function codecWanted(codec: Codec, { compressionType }: ProduceRules): Codec {
+function codecWanted(codec: Codec, { compressionType }: BatchValidationConfig): Codec {
   return compressionType === 'producer' ? codec : compressionType
 }
 
-function maxTimestampOf(check: RecordsCheck, rules: ProduceRules): number {
+function maxTimestampOf(check: RecordsCheck, rules: BatchValidationConfig): number {
   return rules.timestampType === 'LogAppendTime' ? rules.nowMs : check.maxTimestamp
 }
 
@@ -141,7 +151,7 @@ function recompress(
   records: Buffer,
   plain: Buffer,
   codec: Codec,
-  rules: ProduceRules,
+  rules: BatchValidationConfig,
 ): Buffer | Refusal {
   try {
     return replaceRecords(records, codec, compress(codec, plain, rules.compressionLevel))

@@ -4,7 +4,7 @@ import { Prng } from '../../base/index.ts'
 import { sealBatch } from '../batch/stamp.ts'
 import { buildBatch } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
-import type { ProduceRules } from './check-rules.ts'
+import type { BatchValidationConfig } from './check-rules.ts'
 import { summarizeBatch } from './summary.ts'
 
 const NOW = 1_700_000_000_000
@@ -22,7 +22,7 @@ function batchOf(prng: Prng): Buffer {
   return batch
 }
 
-function rulesOf(prng: Prng): ProduceRules {
+function rulesOf(prng: Prng): BatchValidationConfig {
   return {
     maxMessageBytes: 1_000_000,
     maxDecompressedMessageBytes: prng.int(20, 50),

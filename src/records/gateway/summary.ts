@@ -8,10 +8,10 @@ import { RecordsError } from '../error.ts'
 import { producedLimitBytes } from '../limits.ts'
 import { checkCrc } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
-import type { ProduceRules, BatchSummary } from './check-rules.ts'
+import type { BatchValidationConfig, BatchSummary } from './check-rules.ts'
 
 /** What every topic demands. */
-const LEAST_RULES: ProduceRules = {
+const LEAST_RULES: BatchValidationConfig = {
   maxMessageBytes: 0,
   segmentBytes: Infinity,
   timestampType: 'CreateTime',

@@ -7,7 +7,7 @@ import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
   describeMove,
-  hasLog,
+  hasEmbeddedLog,
   LogError,
   openIgnoringMoveMarker,
   readMoveMarker,
@@ -39,7 +39,7 @@ export interface MoveOptions {
 export async function moveToCluster(options: MoveOptions): Promise<Copied | null> {
   const { client, name, io, path } = options
   const { clusterId, exists } = await lookUp(options)
-  if (!hasLog(io.disk, path)) throw refusal(options, 'the directory has no log')
+  if (!hasEmbeddedLog(io.disk, path)) throw refusal(options, 'the directory has no log')
   return withDirectory(options, async (log) => {
     let mark = ownMark(options, clusterId, 'leaving', 'left')
     if (mark?.state === 'left') return null
@@ -68,7 +68,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
 export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
   const { client, io, path } = options
   const { clusterId, exists } = await lookUp(options)
-  if (!hasLog(io.disk, path)) throw refusal(options, 'the directory has no log')
+  if (!hasEmbeddedLog(io.disk, path)) throw refusal(options, 'the directory has no log')
   return withDirectory(options, async (log) => {
     const mark = ownMark(options, clusterId, 'leaving')
     if (mark === null) return
@@ -124,7 +124,7 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
     await limitBatches(store, move.batchBytesMax)
     await store.header.change({ state: 'here', id: move.id })
   }
-  if (!hasLog(io.disk, path)) return reopen()
+  if (!hasEmbeddedLog(io.disk, path)) return reopen()
   return withDirectory(options, async () => {
     if (ownMark(options, clusterId, 'arriving')?.id === move.id) return reopen()
     throw refusal(options, 'the log has arrived in the directory, and may be in use')

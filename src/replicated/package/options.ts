@@ -8,17 +8,17 @@ const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zs
 /** Kafka allows 249 characters, and `.meta` takes five. */
 const NAME = /^[\w.-]{1,244}$/
 /** `Definition` checks these, as it does for the embedded log. */
-const CHECKED_LATER: Rule = { expected: '', allows: () => true }
+const CHECKED_LATER: Rule = { expected: '', isValid: () => true }
 
 export const LOG_OPTIONS: Rules<OpenLogOptions> = {
   ...CONNECTION_OPTIONS,
-  signal: { expected: 'an AbortSignal', allows: (value) => 'aborted' in Object(value) },
+  signal: { expected: 'an AbortSignal', isValid: (value) => 'aborted' in Object(value) },
   exclusive: ofType('boolean'),
   timeoutMs: integerBetween(100, 3_600_000),
   batchBytesMax: integerBetween(128, 64 * 1024 * 1024),
   compression: {
     expected: `one of ${CODECS.join(', ')}`,
-    allows: (value) => CODECS.includes(value),
+    isValid: (value) => CODECS.includes(value),
   },
   onEvent: ofType('function'),
 }
@@ -32,7 +32,7 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   snapshotBytes: CHECKED_LATER,
   skip: {
     expected: 'an array of offsets',
-    allows: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
+    isValid: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
   },
 }
 
@@ -55,7 +55,7 @@ export function checkOptions(
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
   for (const [key, value] of given) {
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined
-    if (rule?.allows(value) === false) throw invalid(`${key} must be ${rule.expected}`)
+    if (rule?.isValid(value) === false) throw invalid(`${key} must be ${rule.expected}`)
   }
   for (const [key] of given.filter(([it]) => !Object.hasOwn(rules, it))) {
     const message = `The option '${key}' has no effect on the replicated log '${name}'`

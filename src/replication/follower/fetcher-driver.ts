@@ -17,7 +17,7 @@ import { errorCodes, errorName, FetchRequest, FetchResponse } from '../../protoc
 import { connectHedged, offsetTimestamps, RpcError, sendListOffsets } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { PartitionFetchParams } from '../requests/session-partitions.ts'
-import { FetcherSession } from './fetcher-session.ts'
+import { FetchSessionHandler } from './fetcher-session.ts'
 import type { SessionRequest } from './fetcher-session.ts'
 import type { Follower, FollowerListener } from './follower.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
@@ -83,7 +83,7 @@ export class Fetcher implements FollowerListener {
    * by a backoff or the throttle.
    */
   readonly #dirty = new Set<string>()
-  readonly #session = new FetcherSession()
+  readonly #session = new FetchSessionHandler()
   #retryCount = 0
   #connection: NodeConnection | null = null
   #isInFlight = false

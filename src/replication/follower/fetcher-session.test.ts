@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
-import { FetchSessions } from '../requests/fetch-session.ts'
+import { FetchSessionCache } from '../requests/fetch-session.ts'
 import type { PartitionFetchParams } from '../requests/session-partitions.ts'
-import { FetcherSession } from './fetcher-session.ts'
+import { FetchSessionHandler } from './fetcher-session.ts'
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAFw'
 
@@ -34,18 +34,18 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
   )
   fc.assert(
     fc.property(rounds, (all) => {
-      let leader = new FetchSessions(10)
-      const fetcher = new FetcherSession()
+      let leader = new FetchSessionCache(10)
+      const fetcher = new FetchSessionHandler()
       let [id, lost] = [1, 0]
       for (const { wanted, fate } of all) {
         const map = new Map(
           Object.entries(wanted).map(([key, offset]) => [key, target(Number(key), offset)]),
         )
-        if (fate === 'leaderForgets') leader = new FetchSessions(10)
+        if (fate === 'leaderForgets') leader = new FetchSessionCache(10)
         for (let attempt = 0; ; attempt++) {
           expect(attempt).toBeLessThan(2)
           const request = fetcher.buildRequest(new Map([...NONE, ...map]))
-          const plan = leader.planFetch(
+          const plan = leader.newContext(
             {
               ...request,
               requestedPartitions: request.toSend,
@@ -82,7 +82,7 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
 })
 
 test('a fetcher sends only changed partitions, and a full fetch after FETCH_SESSION_ID_NOT_FOUND', () => {
-  const fetcher = new FetcherSession()
+  const fetcher = new FetchSessionHandler()
   const first = new Map([
     ['0', target(0, 1)],
     ['1', target(1, 1)],

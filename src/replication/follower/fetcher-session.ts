@@ -14,7 +14,7 @@ export interface SessionRequest {
   readonly forgotten: readonly PartitionFetchParams[]
 }
 
-export class FetcherSession {
+export class FetchSessionHandler {
   #id = 0
   /** Session epoch of the next request; 0 starts a new session. */
   #epoch = 0

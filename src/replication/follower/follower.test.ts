@@ -12,7 +12,7 @@ import { buildBatch, stampBatch } from '../../records/index.ts'
 import { cutOff } from '../../records/cut-off.fixture.ts'
 import { policyWith } from '../cluster.fixture.ts'
 import { Follower } from './follower.ts'
-import type { ApplyResult } from './follower.ts'
+import type { FetcherAction } from './follower.ts'
 import { LocalReplica } from '../local-replica.ts'
 
 const io = nodeIo({ telemetry: { level: 'error' } })
@@ -56,7 +56,7 @@ const batches = [10, 2_000, 70, 300].map((valueBytes, index) => {
 const LOG_END = 12
 
 /** The answer of a leader whose log begins at `logStart`. */
-function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): ApplyResult {
+function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): FetcherAction {
   const answer = {
     errorCode,
     records,

@@ -5,7 +5,7 @@
  */
 import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
-import { copyToStrayDir, isDiskFull, LogError } from '../../log/index.ts'
+import { copyToQuarantineDir, isDiskFull, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
@@ -41,7 +41,7 @@ export interface FetchedPartition {
  * What the fetcher does next. `ok`: keep fetching. `busy`: resume when {@link Follower.isReady} is
  * true again. `failed`: stop, because the log is unusable.
  */
-export type ApplyResult = 'ok' | 'busy' | 'failed' | FetchErrorAction
+export type FetcherAction = 'ok' | 'busy' | 'failed' | FetchErrorAction
 
 export interface FollowerOptions {
   readonly leaderId: number
@@ -190,7 +190,7 @@ export class Follower {
    * Applies the response to a fetch from `fetchOffset`. Ignores the response if the log end offset
    * has changed since the request was sent (KAFKA-18991).
    */
-  applyResponse(response: FetchedPartition, fetchOffset: number): ApplyResult {
+  applyResponse(response: FetchedPartition, fetchOffset: number): FetcherAction {
     if (this.#isStopped || this.#pendingLogOperation !== null) return 'ok'
     if (response.errorCode !== 0) return this.#handleFetchError(response.errorCode)
     try {
@@ -221,7 +221,7 @@ export class Follower {
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by moving the log end into the leader's range. */
-  handleOutOfRange(leaderRange: LogRange): ApplyResult {
+  handleOutOfRange(leaderRange: LogRange): FetcherAction {
     if (this.#isStopped || this.#pendingLogOperation !== null) return 'ok'
     const { log, name } = this.replica
     try {
@@ -270,7 +270,7 @@ export class Follower {
     this.replica.resetHighWatermark()
   }
 
-  #append({ records, highWatermark, logStartOffset }: FetchedPartition): ApplyResult {
+  #append({ records, highWatermark, logStartOffset }: FetchedPartition): FetcherAction {
     const { replica } = this
     const { log } = replica
     const sizeBytes = records?.length ?? 0
@@ -347,7 +347,7 @@ export class Follower {
     )
   }
 
-  #rejectRecords(problem: string): ApplyResult {
+  #rejectRecords(problem: string): FetcherAction {
     const { name } = this.replica
     const fields = { partition: name, leader: this.leaderId, epoch: this.leaderEpoch }
     this.#telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
@@ -371,7 +371,7 @@ export class Follower {
    * split. Then appends the batches, and advances the log start offset to the leader's. `records`
    * must be a copy: the fetcher reuses its buffer.
    */
-  #resetLogToFirstBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
+  #resetLogToFirstBatch(records: Buffer, highWatermark: number, logStart: number): FetcherAction {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
     const message = `${name} resets its empty log to start at offset ${offset}: the leader's log start offset is inside the batch at that offset`
@@ -404,7 +404,7 @@ export class Follower {
     return null
   }
 
-  #handleDivergence(diverging: FetchedPartition['divergingEpoch']): ApplyResult {
+  #handleDivergence(diverging: FetchedPartition['divergingEpoch']): FetcherAction {
     const { log, name } = this.replica
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
@@ -416,7 +416,7 @@ export class Follower {
   #truncateTo(offset: number): Promise<void> {
     const { logStart, highWatermark } = this.replica.log
     if (Math.max(offset, logStart) >= highWatermark) return this.#truncateOrReset(offset)
-    return this.#copyToStrayDir(offset).then(() => this.#truncateOrReset(offset))
+    return this.#copyToQuarantineDir(offset).then(() => this.#truncateOrReset(offset))
   }
 
   /**
@@ -424,9 +424,9 @@ export class Follower {
    * can recover them, before they are truncated. They were committed but the leader lacks them, so
    * this may be their last copy.
    */
-  async #copyToStrayDir(offset: number): Promise<void> {
+  async #copyToQuarantineDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
-    const copyResult = await copyToStrayDir(log, offset).then(
+    const copyResult = await copyToQuarantineDir(log, offset).then(
       (path) => `They were copied to ${path}`,
       (error: unknown) => {
         if (!(error instanceof LogError) || !log.isUsable) throw error

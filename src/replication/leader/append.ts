@@ -135,7 +135,7 @@ function handleLogRefusal(leader: Leader, producerId: number, refusal: LogRefusa
     const { env, state, replica } = leader
     leader.sequenceGaps ??= new UnconfirmedSequenceGaps()
     if (
-      !leader.sequenceGaps.mayReport(
+      !leader.sequenceGaps.isGapConfirmed(
         producerId,
         env.clock.monotonicMs(),
         state.leadershipConfirmedMs,
@@ -149,6 +149,6 @@ function handleLogRefusal(leader: Leader, producerId: number, refusal: LogRefusa
 }
 
 function logAppendTimeOf({ policy }: Leader, batch: CheckedBatch, result: AppendResult): number {
-  if (policy.produceRules.timestampType !== 'LogAppendTime') return -1
+  if (policy.validationConfig.timestampType !== 'LogAppendTime') return -1
   return result.kind === 'duplicate' ? result.timestampMs : batch.header.maxTimestamp
 }

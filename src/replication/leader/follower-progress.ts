@@ -40,7 +40,7 @@ export interface FollowerProgress extends FetchTimes {
    * session skips this partition. The value is the session's fetch times. The follower's own times
    * are then stale until {@link applySessionFetchTimes} copies them.
    */
-  idleSessionTimes: FetchTimes | null
+  implicitFetchTimes: FetchTimes | null
 }
 
 /** The fields of a fetch that show the follower's progress. */
@@ -75,7 +75,7 @@ export function initialProgress(
     connection: null,
     lastReadMs: -Infinity,
     leaderConfirmedMs: -Infinity,
-    idleSessionTimes: null,
+    implicitFetchTimes: null,
   }
 }
 
@@ -100,7 +100,7 @@ export function recordFetchArrival(times: FetchTimes, connection: object, nowMs:
  * fetch at the log end of this partition.
  */
 export function applySessionFetchTimes(follower: FollowerProgress): FollowerProgress {
-  const times = follower.idleSessionTimes
+  const times = follower.implicitFetchTimes
   if (times === null) return follower
   follower.lastFetchMs = times.lastFetchMs
   follower.connection = times.connection

@@ -10,11 +10,11 @@ import type { Leader } from './leader.ts'
 /**
  * Lets each fetch of `session` count as a caught-up fetch of this partition, until the partition
  * next changes. Then notifies `session`. Returns null if the session must not skip the partition:
- * see `LeaderState.beginIdle`.
+ * see `LeaderState.beginImplicitFetches`.
  *
  * @param sessionTimes the times of the session's fetches
  */
-export function markFollowerIdle(
+export function skipWhileCaughtUp(
   leader: Leader,
   nodeId: number,
   sessionTimes: FetchTimes,
@@ -22,7 +22,8 @@ export function markFollowerIdle(
 ): DataSubscription | null {
   const { state, replica } = leader
   const { logEnd } = replica.log
-  if (replica.highWatermark < logEnd || !state.beginIdle(nodeId, sessionTimes, logEnd)) return null
+  if (replica.highWatermark < logEnd || !state.beginImplicitFetches(nodeId, sessionTimes, logEnd))
+    return null
   return new SkippedPartitionSubscription(leader, nodeId, sessionTimes, session)
 }
 
@@ -46,12 +47,12 @@ class SkippedPartitionSubscription implements DataListener, DataSubscription {
 
   /** @param stableBytes the new bytes below the last stable offset */
   notify(newBytes: number, stableBytes: number): void {
-    this.#leader.state.endIdle(this.#nodeId, this.#sessionTimes)
+    this.#leader.state.endImplicitFetches(this.#nodeId, this.#sessionTimes)
     this.#session.notify(newBytes, stableBytes)
   }
 
   remove(): void {
-    this.#leader.state.endIdle(this.#nodeId, this.#sessionTimes)
+    this.#leader.state.endImplicitFetches(this.#nodeId, this.#sessionTimes)
     this.#leader.replica.followerFetchWaiters.remove(this)
   }
 }

@@ -89,7 +89,7 @@ export class Isr {
     )
   }
 
-  get maximalCount(): number {
+  get maximalIsrSize(): number {
     return this.#pending?.kind === 'expand' ? this.#pending.isr.length : this.#committed.length
   }
 
@@ -97,7 +97,7 @@ export class Isr {
    * Applies the ISR from the metadata. Returns false, and changes nothing, unless its partition
    * epoch is higher than the current one.
    */
-  applyAssignment(isr: readonly number[], partitionEpoch: number): boolean {
+  applyMetadata(isr: readonly number[], partitionEpoch: number): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false
     this.#commit(isr, partitionEpoch)
     return true

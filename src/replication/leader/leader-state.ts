@@ -106,7 +106,8 @@ export class LeaderState {
 
   /**
    * Like {@link followers}, but does not copy the fetch sessions' times to the followers. So the
-   * fetch times of idle followers (see {@link beginIdle}) may be stale.
+   * fetch times may be stale while a follower's session skips this partition (see
+   * {@link beginImplicitFetches}).
    */
   get followersWithoutRefresh(): readonly Readonly<FollowerProgress>[] {
     return this.#followers
@@ -163,12 +164,12 @@ export class LeaderState {
    * joining replicas (Partition.checkEnoughReplicasReachOffset).
    */
   get hasMinIsrAfterAppend(): boolean {
-    return this.isr.maximalCount >= this.minIsr
+    return this.isr.maximalIsrSize >= this.minIsr
   }
 
   /** Applies newer metadata of the same leader epoch. */
   applyAssignment(assignment: LeaderAssignment, nowMs: number): void {
-    if (!this.isr.applyAssignment(assignment.isr, assignment.partitionEpoch)) return
+    if (!this.isr.applyMetadata(assignment.isr, assignment.partitionEpoch)) return
     this.#replicaCount = assignment.replicas.length
     this.#setReplicas(assignment.replicas, nowMs)
   }
@@ -200,28 +201,28 @@ export class LeaderState {
   }
 
   /**
-   * Marks the follower as idle until {@link endIdle}: each fetch of its incremental fetch session
-   * then counts as a caught-up fetch of this partition, without listing it. Returns false if the
-   * leader must process each fetch: the follower lacks records, is outside the ISR, has changed its
-   * connection, or has yet to confirm the leadership.
+   * Until {@link endImplicitFetches}, counts each fetch of the follower's incremental fetch session
+   * as a caught-up fetch of this partition, although the request does not list it. Returns false if
+   * the leader must process each fetch: the follower lacks records, is outside the ISR, has changed
+   * its connection, or has yet to confirm the leadership.
    */
-  beginIdle(nodeId: number, sessionTimes: FetchTimes, logEnd: number): boolean {
+  beginImplicitFetches(nodeId: number, sessionTimes: FetchTimes, logEnd: number): boolean {
     const follower = this.#findFollower(nodeId)
     if (follower?.ackedEnd !== logEnd || follower.connection !== sessionTimes.connection)
       return false
     if (!this.isr.committed.includes(nodeId) || this.needsConfirmationFrom(nodeId)) return false
-    follower.idleSessionTimes = sessionTimes
+    follower.implicitFetchTimes = sessionTimes
     return true
   }
 
-  isIdle(nodeId: number): boolean {
-    return (this.#findFollower(nodeId)?.idleSessionTimes ?? null) !== null
+  isFetchingImplicitly(nodeId: number): boolean {
+    return (this.#findFollower(nodeId)?.implicitFetchTimes ?? null) !== null
   }
 
-  /** Ends the idle state: later fetches of the session no longer count for this partition. */
-  endIdle(nodeId: number, sessionTimes: FetchTimes): void {
+  /** Stops counting the session's fetches as fetches of this partition. */
+  endImplicitFetches(nodeId: number, sessionTimes: FetchTimes): void {
     const follower = this.#findFollower(nodeId)
-    if (follower?.idleSessionTimes === sessionTimes) follower.idleSessionTimes = null
+    if (follower?.implicitFetchTimes === sessionTimes) follower.implicitFetchTimes = null
   }
 
   /** Records that a delayed fetch reads the log again, just before its response is sent. */
@@ -254,7 +255,7 @@ export class LeaderState {
    */
   assertCanCommit(end: number, leaderAckedEnd: number): void {
     assert(!this.isUnderMinIsr, 'Cannot commit with fewer replicas than min.insync.replicas')
-    assert(end <= leaderAckedEnd, 'Cannot commit records that the leader may not acknowledge yet')
+    assert(end <= leaderAckedEnd, 'Cannot commit records before the leader has written them')
     for (const { nodeId, ackedEnd } of this.#followers) {
       if (ackedEnd >= end || !this.isr.isMaximalMember(nodeId)) continue
       throw new AssertionError(

@@ -9,7 +9,7 @@
  */
 import { LogError } from '../../log/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
-import type { TopicPolicy } from '../policy.ts'
+import type { EffectiveTopicConfig } from '../policy.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 import type { ReplicaOffsets } from './unflushed-records.ts'
 import { selectReadReplica } from './follower-progress.ts'
@@ -54,18 +54,18 @@ export class Leader {
    * confirmed, by fetching again, that this node is still the leader. Allocated at the first gap.
    */
   sequenceGaps: UnconfirmedSequenceGaps | null = null
-  #policy: TopicPolicy
+  #policy: EffectiveTopicConfig
   /** True while a write or flush is in flight. The high watermark is recomputed when it ends. */
   #isLocalWriteInFlight = false
   #hasResigned = false
-  #highWatermarkRecovery: Promise<void> | null = null
+  #highWatermarkCatchUp: Promise<void> | null = null
   /** An estimate of the bytes above the high watermark, for consumers that wait for `minBytes`. */
   #uncommittedBytes = 0
 
   constructor(
     replica: LocalReplica,
     assignment: LeaderAssignment,
-    policy: TopicPolicy,
+    policy: EffectiveTopicConfig,
     env: LeaderEnv,
   ) {
     const { log } = replica
@@ -87,9 +87,9 @@ export class Leader {
     this.lease = new LeaderLease(this.state, env, () => this.#wakeFollowerFetches())
     this.advanceHighWatermark()
     if (replica.highWatermark >= this.state.epochStartOffset) return
-    this.#highWatermarkRecovery = new Promise((resolve) => {
+    this.#highWatermarkCatchUp = new Promise((resolve) => {
       replica.commitWaiters.add(this.state.epochStartOffset, () => {
-        this.#highWatermarkRecovery = null
+        this.#highWatermarkCatchUp = null
         resolve()
       })
     })
@@ -99,7 +99,7 @@ export class Leader {
     return this.state.leaderEpoch
   }
 
-  get policy(): TopicPolicy {
+  get policy(): EffectiveTopicConfig {
     return this.#policy
   }
 
@@ -112,15 +112,15 @@ export class Leader {
    * leadership, or its log dir fails; null after that. Until then the high watermark may be below
    * what the previous leader acknowledged.
    */
-  get highWatermarkRecovery(): Promise<void> | null {
-    return this.#highWatermarkRecovery
+  get highWatermarkCatchUp(): Promise<void> | null {
+    return this.#highWatermarkCatchUp
   }
 
   /**
    * Applies newer metadata of the same leader epoch. The ISR and the topic configuration change
    * atomically, so that no record is committed under a mix of old and new values.
    */
-  updateAssignment(assignment: LeaderAssignment, policy: TopicPolicy): void {
+  updateAssignment(assignment: LeaderAssignment, policy: EffectiveTopicConfig): void {
     this.state.applyAssignment(assignment, this.env.clock.monotonicMs())
     // DeleteRecords must stop waiting for replicas that were removed.
     this.replica.logStartWaiters.notify(0)
@@ -157,16 +157,19 @@ export class Leader {
     const { state, replica } = this
     // If an older fetch session of this follower skips the partition as caught up (idle), this
     // fetch makes that session's state stale.
-    if (state.isIdle(fetch.nodeId)) replica.invalidateFetchSessions()
+    if (state.isFetchingImplicitly(fetch.nodeId)) replica.invalidateFetchSessions()
     const { clock, detector, brokers } = this.env
     const ackedRecordsSentMs = state.ackedRecordsSentMs(fetch)
     const errorCode = state.recordFollowerFetch(fetch, replica.log.logEnd, clock.monotonicMs())
     if (errorCode !== 0) return errorCode
     if (ackedRecordsSentMs !== null) {
       // Report the follower's acknowledgement latency, to which the failure detector adapts its
-      // timeout. `silenceMs` is the elapsed time without this node's own pauses.
+      // timeout.
       const followerProcess = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
-      detector.recordPeerDelay(followerProcess, detector.silenceMs(ackedRecordsSentMs))
+      detector.recordPeerDelay(
+        followerProcess,
+        detector.elapsedExcludingPausesMs(ackedRecordsSentMs),
+      )
     }
     replica.logStartWaiters.notify(0)
     this.proposeIsrChange(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))

@@ -56,7 +56,7 @@ test('a leader that is alone in the ISR reports a sequence gap at once', async (
 
 test('a leader remembers unconfirmed sequence gaps of at most 1,000 producers', () => {
   const gaps = new UnconfirmedSequenceGaps()
-  for (let id = 0; id <= 1_000; id++) expect(gaps.mayReport(id, 10, 5)).toBe(false)
-  expect(gaps.mayReport(1_000, 30, 20)).toBe(true)
-  expect(gaps.mayReport(0, 30, 20)).toBe(false)
+  for (let id = 0; id <= 1_000; id++) expect(gaps.isGapConfirmed(id, 10, 5)).toBe(false)
+  expect(gaps.isGapConfirmed(1_000, 30, 20)).toBe(true)
+  expect(gaps.isGapConfirmed(0, 30, 20)).toBe(false)
 })

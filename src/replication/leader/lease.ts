@@ -134,7 +134,7 @@ export class UnconfirmedSequenceGaps {
    * @param leadershipConfirmedMs the latest time at which this node is known to have been the only
    *   leader; Infinity if no other replica can be elected
    */
-  mayReport(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
+  isGapConfirmed(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
     const firstSeenMs = this.#firstSeenMs.get(producerId) ?? nowMs
     if (leadershipConfirmedMs > firstSeenMs) {
       this.#firstSeenMs.delete(producerId)

@@ -41,7 +41,7 @@ interface RefusedBatch {
  * One instance per broker, not per partition, because the broker also refuses batches for topics
  * that are not in its metadata yet.
  */
-export class RefusedBatches {
+export class ProducerOrderGuard {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   /** Both the keys and the batches are ordered by their last refusal, oldest first. */
   readonly #refused = new Map<string, RefusedBatch[]>()

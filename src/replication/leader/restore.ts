@@ -26,14 +26,17 @@ import type { Leader } from './leader.ts'
  *   no batches. `start` and `end` are the log start and log end offsets at the restored point in
  *   time. `committing` lists the producer ids whose open transactions must be committed.
  */
-export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
-type FinalizeParams = NonNullable<RestoreStep['ending']>
+export type RestorePartitionData = Omit<
+  RestoreAppendRequestData['partitions'][number],
+  'partitionIndex'
+>
+type FinalizeParams = NonNullable<RestorePartitionData['ending']>
 
 /**
  * Appends the request's batches that the log lacks, with acks=all semantics. The outcome's
  * `offsetEnd` is the log end offset.
  */
-export function restoreAsLeader(leader: Leader, request: RestoreStep): AppendOutcome {
+export function restoreAsLeader(leader: Leader, request: RestorePartitionData): AppendOutcome {
   const { after: logEndMin, ending: finalizeParams } = request
   const { log } = leader.replica
   if (log.logEnd < logEndMin) {

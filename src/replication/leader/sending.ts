@@ -7,7 +7,7 @@ import type { Leader } from './leader.ts'
  * True if the quota is exceeded, so that the follower gets an empty response. An in-sync follower
  * is never throttled.
  */
-export function exceedsThrottle(leader: Leader, followerId: number): boolean {
+export function shouldLeaderThrottle(leader: Leader, followerId: number): boolean {
   const { throttle, clock } = leader.env
   return isThrottled(leader, followerId) && throttle.isExceeded(clock.monotonicMs())
 }

@@ -4,7 +4,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
 import type { CheckedBatch } from '../../records/index.ts'
 import { bytesOf, TestCluster } from '../cluster.fixture.ts'
-import { RefusedBatches } from '../leader/refused-batches.ts'
+import { ProducerOrderGuard } from '../leader/refused-batches.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
 const PRODUCER = 77
@@ -14,7 +14,7 @@ const HELD = errorCodes.NOT_ENOUGH_REPLICAS
 const SETTLED_MS = 70_000
 
 let cluster: TestCluster
-let refused: RefusedBatches
+let refused: ProducerOrderGuard
 
 function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
   const record = { key: null, value: Buffer.from(`value ${baseSequence}`.padEnd(100)) }
@@ -61,7 +61,7 @@ async function repaired(): Promise<void> {
 beforeEach(async () => {
   cluster = new TestCluster({ seed: 1, log: { retentionMs: -1 } })
   await cluster.start()
-  refused = new RefusedBatches({ monotonicMs: () => cluster.world.nowMs })
+  refused = new ProducerOrderGuard({ monotonicMs: () => cluster.world.nowMs })
   for (let sequence = 0; sequence < RECORDS; sequence++) {
     expect(send(sequence)).toEqual({ offset: sequence })
   }

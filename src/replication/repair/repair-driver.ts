@@ -13,7 +13,7 @@ import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { fetchCommitted, repairSources } from './sources.ts'
-import type { FetchRange } from './sources.ts'
+import type { RepairFetchRange } from './sources.ts'
 
 export interface RepairEnv {
   readonly nodeId: number
@@ -160,7 +160,7 @@ export class RepairScheduler {
     }
   }
 
-  async #fetch(connection: NodeConnection, range: FetchRange): ReturnType<FetchBatches> {
+  async #fetch(connection: NodeConnection, range: RepairFetchRange): ReturnType<FetchBatches> {
     if (!(await this.#throttler.acquire(range.maxBytes)))
       return { problem: 'the node is shutting down' }
     try {

@@ -24,7 +24,7 @@ export function repairSources(
     .toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
-export interface FetchRange {
+export interface RepairFetchRange {
   readonly topicId: Uuid
   readonly partition: number
   readonly offset: number
@@ -39,7 +39,7 @@ export interface FetchRange {
  */
 export async function fetchCommitted(
   connection: NodeConnection,
-  { topicId, partition, offset, maxBytes }: FetchRange,
+  { topicId, partition, offset, maxBytes }: RepairFetchRange,
   timeoutMs: number,
 ): Promise<Buffer> {
   if ((connection.versionOf(FetchRequest) ?? 0) < FETCH_VERSION_MIN) {

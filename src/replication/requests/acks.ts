@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Acks } from '../leader/append.ts'
 import type { Partition } from '../partition.ts'
-import type { CommitOutcome, CommitWaiter, CommitWaiters } from './waiting.ts'
+import type { ProduceWaitOutcome, ProduceWaiter, ProduceWaiters } from './waiting.ts'
 
 /** An append that waits for its acknowledgement. */
 export interface PendingAck {
@@ -19,7 +19,7 @@ export interface PendingAck {
 
 type OnComplete = (ack: PendingAck, errorCode: number) => void
 
-class AckWaiter implements CommitWaiter {
+class AckWaiter implements ProduceWaiter {
   readonly offsetEnd: number
   isWaiting = true
   readonly ack: PendingAck
@@ -31,7 +31,7 @@ class AckWaiter implements CommitWaiter {
     this.#onComplete = onComplete
   }
 
-  done(outcome: CommitOutcome): void {
+  done(outcome: ProduceWaitOutcome): void {
     this.#onComplete(this.ack, errorCodeOfOutcome(this.ack, outcome))
   }
 
@@ -111,13 +111,13 @@ export class PendingAcks {
  * An append with acks=all waits for the high watermark. With acks=1 it waits only until the leader
  * has completed its local write.
  */
-function waitersOf({ partition, acks }: PendingAck): CommitWaiters {
+function waitersOf({ partition, acks }: PendingAck): ProduceWaiters {
   return acks === -1 ? partition.replica.commitWaiters : partition.replica.localWriteWaiters
 }
 
 function errorCodeOfOutcome(
   { partition, acks, offsetEnd }: PendingAck,
-  outcome: CommitOutcome,
+  outcome: ProduceWaitOutcome,
 ): number {
   if (outcome !== 'committed')
     return outcome === 'storageFailed'

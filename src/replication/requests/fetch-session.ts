@@ -32,7 +32,7 @@ export interface FetchSessionRequest {
 }
 
 /** Which partitions to read for a request, and how to respond (FetchContext in Apache Kafka). */
-export interface FetchPlan {
+export interface FetchContext {
   /** 0 without a session. */
   readonly sessionId: number
   /** Null without a session: the request's own partitions are read. */
@@ -41,7 +41,7 @@ export interface FetchPlan {
   readonly isFull: boolean
 }
 
-const NO_SESSION: FetchPlan = { sessionId: 0, sessionPartitions: null, isFull: true }
+const NO_SESSION: FetchContext = { sessionId: 0, sessionPartitions: null, isFull: true }
 const INITIAL_EPOCH = 0
 const SESSIONLESS_EPOCH = -1
 const SESSION_EPOCH_MAX = 0x7fff_ffff
@@ -58,7 +58,7 @@ function nextEpoch(epoch: number): number {
 }
 
 /** The cache of fetch sessions (FetchSessionCache in Apache Kafka). */
-export class FetchSessions {
+export class FetchSessionCache {
   readonly #slotsMax: number
   readonly #evictionMsMin: number
   readonly #partitionsMax: number
@@ -88,11 +88,11 @@ export class FetchSessions {
    * @param randomId returns a random positive int32, for the id of a new session
    * @returns the fetch context, or a top-level error code
    */
-  planFetch(
+  newContext(
     request: FetchSessionRequest,
     nowMs: number,
     randomId: () => number,
-  ): FetchPlan | number {
+  ): FetchContext | number {
     const { sessionId, sessionEpoch } = request
     const cached = this.#sessions.get(sessionId)
     const session = cached?.principal === request.principal ? cached : undefined
@@ -109,7 +109,7 @@ export class FetchSessions {
   }
 
   /** If the cache is full, no session is created and the fetcher keeps sending full requests. */
-  #newSession(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan {
+  #newSession(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchContext {
     const { requestedPartitions, followerId } = request
     const isFollower = followerId !== null
     if (isFollower) this.#removeSuperseded(request)
@@ -191,7 +191,7 @@ export class FetchSessions {
     session: Session,
     request: FetchSessionRequest,
     nowMs: number,
-  ): FetchPlan | number {
+  ): FetchContext | number {
     session.epoch = nextEpoch(session.epoch)
     session.lastUsedMs = nowMs
     this.#sessions.delete(session.id)

@@ -10,7 +10,7 @@ import type { Partition } from '../partition.ts'
  *
  * @returns 0 or the error code
  */
-export function awaitLogStart(
+export function awaitLowWatermark(
   partition: Partition,
   offset: number,
   clock: Clock,

@@ -33,7 +33,7 @@ export interface FetchOutcome {
   /** True if the byte limits ended the read before the last available record. */
   readonly hasMore: boolean
   /** The size of a first batch that was too large to be read. */
-  readonly neededBytes?: number | undefined
+  readonly oversizedBatchBytes?: number | undefined
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStart: number
@@ -73,12 +73,12 @@ export function readReplica(
     if (result instanceof Promise) {
       return result.then(
         (asyncResult) => finishAsyncRead(replica, asyncResult, offsetEndMax, isConsumer),
-        storageError,
+        storageErrorOutcome,
       )
     }
     return toFetchOutcome(replica, result, offsetEndMax)
   } catch (error) {
-    return storageError(error)
+    return storageErrorOutcome(error)
   }
 }
 
@@ -111,7 +111,7 @@ export function failedFetch(errorCode: number): FetchOutcome {
     errorCode,
     records: EMPTY,
     hasMore: false,
-    neededBytes: undefined,
+    oversizedBatchBytes: undefined,
     highWatermark: -1,
     lastStableOffset: -1,
     logStart: -1,
@@ -121,7 +121,7 @@ export function failedFetch(errorCode: number): FetchOutcome {
 }
 
 /** Converts a LogError to KAFKA_STORAGE_ERROR. Any other error is a bug, and is rethrown. */
-export function storageError(error: unknown): FetchOutcome {
+export function storageErrorOutcome(error: unknown): FetchOutcome {
   if (error instanceof LogError) return failedFetch(errorCodes.KAFKA_STORAGE_ERROR)
   throw error
 }
@@ -178,13 +178,13 @@ function successOutcome(
   abortedTransactions: FetchOutcome['abortedTransactions'],
   divergingEpoch: FetchOutcome['divergingEpoch'],
   hasMore = false,
-  neededBytes?: number,
+  oversizedBatchBytes?: number,
 ): FetchOutcome {
   return {
     errorCode: 0,
     records,
     hasMore,
-    neededBytes,
+    oversizedBatchBytes,
     highWatermark: replica.highWatermark,
     lastStableOffset: replica.log.lastStableOffset,
     logStart: replica.log.logStart,

@@ -10,7 +10,7 @@ import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { recordFetchArrival, initialFetchTimes } from '../leader/follower-progress.ts'
 import type { FetchOutcome } from './partition-read.ts'
-import { DataWaiters } from './waiting.ts'
+import { FetchWaiters } from './waiting.ts'
 import type { DataListener, DataSubscription } from './waiting.ts'
 
 export interface PartitionRef {
@@ -72,7 +72,7 @@ export class SessionPartitions {
    * The session's delayed fetches. They skip the caught-up partitions, so they learn of new bytes
    * in those partitions through this list.
    */
-  readonly waiters = new DataWaiters()
+  readonly waiters = new FetchWaiters()
   readonly #byKey = new Map<string, CachedPartition>()
   /** The dirty partitions, in the order in which they are read. */
   readonly #dirty = new Set<CachedPartition>()
@@ -83,7 +83,7 @@ export class SessionPartitions {
     return this.#byKey.size
   }
 
-  get idleCount(): number {
+  get caughtUpCount(): number {
     return this.#byKey.size - this.#dirty.size
   }
 
@@ -202,7 +202,7 @@ export class SessionPartitions {
    * Marks the partition as caught up, so that requests skip it. Call it when the fetcher has
    * received all its records and offsets.
    */
-  beginIdle(params: PartitionFetchParams, subscribe: Subscribe): void {
+  markCaughtUp(params: PartitionFetchParams, subscribe: Subscribe): void {
     const cached = this.#byKey.get(keyOf(params))
     if (cached?.params !== params || cached.subscription !== null) return
     cached.subscription = subscribe(cached)

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { CommitWaiters } from './waiting.ts'
+import { ProduceWaiters } from './waiting.ts'
 
 class Request {
   isWaiting = true
@@ -17,7 +17,7 @@ class Request {
   }
 }
 
-function giveUp(list: CommitWaiters, offsetEnds: readonly number[]): WeakRef<Request>[] {
+function giveUp(list: ProduceWaiters, offsetEnds: readonly number[]): WeakRef<Request>[] {
   const requests = offsetEnds.map((offsetEnd) => new Request(offsetEnd))
   for (const request of requests) list.insert(request)
   for (const request of requests) list.remove(request)
@@ -32,7 +32,7 @@ async function collectGarbage(): Promise<void> {
 }
 
 test('a stalled partition keeps no reference to a request that has stopped waiting', async () => {
-  const list = new CommitWaiters()
+  const list = new ProduceWaiters()
   const outcomes: string[] = []
   list.add(2, (outcome) => outcomes.push(outcome))
   const requests = giveUp(list, [1, 2, 2, 3])

@@ -5,27 +5,27 @@
 import { countWhile } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 
-export type CommitOutcome = 'committed' | 'leadershipLost' | 'storageFailed'
+export type ProduceWaitOutcome = 'committed' | 'leadershipLost' | 'storageFailed'
 
-export interface CommitWaiter {
+export interface ProduceWaiter {
   /** The offset after the last record that the request waits for. */
   readonly offsetEnd: number
-  /** Set to false by {@link CommitWaiters} when it completes or removes the waiter. */
+  /** Set to false by {@link ProduceWaiters} when it completes or removes the waiter. */
   isWaiting: boolean
-  done(outcome: CommitOutcome): void
+  done(outcome: ProduceWaitOutcome): void
 }
 
 /** The list is compacted only when it holds at least this many removed waiters. */
 const COMPACT_AFTER_REMOVALS = 64
 /** Shared by all lists that have never had a waiter, to save memory. It stays empty. */
-const NO_WAITERS: CommitWaiter[] = []
+const NO_WAITERS: ProduceWaiter[] = []
 
 /**
  * Produce requests that wait until an offset has advanced past their records: the high watermark
  * for acks=all, or the end of the leader's completed local writes for acks=1. The list is sorted by
  * offset, so an advance visits only the waiters that it completes.
  */
-export class CommitWaiters {
+export class ProduceWaiters {
   #waiters = NO_WAITERS
   #removedCount = 0
 
@@ -42,7 +42,7 @@ export class CommitWaiters {
    * Calls `done` once, when {@link advance} reaches `offsetEnd` or {@link fail} is called. Returns
    * a handle for {@link remove}.
    */
-  add(offsetEnd: number, done: (outcome: CommitOutcome) => void): CommitWaiter {
+  add(offsetEnd: number, done: (outcome: ProduceWaitOutcome) => void): ProduceWaiter {
     const waiter = { offsetEnd, isWaiting: true, done }
     this.insert(waiter)
     return waiter
@@ -51,7 +51,7 @@ export class CommitWaiters {
   /**
    * Like {@link add}, but takes the caller's own waiter object, which avoids allocating a closure.
    */
-  insert(waiter: CommitWaiter): void {
+  insert(waiter: ProduceWaiter): void {
     const { offsetEnd } = waiter
     if (this.#waiters === NO_WAITERS) this.#waiters = []
     // Search from the end. Waiters arrive in offset order, except for a producer's duplicate batch,
@@ -66,7 +66,7 @@ export class CommitWaiters {
    * Cancels a waiter without calling `done`. A placeholder takes its slot, because the waiter may
    * keep a whole request in memory.
    */
-  remove(waiter: CommitWaiter): void {
+  remove(waiter: ProduceWaiter): void {
     if (!waiter.isWaiting) return
     waiter.isWaiting = false
     const { offsetEnd } = waiter
@@ -88,7 +88,7 @@ export class CommitWaiters {
     const waiters = this.#waiters
     let count = 0
     for (; count < waiters.length; count++) {
-      const { offsetEnd, isWaiting } = waiters[count] as CommitWaiter
+      const { offsetEnd, isWaiting } = waiters[count] as ProduceWaiter
       if (isWaiting && offsetEnd > end) break
     }
     if (count > 0) this.#completeFirst(count, 'committed')
@@ -97,11 +97,11 @@ export class CommitWaiters {
   /**
    * Fails all waiters, because their records may be lost after a leader change or a disk failure.
    */
-  fail(outcome: Exclude<CommitOutcome, 'committed'>): void {
+  fail(outcome: Exclude<ProduceWaitOutcome, 'committed'>): void {
     this.#completeFirst(this.#waiters.length, outcome)
   }
 
-  #completeFirst(count: number, outcome: CommitOutcome): void {
+  #completeFirst(count: number, outcome: ProduceWaitOutcome): void {
     for (const waiter of this.#waiters.splice(0, count)) {
       const { isWaiting } = waiter
       // This makes a later remove() do nothing.
@@ -137,7 +137,7 @@ export interface DataSubscription {
  * records is reported as 0 bytes. That completes no delayed fetch, but makes the sessions read the
  * partition again.
  */
-export class DataWaiters implements DataSubscription {
+export class FetchWaiters implements DataSubscription {
   /** Counts the calls of {@link notify}, so that a reader can tell that it has missed one. */
   notificationCount = 0
   /** Usually there is at most one listener, so a Set is allocated only for the second. */
@@ -179,9 +179,9 @@ export class DataWaiters implements DataSubscription {
  *   removes it
  * @returns false if the client has disconnected
  */
-export function awaitBytes(
+export function awaitMinBytes(
   clock: Clock,
-  waiterLists: readonly DataWaiters[],
+  waiterLists: readonly FetchWaiters[],
   { minBytes, isReadCommitted }: { minBytes: number; isReadCommitted?: boolean },
   maxWaitMs: number,
   onDisconnect: (handler: () => void) => () => void,

@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
-import { LeaderEpochs } from '../../log/epochs/leader-epochs.ts'
+import { LeaderEpochCache } from '../../log/epochs/leader-epochs.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { FollowerFetch } from '../leader/follower-progress.ts'
 import { actionForOutOfRange, truncationOffset } from '../follower/follower-rules.ts'
@@ -76,7 +76,7 @@ interface Rules {
 class Replica {
   readonly id: number
   log: Entry[] = []
-  epochs = new LeaderEpochs()
+  epochs = new LeaderEpochCache()
   durableEnd = 0
   highWatermark = 0
   /** Counts restarts, so that messages of an earlier process are ignored. */
@@ -351,7 +351,7 @@ class Group {
     // Sometimes return with an empty disk, but only if the replica is outside the ISR.
     if (this.#now.isr.includes(replica.id) || this.#prng.int(0, 2) > 0) return
     replica.log = []
-    replica.epochs = new LeaderEpochs()
+    replica.epochs = new LeaderEpochCache()
     replica.durableEnd = 0
     replica.highWatermark = 0
   }

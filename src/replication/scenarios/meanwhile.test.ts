@@ -6,7 +6,7 @@ import { buildBatch, readBatchHeader } from '../../records/index.ts'
 import { TestCluster } from '../cluster.fixture.ts'
 import type { ClusterOptions, TestBroker } from '../cluster.fixture.ts'
 import type { AppendOutcome } from '../leader/append.ts'
-import { awaitLogStart } from '../requests/log-start-wait.ts'
+import { awaitLowWatermark } from '../requests/log-start-wait.ts'
 
 let cluster: TestCluster
 
@@ -153,7 +153,7 @@ test('DeleteRecords is answered only when a new leader could not serve the recor
   expect(await world.settle(partition.log.deleteRecordsBefore(3))).toBe(3)
   const { clock } = world.machine('clerk').process('clerk').io
   const startMs = world.nowMs
-  expect(await world.settle(awaitLogStart(partition, 3, clock, 10_000))).toBe(0)
+  expect(await world.settle(awaitLowWatermark(partition, 3, clock, 10_000))).toBe(0)
   expect(world.nowMs - startMs).toBeLessThan(100)
   cluster.crash(one, false)
   await pass(5_000)
@@ -173,7 +173,7 @@ describe('a DeleteRecords that waits for silent followers', () => {
     await world.settle(one.partition().log.deleteRecordsBefore(1))
     const { clock } = world.machine('clerk').process('clerk').io
     startMs = world.nowMs
-    waiting = awaitLogStart(one.partition(), 1, clock, 30_000)
+    waiting = awaitLowWatermark(one.partition(), 1, clock, 30_000)
     await pass(50)
   })
 

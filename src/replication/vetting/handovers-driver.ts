@@ -20,7 +20,7 @@ export interface HandoverEnv extends AlterPartitionEnv {
   image(): MetadataImage
 }
 
-export class Handovers {
+export class LeadershipTransfers {
   readonly #env: HandoverEnv
   readonly #withdrawFromElection: (partition: Partition) => void
   /** The ISR changes that were neither rejected by the controller nor seen in the metadata yet. */

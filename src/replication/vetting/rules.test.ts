@@ -20,7 +20,7 @@ test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<LogComparison
     'a longer log that has missed a deletion, if records are missing',
     2,
     [{ ...LONGER, logStart: 0 }],
-    { highestKnownEnd: 21 },
+    { highestKnownLogEnd: 21 },
   ],
   ['a fork that is committed', 2, [{ ...FORKED, highWatermark: 18 }]],
   ['a fork from a tail that two replicas may have committed', null, [FORKED]],
@@ -52,7 +52,7 @@ test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<LogComparison
     const usual = {
       localLog: OWN,
       peerLogs,
-      highestKnownEnd: 0,
+      highestKnownLogEnd: 0,
       firstElectedEpoch: 9,
       replicaCount: 3,
       minIsr: 2,

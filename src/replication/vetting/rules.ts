@@ -34,7 +34,7 @@ export interface LogComparisonInput {
   /** The logs of the replicas that have responded. */
   readonly peerLogs: readonly PeerLog[]
   /** The highest end offset that the partition is known to have reached. */
-  readonly highestKnownEnd: number
+  readonly highestKnownLogEnd: number
   /**
    * The leader epoch of this replica's first election after it may have lost records.
    */
@@ -50,7 +50,7 @@ export function betterPeerLog(comparison: LogComparisonInput): PeerLog | null {
 }
 
 function isBetter(peer: PeerLog, comparison: LogComparisonInput): boolean {
-  const { localLog, peerLogs, highestKnownEnd, firstElectedEpoch, replicaCount, minIsr } =
+  const { localLog, peerLogs, highestKnownLogEnd, firstElectedEpoch, replicaCount, minIsr } =
     comparison
   if (compareLogs(peer, localLog) <= 0) return false
   // An empty peer log counts as more recent only if its log start offset is past all local records.
@@ -66,7 +66,7 @@ function isBetter(peer: PeerLog, comparison: LogComparisonInput): boolean {
   // The peer's log extends the local log. But if the peer was offline while records were deleted,
   // electing it would bring them back, so do that only if the local log is known to lack records.
   if (peer.commonPrefixEnd >= localLog.logEnd)
-    return peer.logStart >= localLog.logStart || localLog.logEnd < highestKnownEnd
+    return peer.logStart >= localLog.logStart || localLog.logEnd < highestKnownLogEnd
   // The logs diverge, and the peer's higher epoch alone proves nothing: an even later leader may
   // have committed the local log's tail without writing a record (figure 8 of the Raft paper). That
   // needs `minIsr` replicas with the tail, so prefer the peer only if too few replicas can have it.

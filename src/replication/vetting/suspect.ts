@@ -25,10 +25,10 @@ export type VettingDecision =
   | { readonly kind: 'probe' }
   | { readonly kind: 'handOver'; readonly to: PeerLog }
   /**
-   * Records are missing, and the `awaited` replicas may have them. If the list is empty, the
+   * Records are missing, and the `awaitedBrokers` may have them. If the list is empty, the
    * replica withdraws only to be elected again in a new leader epoch.
    */
-  | { readonly kind: 'withdraw'; readonly awaited: readonly number[] }
+  | { readonly kind: 'withdraw'; readonly awaitedBrokers: readonly number[] }
 
 export interface VettingInput {
   readonly image: PartitionImage
@@ -61,7 +61,7 @@ export class SuspectReplica {
    * The highest end offset that the partition is known to have reached. Infinity if the end offset
    * before the loss is unknown, so that every log counts as incomplete.
    */
-  highestKnownEnd = 0
+  highestKnownLogEnd = 0
   /** True if records may be missing although no checkpoint shows it, as after a power failure. */
   mayHaveSilentLoss = false
   /** The leader epoch of the current election; -1 before the first. */
@@ -103,10 +103,10 @@ export class SuspectReplica {
     this.#awaitedBrokers = null
   }
 
-  recordResult(nodeId: number, brokerEpoch: number, result: ProbeResult): void {
+  recordProbeResult(nodeId: number, brokerEpoch: number, result: ProbeResult): void {
     this.#probeResults.set(nodeId, { result, brokerEpoch })
     if (typeof result !== 'string')
-      this.highestKnownEnd = Math.max(this.highestKnownEnd, result.highWatermark)
+      this.highestKnownLogEnd = Math.max(this.highestKnownLogEnd, result.highWatermark)
   }
 
   /**
@@ -123,7 +123,7 @@ export class SuspectReplica {
     const bestPeerLog = betterPeerLog({
       localLog,
       peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
-      highestKnownEnd: this.highestKnownEnd,
+      highestKnownLogEnd: this.highestKnownLogEnd,
       firstElectedEpoch: this.#firstElectedEpoch,
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, image.replicas.length),
@@ -132,26 +132,26 @@ export class SuspectReplica {
     if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
       return { kind: 'probe' }
     }
-    const lacksRecords = (bestPeerLog ?? localLog).logEnd < this.highestKnownEnd
+    const lacksRecords = (bestPeerLog ?? localLog).logEnd < this.highestKnownLogEnd
     if (
       lacksRecords &&
       unresponsivePeers.length > 0 &&
       !allowsUncleanElection &&
       !this.#isForcedElection
     ) {
-      return { kind: 'withdraw', awaited: unresponsivePeers }
+      return { kind: 'withdraw', awaitedBrokers: unresponsivePeers }
     }
     // Withdraw, so that the next election bumps the leader epoch. Clients, consumer groups and the
     // backup can tell new records from lost ones at the same offsets only if the leader epoch
     // differs.
     if (lacksRecords && input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch) {
-      return { kind: 'withdraw', awaited: [] }
+      return { kind: 'withdraw', awaitedBrokers: [] }
     }
     return bestPeerLog === null ? { kind: 'lead' } : { kind: 'handOver', to: bestPeerLog }
   }
 
   /**
-   * Records that the replica must not be elected until one of the `awaited` brokers is active
+   * Records that the replica must not be elected until one of the `awaitedBrokers` is active
    * (registered and unfenced) again.
    *
    * @param cluster the current brokers. With null, an awaited broker that is already active ends

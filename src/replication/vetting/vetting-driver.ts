@@ -21,7 +21,7 @@ import type { BrokerSettings, PartitionImage, TopicImage } from '../../metadata/
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Partition } from '../partition.ts'
-import { Handovers } from './handovers-driver.ts'
+import { LeadershipTransfers } from './handovers-driver.ts'
 import type { HandoverEnv } from './handovers-driver.ts'
 import { probeAll } from './probes.ts'
 import type { ProbeTarget } from './probes.ts'
@@ -37,7 +37,7 @@ interface VettingEnv extends HandoverEnv {
 /** What vetting needs from `Partitions` (ReplicaManager in Apache Kafka). */
 interface ReplicaManagerOperations {
   /** The open partition, in the role that the newest metadata gives it. */
-  getUpToDate(topicId: Uuid, index: number): Partition | undefined
+  getWithCurrentRole(topicId: Uuid, index: number): Partition | undefined
   /** Assigns the partition's role again, from the newest metadata. */
   refreshRole(topicId: Uuid, index: number): void
   /**
@@ -48,7 +48,7 @@ interface ReplicaManagerOperations {
   /** Tells the controller not to elect the replica. */
   withdrawFromElection(partition: Partition): void
   /** Opens the replica, and tells the controller that it can be elected. */
-  offerForElection(topic: TopicImage, image: PartitionImage): void
+  makeElectable(topic: TopicImage, image: PartitionImage): void
 }
 
 /** A suspect, and the partition of which it is a replica. */
@@ -78,7 +78,7 @@ const OPERATOR_HINT =
 export class Vetting {
   readonly #env: VettingEnv
   readonly #replicaManager: ReplicaManagerOperations
-  readonly #handovers: Handovers
+  readonly #handovers: LeadershipTransfers
   readonly #suspects = new Map<string, SuspectEntry>()
   readonly #connections = new Map<number, NodeConnection>()
   /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
@@ -94,14 +94,14 @@ export class Vetting {
   constructor(env: VettingEnv, replicaManager: ReplicaManagerOperations) {
     this.#env = env
     this.#replicaManager = replicaManager
-    this.#handovers = new Handovers(env, (partition) =>
+    this.#handovers = new LeadershipTransfers(env, (partition) =>
       replicaManager.withdrawFromElection(partition),
     )
     this.#firstControllerContactMs = env.clock.monotonicMs()
   }
 
   /** True if a replica that can be elected has yet to be vetted. */
-  get hasUnvettedReplicas(): boolean {
+  get hasPendingLogCompletenessChecks(): boolean {
     return this.#isEveryLogSuspect || this.#suspects.size > 0
   }
 
@@ -143,7 +143,8 @@ export class Vetting {
         )
           continue
         // Infinity means that the log end offset before the loss is unknown.
-        suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
+        suspect.highestKnownLogEnd =
+          logs.get(topic.name, index)?.persistedLogEndBeforeLoss || Infinity
         suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
       }
     }
@@ -182,9 +183,9 @@ export class Vetting {
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
-    // `possibleLossEpoch` is the last leader epoch in which this replica was allowed to lead
+    // `leaderEpochWithPossibleLoss` is the last leader epoch in which this replica was allowed to lead
     // despite possible data loss.
-    if (leader !== null || partition.possibleLossEpoch === image.leaderEpoch) return true
+    if (leader !== null || partition.leaderEpochWithPossibleLoss === image.leaderEpoch) return true
     const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.logEndBeforeLoss ?? 0
     const isSuspect =
       log.logEnd < endOffsetBeforeLoss ||
@@ -195,11 +196,14 @@ export class Vetting {
       // lost records. Only record that such a loss is possible.
       const isFirstRoleSinceOpen = partition.leaderEpoch < 0
       if (isFirstRoleSinceOpen && image.replicas.length === 1 && !this.#wasCleanShutdown)
-        partition.possibleLossEpoch = image.leaderEpoch
+        partition.leaderEpochWithPossibleLoss = image.leaderEpoch
       return true
     }
     const entry = this.#getOrCreateEntry(topicId, index)
-    entry.suspect.highestKnownEnd = Math.max(entry.suspect.highestKnownEnd, endOffsetBeforeLoss)
+    entry.suspect.highestKnownLogEnd = Math.max(
+      entry.suspect.highestKnownLogEnd,
+      endOffsetBeforeLoss,
+    )
     // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
     const canSkipVetting = image.replicas.length === 1 && !this.#mayReuseLeaderEpoch(image)
     if (canSkipVetting || policy.isRestoring === true) {
@@ -299,7 +303,7 @@ export class Vetting {
       if (topic === undefined || image === undefined) continue
       if (image.leader < 0 && this.#shouldEndWithdrawal(entry.suspect, topic, image)) {
         entry.suspect.endWithdrawal()
-        this.#replicaManager.offerForElection(topic, image)
+        this.#replicaManager.makeElectable(topic, image)
       }
       const candidate =
         elected.length < PARTITIONS_PER_ROUND_MAX ? this.#electedSuspectOf(entry) : null
@@ -312,7 +316,7 @@ export class Vetting {
   #shouldEndWithdrawal(suspect: SuspectReplica, topic: TopicImage, image: PartitionImage): boolean {
     const { nodeId, logs, clock } = this.#env
     const { cluster } = this.#env.image()
-    if (suspect.highestKnownEnd === 0 || !cluster.isActive(nodeId)) return false
+    if (suspect.highestKnownLogEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
     if (logs.get(topic.name, image.index) !== null) {
       // The replica is electable, but the partition still has no leader. Offer it again: Apache
@@ -341,7 +345,7 @@ export class Vetting {
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image?.leader !== this.#env.nodeId) return null
-    const partition = this.#replicaManager.getUpToDate(topicId, index)
+    const partition = this.#replicaManager.getWithCurrentRole(topicId, index)
     if (partition?.isUsable !== true || !partition.hasNoRole) return null
     const { leaderEpoch } = image
     if (suspect.leaderEpoch !== leaderEpoch || this.#findSuspect(topicId, index) !== suspect)
@@ -362,7 +366,7 @@ export class Vetting {
       if (this.#isClosed) return this.#closeConnections()
       for (const [{ entry, leaderEpoch }, result] of await probeAll(connection, candidates)) {
         if (entry.suspect.leaderEpoch === leaderEpoch)
-          entry.suspect.recordResult(nodeId, brokerEpoch, result)
+          entry.suspect.recordProbeResult(nodeId, brokerEpoch, result)
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
@@ -396,7 +400,7 @@ export class Vetting {
         this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
         return this.#handovers.propose(partition, image, decision.to.nodeId)
       case 'withdraw':
-        entry.suspect.withdraw(decision.awaited, cluster, nowMs)
+        entry.suspect.withdraw(decision.awaitedBrokers, cluster, nowMs)
         return this.#replicaManager.withdrawFromElection(partition)
       case 'lead':
         this.#allowToLead(entry, partition, image.leaderEpoch)
@@ -412,22 +416,22 @@ export class Vetting {
     const { replica, log } = partition
     // If the whole log was lost and its former end offset is unknown, it may have been empty, so no
     // loss is reported.
-    const isLossCertain = suspect.highestKnownEnd < Infinity || log.logEnd > 0
-    if (isLossCertain && log.logEnd < suspect.highestKnownEnd)
+    const isLossCertain = suspect.highestKnownLogEnd < Infinity || log.logEnd > 0
+    if (isLossCertain && log.logEnd < suspect.highestKnownLogEnd)
       this.#logDataLoss(replica.name, log.logEnd, suspect)
     this.#replicaManager.clearLossMarker(partition)
-    partition.possibleLossEpoch = leaderEpoch
+    partition.leaderEpochWithPossibleLoss = leaderEpoch
     this.clearSuspect(topicId, index)
   }
 
   #logDecision({ entry, topic, localLog }: ElectedSuspect, decision: VettingDecision): void {
     if (decision.kind !== 'handOver' && decision.kind !== 'withdraw') return
-    if (decision.kind === 'withdraw' && decision.awaited.length === 0) return
+    if (decision.kind === 'withdraw' && decision.awaitedBrokers.length === 0) return
     const name = partitionName(topic.name, entry.index)
     const reason =
       decision.kind === 'handOver'
         ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over as leader`
-        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaited.join(' or ')}, which may have the missing records. ${OPERATOR_HINT}`
+        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaitedBrokers.join(' or ')}, which may have the missing records. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
@@ -438,8 +442,8 @@ export class Vetting {
     // `partition.yielded` is the event for a leadership handover.
     telemetry.log('warn', 'partition.yielded', message, fields)
     const { logEnd } = decision.to
-    const { highestKnownEnd } = entry.suspect
-    if (logEnd < highestKnownEnd && highestKnownEnd < Infinity)
+    const { highestKnownLogEnd } = entry.suspect
+    if (logEnd < highestKnownLogEnd && highestKnownLogEnd < Infinity)
       this.#logDataLoss(name, logEnd, entry.suspect)
   }
 
@@ -459,8 +463,8 @@ export class Vetting {
   }
 }
 
-function describeKnownEnd({ highestKnownEnd }: SuspectReplica): string {
-  return highestKnownEnd === Infinity
+function describeKnownEnd({ highestKnownLogEnd }: SuspectReplica): string {
+  return highestKnownLogEnd === Infinity
     ? 'the partition had reached a higher offset'
-    : `the partition had reached ${highestKnownEnd}`
+    : `the partition had reached ${highestKnownLogEnd}`
 }

@@ -32,7 +32,7 @@ export class QuotaBucket extends TokenBucket {
 
   /** Returns how long the client must wait, and counts that time. */
   throttle(maxMs = Infinity): number {
-    const delayMs = Math.min(this.debtMs, maxMs)
+    const delayMs = Math.min(this.requiredDelayMs, maxMs)
     this.throttledMs += delayMs
     return delayMs
   }

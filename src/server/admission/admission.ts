@@ -7,7 +7,7 @@ import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import type { PoolName } from './memory-budget.ts'
 import { BulkReadPermits } from './bulk-reads.ts'
-import { SharedResponses } from './shared-responses.ts'
+import { RequestCoalescer } from './shared-responses.ts'
 
 /**
  * The size of the cache through which identical requests share a response, as a fraction of the
@@ -43,7 +43,7 @@ export class Admission {
   readonly budget: MemoryBudget
   readonly saturation: SaturationTracker
   readonly bulkReads: BulkReadPermits
-  readonly sharedResponses: SharedResponses
+  readonly sharedResponses: RequestCoalescer
   /**
    * One scheduler per traffic class. Each has its own time slice in every event loop iteration, so
    * no class queues behind another.
@@ -54,7 +54,7 @@ export class Admission {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new SaturationTracker(clock, this.budget)
     this.bulkReads = new BulkReadPermits(this.budget)
-    this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_FRACTION)
+    this.sharedResponses = new RequestCoalescer(memoryBytesMax * SHARED_RESPONSES_FRACTION)
     const newScheduler = (): TimeSliceScheduler => new TimeSliceScheduler(clock, 'requests')
     const tailing = new TimeSliceScheduler(clock, 'tailing')
     this.scheduler = {

@@ -190,7 +190,7 @@ export class Reservation {
   }
 
   /** The reserved bytes if other reservations are waiting for the same pool, otherwise 0. */
-  get contendedBytes(): number {
+  get bytesBlockingOthers(): number {
     return this.pool.hasWaiters ? this.#sizeBytes : 0
   }
 

@@ -22,7 +22,7 @@ export interface NextRequest {
   readonly apiKey: number
   readonly sizeBytes: number
   /** The sender is another broker or a controller. */
-  readonly isFromNode: boolean
+  readonly isInterNode: boolean
   /** The connection has no other request in flight. */
   readonly isOnlyInFlight: boolean
 }
@@ -53,8 +53,8 @@ export class RequestMemory {
   }
 
   /** The size of the next request's reservation if its pool has waiters, otherwise 0. */
-  get contendedBytes(): number {
-    return this.#reservation?.contendedBytes ?? 0
+  get bytesBlockingOthers(): number {
+    return this.#reservation?.bytesBlockingOthers ?? 0
   }
 
   /**
@@ -62,12 +62,12 @@ export class RequestMemory {
    * when `onGranted` is called, or when an earlier request completes.
    */
   tryAdmit(next: NextRequest): boolean {
-    const { apiKey, sizeBytes, isFromNode, isOnlyInFlight } = next
+    const { apiKey, sizeBytes, isInterNode, isOnlyInFlight } = next
     const isProduce = isProduceOrRestore(apiKey)
-    if (!isFromNode && !isProduce && !this.#hasResponseMemory()) return false
+    if (!isInterNode && !isProduce && !this.#hasResponseMemory()) return false
     if (this.#reservation !== null) return !this.#reservation.isWaiting
     const costBytes =
-      isProduce || isFromNode ? sizeBytes : sizeBytes + estimateDecodedBytes(sizeBytes)
+      isProduce || isInterNode ? sizeBytes : sizeBytes + estimateDecodedBytes(sizeBytes)
     const isPipelined = isProduce && !isOnlyInFlight
     if (costBytes <= UNRESERVED_REQUEST_BYTES && !isPipelined) return true
     const pool = this.#poolOf(next)
@@ -99,8 +99,8 @@ export class RequestMemory {
     this.#reservation = this.#responsesPoolWaiter = null
   }
 
-  #poolOf({ apiKey, sizeBytes, isFromNode }: NextRequest): MemoryPool {
-    if (isFromNode) return this.#budget.pool('nodes')
+  #poolOf({ apiKey, sizeBytes, isInterNode }: NextRequest): MemoryPool {
+    if (isInterNode) return this.#budget.pool('nodes')
     return this.#budget.pool(isProduceOrRestore(apiKey) ? 'produce' : 'requests', sizeBytes)
   }
 

@@ -89,10 +89,10 @@ export class ResponseMemory {
   }
 
   /** The bytes that this response has reserved in pools for which others are waiting. */
-  get contendedBytes(): number {
+  get bytesBlockingOthers(): number {
     return (
-      (this.#recordsReservation?.contendedBytes ?? 0) +
-      ((this.#largeResponseReservation ?? this.#encodedReservation)?.contendedBytes ?? 0)
+      (this.#recordsReservation?.bytesBlockingOthers ?? 0) +
+      ((this.#largeResponseReservation ?? this.#encodedReservation)?.bytesBlockingOthers ?? 0)
     )
   }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { decodeRequest, encodeRequest, MetadataRequest } from '../../protocol/index.ts'
 import type { RequestFrame } from '../../protocol/index.ts'
 import { anonymousSession } from '../../security/index.ts'
-import { requestKeyOf, SharedResponses } from './shared-responses.ts'
+import { requestKeyOf, RequestCoalescer } from './shared-responses.ts'
 
 const USUAL = {
   ...anonymousSession('PLAINTEXT', '10.0.0.1'),
@@ -23,7 +23,7 @@ function requestKey(changes: Partial<typeof USUAL> = {}) {
 const build = () => Promise.resolve({ message: {}, frame: [] })
 
 test('a request shares only a response whose building began after it had arrived', () => {
-  const answers = new SharedResponses(100)
+  const answers = new RequestCoalescer(100)
   const early = answers.beginRequest()
   const answer = answers.build(requestKey(), 10, build)
   const late = answers.beginRequest()
@@ -38,14 +38,14 @@ test.each([
   { principal: 'User:eve' },
   { clientHost: '10.0.0.2' },
 ])('a request that differs in %o gets a response of its own', (changes) => {
-  const answers = new SharedResponses(100)
+  const answers = new RequestCoalescer(100)
   const arrival = answers.beginRequest()
   void answers.build(requestKey(), 10, build)
   expect(answers.find(arrival, requestKey(changes))).toBeUndefined()
 })
 
 test('without an authorizer, clients on different hosts share a response', () => {
-  const answers = new SharedResponses(100)
+  const answers = new RequestCoalescer(100)
   const arrival = answers.beginRequest()
   const answer = answers.build(requestKey({ hasAuthorizer: false }), 10, build)
   const other = requestKey({ hasAuthorizer: false, clientHost: '10.0.0.2' })
@@ -53,7 +53,7 @@ test('without an authorizer, clients on different hosts share a response', () =>
 })
 
 test('only the newest shared responses that fit are kept, and none after the last request has left', () => {
-  const answers = new SharedResponses(100)
+  const answers = new RequestCoalescer(100)
   const arrival = answers.beginRequest()
   const topics = ['a', 'b', 'c']
   const kept = () =>

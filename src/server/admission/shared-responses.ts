@@ -65,7 +65,7 @@ interface CacheEntry {
   readonly response: Promise<BuiltResponse>
 }
 
-export class SharedResponses {
+export class RequestCoalescer {
   readonly #sizeBytesMax: number
   /** Oldest first. */
   #entries: CacheEntry[] = []

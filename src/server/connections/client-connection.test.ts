@@ -119,7 +119,7 @@ function serve(
     isControllerListener,
     buffers,
     frameBytesMax: 100_000,
-    createRequestStarter: () => (frame, slot) => {
+    createRequestDispatcher: () => (frame, slot) => {
       const body = frame.toString().replace(PRODUCE, 'p')
       started.push(body)
       slots.set(body, slot)
@@ -131,7 +131,7 @@ function serve(
       if (body === 'none' || body === 'p-none') return { response: null }
       // A request whose frame nobody refers to afterwards.
       if (body.startsWith('p')) slot.memory.recycleFrameAfterSend(frame)
-      if (body.startsWith('p') && !body.startsWith('p-')) slot.markApplied()
+      if (body.startsWith('p') && !body.startsWith('p-')) slot.allowNextRequest()
       if (body === 'long') return { response: [Buffer.alloc(600_000)] }
       const response = new Promise<Buffer[]>((resolve) => {
         answers.set(body, async (text) => {
@@ -193,7 +193,7 @@ describe('ClientConnection', () => {
     connection.data(frames('p-1', 'p-2'))
     connection.close()
     expect(slots.get('p-2')?.isHeadOfLine).toBe(false)
-    slots.get('p-1')?.markApplied()
+    slots.get('p-1')?.allowNextRequest()
     expect(slots.get('p-2')?.isHeadOfLine).toBe(true)
   })
 
@@ -408,10 +408,7 @@ describe('ClientConnection, when memory is short', () => {
       null,
       [],
     ])
-    expect([a.client.awaitedResource, a.client.contendedBytesHeldByClient]).toEqual([
-      'memory-produce',
-      0,
-    ])
+    expect([a.client.awaitedResource, a.client.bytesBlockingOthers]).toEqual(['memory-produce', 0])
     free()
     settle()
     expect([a.connection.isPaused, b.started.length]).toEqual([false, 1])
@@ -446,10 +443,10 @@ describe('ClientConnection, when memory is short', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const [reader, other] = [serve(admission), serve(admission)]
     reader.connection.data(frames('long'))
-    expect(reader.client.contendedBytesHeldByClient).toBe(0)
+    expect(reader.client.bytesBlockingOthers).toBe(0)
     other.connection.data(frames('now'))
     expect([other.started, other.client.awaitedResource]).toEqual([[], 'memory-responses'])
-    expect(reader.client.contendedBytesHeldByClient).toBe(600_000 - 65_536)
+    expect(reader.client.bytesBlockingOthers).toBe(600_000 - 65_536)
     reader.connection.close()
     settle()
     expect([other.started, admission.budget.usedBytes]).toEqual([['now'], 0])
@@ -464,7 +461,7 @@ describe('ClientConnection, when memory is short', () => {
     const served = serve(admission)
     served.connection.data(frames('x'.repeat(3_000)))
     const withheld = () =>
-      [sending, waiting, polling, served].map(({ client }) => client.contendedBytesHeldByClient)
+      [sending, waiting, polling, served].map(({ client }) => client.bytesBlockingOthers)
     expect(withheld()).toEqual([0, 0, 0, 0])
     for (const name of ['produce', 'requests'] as const)
       admission.budget.pool(name).reserve(1e6, () => {})

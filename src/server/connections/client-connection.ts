@@ -21,7 +21,7 @@ import type { ResponseOwner } from '../admission/response-memory.ts'
 import type { MemoryBudget } from '../admission/memory-budget.ts'
 import { UNRESERVED_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
 import { RequestStream } from './request-stream.ts'
-import type { StreamOptions } from './request-stream.ts'
+import type { RequestStreamOptions } from './request-stream.ts'
 import { InFlightRequest } from './in-flight-request.ts'
 
 /** How many requests of one connection may be in flight at once. */
@@ -56,14 +56,14 @@ export interface StartedRequest {
 /** Starts one request of a connection. Throws when the connection must be closed. */
 type StartRequest = (frame: Buffer, request: InFlightRequest) => StartedRequest
 
-export interface ClientConnectionOptions extends StreamOptions {
+export interface ClientConnectionOptions extends RequestStreamOptions {
   /** The session before any SASL authentication. */
   readonly session: Session
   /** Creates the connection's authenticator. Only on SASL listeners. */
   readonly authenticate?: ((connection: SaslConnection) => Authenticator) | null | undefined
   /** The connection came in on a controller's listener. */
   readonly isControllerListener: boolean
-  readonly createRequestStarter: (client: ClientConnection) => StartRequest
+  readonly createRequestDispatcher: (client: ClientConnection) => StartRequest
   /**
    * Called when a frame or request is malformed, or a handler has thrown. The connection then
    * closes.
@@ -122,7 +122,7 @@ export class ClientConnection implements ResponseOwner {
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
     this.throttle = new Throttle(options.clock, () => this.#processRequests())
-    this.#startRequest = options.createRequestStarter(this)
+    this.#startRequest = options.createRequestDispatcher(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => {
@@ -176,7 +176,7 @@ export class ClientConnection implements ResponseOwner {
    * The memory that other connections are waiting for and that only this client can release: by
    * sending the rest of a frame, by reading a response, or by ending its long poll.
    */
-  get contendedBytesHeldByClient(): number {
+  get bytesBlockingOthers(): number {
     const isWaitingForClient =
       this.stream.frameStartedMs !== null ||
       this.throttle.isDelayingRequest ||
@@ -185,9 +185,9 @@ export class ClientConnection implements ResponseOwner {
     const isPolling =
       lastRequest?.memory.isLongPoll === true && lastRequest.memory.awaitedPool === null
     return (
-      (isWaitingForClient ? this.#memory.contendedBytes : 0) +
-      (isPolling ? (lastRequest.reservation?.contendedBytes ?? 0) : 0) +
-      this.#unsentResponses.reduce((sum, { contendedBytes }) => sum + contendedBytes, 0)
+      (isWaitingForClient ? this.#memory.bytesBlockingOthers : 0) +
+      (isPolling ? (lastRequest.reservation?.bytesBlockingOthers ?? 0) : 0) +
+      this.#unsentResponses.reduce((sum, { bytesBlockingOthers }) => sum + bytesBlockingOthers, 0)
     )
   }
 
@@ -214,8 +214,8 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** Limits the frame size during SASL authentication. Null restores the normal limit. */
-  setLoginFrameLimit(sizeBytesMax: number | null): void {
-    this.stream.setLoginFrameLimit(sizeBytesMax)
+  setAuthFrameLimit(sizeBytesMax: number | null): void {
+    this.stream.setAuthFrameLimit(sizeBytesMax)
   }
 
   /** Starts no more requests, and closes after the pending responses. */
@@ -297,7 +297,7 @@ export class ClientConnection implements ResponseOwner {
     const next = {
       apiKey,
       sizeBytes,
-      isFromNode: this.isInterNode,
+      isInterNode: this.isInterNode,
       isOnlyInFlight: last === undefined,
     }
     if (!this.#memory.tryAdmit(next)) return false
@@ -314,7 +314,7 @@ export class ClientConnection implements ResponseOwner {
     // enforce request order themselves (`in-flight-request.ts`). That must not happen during
     // authentication, when the first bytes of a raw SASL token may equal the API key of an append.
     return (
-      last.isAppliedInOrder ||
+      last.isAppliedWithPredecessors ||
       (isProduceOrRestore(last.apiKey) && isProduceOrRestore(apiKey) && !this.isAuthenticating)
     )
   }
@@ -423,7 +423,7 @@ export class ClientConnection implements ResponseOwner {
    * order.
    */
   #sendResponse(completed: InFlightRequest, response: readonly Buffer[] | null): void {
-    completed.markApplied()
+    completed.allowNextRequest()
     if (this.#isClosing) return
     completed.response = response
     this.#wasLastRequestHeavy ||= completed.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES

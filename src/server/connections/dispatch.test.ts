@@ -7,7 +7,7 @@ import { skipMemoryReservation } from '../response-sizes.ts'
 import { allowEveryone } from '../authorization.ts'
 import { Dispatcher } from './dispatch.ts'
 import { defineHandler } from '../handler.ts'
-import type { RequestOrigin } from '../handler.ts'
+import type { ConnectionContext } from '../handler.ts'
 import { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { Broker } from '../services.ts'
 
@@ -56,7 +56,7 @@ function dispatch(partitions: number, topic = 't') {
   const origin = {
     scheduler: new TimeSliceScheduler(clock, 'requests'),
     identifyCaller: () => {},
-  } as unknown as RequestOrigin
+  } as unknown as ConnectionContext
   const { response } = dispatcher.start(frame(partitions, topic), origin)
   if (response instanceof Promise) void response.then(() => log.push('answered'))
   else log.push('answered')

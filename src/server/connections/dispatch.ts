@@ -14,7 +14,7 @@ import { Reader, WireError } from '../../wire/index.ts'
 import type { StartedRequest } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
 import { validateRequest } from '../validate-request.ts'
-import type { Handler, RequestOrigin, RequestContext } from '../handler.ts'
+import type { Handler, ConnectionContext, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { QuotaManager } from '../../security/quotas/index.ts'
 import type { Admission, CallerKind } from '../admission/admission.ts'
@@ -54,7 +54,7 @@ const LONG_POLL_MS = 5_000
 
 /** Starts the request that a frame contains. Throws {@link WireError} if it cannot be served. */
 export interface Dispatch {
-  start(frame: Buffer, origin: RequestOrigin): StartedRequest
+  start(frame: Buffer, origin: ConnectionContext): StartedRequest
 }
 
 /** The dependencies that all requests of a dispatcher share. */
@@ -85,7 +85,7 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
    * served: there is no response that the client could read, so its connection is closed, as Kafka
    * does.
    */
-  start(frame: Buffer, origin: RequestOrigin): StartedRequest {
+  start(frame: Buffer, origin: ConnectionContext): StartedRequest {
     const request = decodeRequest(frame)
     if (!request.ok) return rejectUndecodable(request, origin)
     const { header, api } = request
@@ -120,7 +120,7 @@ class RequestExecution<Services extends NodeServices> {
     dependencies: DispatcherDependencies<Services>,
     handler: Handler<Services>,
     request: RequestFrame,
-    origin: RequestOrigin,
+    origin: ConnectionContext,
   ) {
     const { services, quotas } = dependencies
     const { clock } = services.io
@@ -150,7 +150,7 @@ class RequestExecution<Services extends NodeServices> {
   /** Yields to the event loop between decoding and handling. */
   async #respondAfterYield(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
     const decoded = await message
-    return this.#yielder.runInLaterTurn(() => this.#respond(decoded, reader))
+    return this.#yielder.runAfterYield(() => this.#respond(decoded, reader))
   }
 
   #respond(decoded: unknown, reader: Reader): EncodedResponse {
@@ -159,7 +159,7 @@ class RequestExecution<Services extends NodeServices> {
     const result = this.#handle(reader)
     if (!this.#isLarge) return this.#completeWhenReady(result)
     return Promise.resolve(result).then((message) =>
-      this.#yielder.runInLaterTurn(() => this.#complete(message)),
+      this.#yielder.runAfterYield(() => this.#complete(message)),
     )
   }
 
@@ -204,7 +204,7 @@ class RequestExecution<Services extends NodeServices> {
       if (pendingReservation === null && !this.#isLarge) return await respond()
       await pendingReservation
       this.#moveToHeavyClass()
-      return await this.#yielder.runInLaterTurn(respond)
+      return await this.#yielder.runAfterYield(respond)
     } finally {
       sharedResponses.endRequest()
       memory.endResponseBuild()
@@ -257,7 +257,7 @@ class RequestExecution<Services extends NodeServices> {
       const message = this.#recordCompletion(response)
       return { message, frame: await this.#encode(message) }
     }
-    return this.#isLarge ? this.#yielder.runInLaterTurn(finish) : finish()
+    return this.#isLarge ? this.#yielder.runAfterYield(finish) : finish()
   }
 
   #handle(reader: Reader): HandlerResult {
@@ -297,7 +297,7 @@ class RequestExecution<Services extends NodeServices> {
     const hasError = metrics.observe(api, version, response, elapsedMs)
     // Track rejected writes, so that the node can report clients whose writes keep failing.
     if (hasError)
-      this.#context.refusedWrites.recordErrors(this.#context, api, this.#decoded, response)
+      this.#context.refusedWriteTracker.recordErrors(this.#context, api, this.#decoded, response)
     if (this.#handler.canRecycleFrame === true)
       this.#context.memory.recycleFrameAfterSend(body.buffer)
     return response
@@ -313,7 +313,7 @@ class RequestExecution<Services extends NodeServices> {
   }
 }
 
-function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): RequestContext {
+function contextOf(origin: ConnectionContext, { version, header }: RequestFrame): RequestContext {
   // Copy field by field, because V8 is slow at adding fields to a spread object.
   const {
     session,
@@ -322,7 +322,7 @@ function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): Re
     scheduler,
     memory,
     throttle,
-    unsupportedLog,
+    unsupportedRequestLog,
     order,
   } = origin
   const clientId = header.clientId ?? ''
@@ -333,8 +333,8 @@ function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): Re
     scheduler,
     memory,
     throttle,
-    unsupportedLog,
-    refusedWrites: origin.refusedWrites,
+    unsupportedRequestLog,
+    refusedWriteTracker: origin.refusedWriteTracker,
     order,
     httpHandler: origin.httpHandler,
     apiVersion: version,
@@ -386,11 +386,11 @@ type EncodedResponse = StartedRequest['response']
  */
 function rejectUndecodable(
   { header, api, message }: Refusal,
-  { session, refusedWrites }: RequestOrigin,
+  { session, refusedWriteTracker }: ConnectionContext,
 ): StartedRequest {
   if (header === undefined) throw new WireError(message)
   if (header.apiKey === ProduceApi.key)
-    refusedWrites.recordUnsupportedVersion({ session, clientId: header.clientId }, message)
+    refusedWriteTracker.recordUnsupportedVersion({ session, clientId: header.clientId }, message)
   if (api === undefined || api.key !== ApiVersionsRequest.key) {
     throw new UnsupportedRequest(header, message)
   }

@@ -8,7 +8,7 @@ import {
 import { ActAsUserRequest, HttpCallRequest } from '../../protocol/extensions/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { Message } from '../../wire/index.ts'
-import type { RequestOrigin } from '../handler.ts'
+import type { ConnectionContext } from '../handler.ts'
 import { withImpersonation } from './impersonation.ts'
 
 function frameOf<D>(request: Message<unknown, D>, draft: D): Buffer {
@@ -25,7 +25,7 @@ const CALL = frameOf(HttpCallRequest, { method: 'GET', path: '/api/node' })
 
 /** Sends the frames on one connection. The dispatcher answers with the principal that it sees. */
 async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret?: string } = {}) {
-  const start = (_: Buffer, { session, httpHandler: httpHandler }: RequestOrigin) => ({
+  const start = (_: Buffer, { session, httpHandler: httpHandler }: ConnectionContext) => ({
     response: [Buffer.from(httpHandler ? `${session.principal} with routes` : session.principal)],
   })
   const options = {
@@ -35,7 +35,7 @@ async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret
     httpHandler: () => new Response(),
   }
   const dispatch = withImpersonation({ start }, options)
-  const origin = { session: anonymousSession(listenerName, '::1') } as RequestOrigin
+  const origin = { session: anonymousSession(listenerName, '::1') } as ConnectionContext
   let last = ''
   for (const frame of frames)
     last = Buffer.concat((await dispatch.start(frame, origin).response) ?? []).toString()

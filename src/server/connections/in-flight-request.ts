@@ -9,8 +9,8 @@ import type { ResponseMemory } from '../admission/response-memory.ts'
  *
  * Produce requests are pipelined, and so is RestoreAppend, our private API for restoring a backup.
  * Their handler may validate at once, but must append only when {@link isHeadOfLine} is true, and
- * then call {@link markApplied}. It then waits for the fsync and for replication concurrently with
- * later requests. WriteShareGroupState also calls {@link markApplied} before it responds.
+ * then call {@link allowNextRequest}. It then waits for the fsync and for replication concurrently with
+ * later requests. WriteShareGroupState also calls {@link allowNextRequest} before it responds.
  */
 export interface RequestOrder {
   /** True if all earlier requests on the connection have been applied. */
@@ -21,7 +21,7 @@ export interface RequestOrder {
    */
   waitUntilHeadOfLine(): Promise<void>
   /** Lets the next request be applied before the response to this one is sent. */
-  markApplied(): void
+  allowNextRequest(): void
 }
 
 /**
@@ -53,12 +53,12 @@ export class InFlightRequest implements RequestOrder {
     this.apiKey = apiKey
     this.reservation = reservation
     this.memory = memory
-    this.isHeadOfLine = previous?.isAppliedInOrder ?? true
-    if (previous?.isAppliedInOrder === false) previous.#next = this
+    this.isHeadOfLine = previous?.isAppliedWithPredecessors ?? true
+    if (previous?.isAppliedWithPredecessors === false) previous.#next = this
   }
 
   /** True if this request and all earlier ones have been applied. */
-  get isAppliedInOrder(): boolean {
+  get isAppliedWithPredecessors(): boolean {
     return this.isHeadOfLine && this.#isApplied
   }
 
@@ -68,7 +68,7 @@ export class InFlightRequest implements RequestOrder {
       : new Promise((resolve) => (this.#onHeadOfLine = resolve))
   }
 
-  markApplied(): void {
+  allowNextRequest(): void {
     this.#isApplied = true
     this.#unblockNext()
   }
@@ -81,7 +81,7 @@ export class InFlightRequest implements RequestOrder {
 
   #unblockNext(): void {
     const next = this.#next
-    if (next === null || !this.isAppliedInOrder) return
+    if (next === null || !this.isAppliedWithPredecessors) return
     this.#next = null
     next.isHeadOfLine = true
     next.#onHeadOfLine?.()

@@ -75,7 +75,7 @@ export interface ListenerLimits {
   /**
    * Records a new connection in the connection rate quotas. Returns null if it need not be delayed.
    */
-  checkRate(host: string): ConnectionDelay | null
+  recordConnectionAndGetDelay(host: string): ConnectionDelay | null
   /** True if other brokers connect here. They must be accepted even at the connection limit. */
   readonly isSharedWithBrokers: boolean
 }
@@ -92,9 +92,9 @@ export interface ListenerOptions {
   readonly admission: Admission
   readonly isControllerListener: boolean
   readonly buffers: BufferPool
-  readonly unsupportedLog: UnsupportedRequestLog
+  readonly unsupportedRequestLog: UnsupportedRequestLog
   /** Creates, for one connection, the function that dispatches its requests. */
-  readonly createRequestStarter: ClientConnectionOptions['createRequestStarter']
+  readonly createRequestDispatcher: ClientConnectionOptions['createRequestDispatcher']
 }
 
 export class Listener {
@@ -279,7 +279,7 @@ export class Listener {
   /** Calls `serve` when the rate limits allow it, unless they close the connection. */
   #applyRateLimit(peer: Connection | TlsPeer, serve: () => void): void {
     const host = peer.remoteHost
-    const delay = this.#options.limits.checkRate(host)
+    const delay = this.#options.limits.recordConnectionAndGetDelay(host)
     if (delay === null) return serve()
     this.#delayedConnections.add(peer, delay, serve)
     if (delay.exceededLimit === null) return
@@ -305,7 +305,7 @@ export class Listener {
       isControllerListener: this.#options.isControllerListener,
       buffers,
       frameBytesMax: limits.frameBytesMax,
-      createRequestStarter: this.#options.createRequestStarter,
+      createRequestDispatcher: this.#options.createRequestDispatcher,
       onProblem: (failedClient, problem) => this.#onProblem(failedClient, problem),
       onClosed: (closedClient) => this.#onClosed(closedClient),
     })
@@ -322,7 +322,11 @@ export class Listener {
         'the remaining connections are reserved for brokers; see max.connections and ulimit -n',
       )
     if (problem instanceof UnsupportedRequest) {
-      return this.#options.unsupportedLog.warn(client.session, problem.header, problem.message)
+      return this.#options.unsupportedRequestLog.warn(
+        client.session,
+        problem.header,
+        problem.message,
+      )
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
@@ -390,7 +394,7 @@ export class Listener {
       }
     }
     if (stall !== null && stall.sweeps >= STALL_SWEEPS_MAX) {
-      return `it is stalled, and holds ${client.contendedBytesHeldByClient} bytes of memory that other connections wait for`
+      return `it is stalled, and holds ${client.bytesBlockingOthers} bytes of memory that other connections wait for`
     }
     if (client.throttle.isDelayingRequest) {
       const isAbandoned = nowMs - client.lastActiveMs > THROTTLED_MS_MAX
@@ -415,10 +419,10 @@ export class Listener {
  * wait for is no more than a small request may use without a reservation.
  */
 function updateStall(
-  { contendedBytesHeldByClient, transferredBytes }: ClientConnection,
+  { bytesBlockingOthers, transferredBytes }: ClientConnection,
   before: Stall | null,
 ): Stall | null {
-  if (contendedBytesHeldByClient <= UNRESERVED_REQUEST_BYTES) return null
+  if (bytesBlockingOthers <= UNRESERVED_REQUEST_BYTES) return null
   if (before === null || transferredBytes - before.transferredBytes >= PROGRESS_BYTES)
     return { transferredBytes, sweeps: 0 }
   return { ...before, sweeps: before.sweeps + 1 }

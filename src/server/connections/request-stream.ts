@@ -23,7 +23,7 @@ const BULK_READ_FRAME_BYTES_MAX = 64 * 1024
 const UNAUTHENTICATED_PREALLOCATED_BYTES_MAX = 32 * 1024
 const UNAUTHENTICATED_FRAMES_MAX = 16
 
-export interface StreamOptions {
+export interface RequestStreamOptions {
   readonly connection: Connection
   readonly clock: Clock
   readonly admission: Admission
@@ -35,7 +35,7 @@ export class RequestStream {
   readonly reader: FrameReader
   /** Completely received frames whose requests have not started. */
   readonly frames: Buffer[] = []
-  readonly #options: StreamOptions
+  readonly #options: RequestStreamOptions
   readonly #onFrame = (frame: Buffer): void => void this.frames.push(frame)
   #frameStartedMs = 0
   #isPaused = false
@@ -48,7 +48,7 @@ export class RequestStream {
   #hasPermit = false
   #isReadingInBulk = false
 
-  constructor(options: StreamOptions) {
+  constructor(options: RequestStreamOptions) {
     this.#options = options
     this.reader = new FrameReader(options.frameBytesMax, options.buffers, UNRESERVED_REQUEST_BYTES)
   }
@@ -72,7 +72,7 @@ export class RequestStream {
   /**
    * Applies the frame size limit for an unauthenticated client. Null restores the normal limits.
    */
-  setLoginFrameLimit(sizeBytesMax: number | null): void {
+  setAuthFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
     this.reader.preallocatedBytesMax =
       sizeBytesMax === null ? Infinity : UNAUTHENTICATED_PREALLOCATED_BYTES_MAX

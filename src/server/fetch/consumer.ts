@@ -5,7 +5,7 @@
 import { findPartition, hideIfRestoring } from '../../partition-leader/index.ts'
 import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { emptyFetch, failedFetch, storageError } from '../../replication/index.ts'
+import { emptyFetch, failedFetch, storageErrorOutcome } from '../../replication/index.ts'
 import type { FetchOutcome, PartitionFetchParams, Partition } from '../../replication/index.ts'
 import { READ_COMMITTED, topicRefOf } from './request.ts'
 import { prepareReadSpec } from './state.ts'
@@ -40,10 +40,10 @@ export const consumerStrategy: FetchStrategy = {
     // A new leader's high watermark may be too low until it reaches the start of the leader's epoch
     // (KIP-207). If so, the fetch waits for the high watermark to catch up, and then reads the
     // partition again.
-    read.highWatermarkRecovery = fetch.hasWaited
+    read.highWatermarkCatchUp = fetch.hasWaited
       ? null
-      : partitionOrError.awaitHighWatermarkRecovery(fetch.broker.io.clock)
-    if (read.highWatermarkRecovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
+      : partitionOrError.awaitHighWatermarkCatchUp(fetch.broker.io.clock)
+    if (read.highWatermarkCatchUp !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
     try {
       read.begin(
         partitionOrError,
@@ -59,7 +59,7 @@ export const consumerStrategy: FetchStrategy = {
         return validateEmptyFetch(fetch, params, partitionOrError, outcome)
       return outcome.then((result) => validateEmptyFetch(fetch, params, partitionOrError, result))
     } catch (error) {
-      return storageError(error)
+      return storageErrorOutcome(error)
     }
   },
 
@@ -68,10 +68,10 @@ export const consumerStrategy: FetchStrategy = {
   waitMs: ({ request }) => request.maxWaitMs,
 
   onResponse(fetch, read, { traffic, replica }) {
-    const { sessionPartitions } = fetch.plan
+    const { sessionPartitions } = fetch.fetchContext
     if (sessionPartitions !== null && isUpToDate(fetch, read)) {
       // The consumer is caught up, so the fetch session skips the partition until it changes.
-      sessionPartitions.beginIdle(read.params, (listener) =>
+      sessionPartitions.markCaughtUp(read.params, (listener) =>
         replica.consumerFetchWaiters.add(listener),
       )
     }
@@ -118,7 +118,7 @@ function preferredReplica(
   const { broker, request } = fetch
   // Do not redirect while a new leader's high watermark may still be too low: followers copy it,
   // and would report it as the end of the partition.
-  if (request.rackId === '' || partition.isHighWatermarkRecovering) return -1
+  if (request.rackId === '' || partition.isHighWatermarkCatchingUp) return -1
   if (!RACK_AWARE_SELECTOR.test(broker.brokerSettings().get('replica.selector.class') ?? ''))
     return -1
   const { cluster } = broker.image()

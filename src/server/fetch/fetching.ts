@@ -5,8 +5,8 @@
  */
 import { Yielder } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { awaitBytes } from '../../replication/index.ts'
-import type { DataWaiters, FetchOutcome } from '../../replication/index.ts'
+import { awaitMinBytes } from '../../replication/index.ts'
+import type { FetchWaiters, FetchOutcome } from '../../replication/index.ts'
 import { READ_COMMITTED } from './request.ts'
 import { buildFetchResponse } from './response.ts'
 import type { Response } from './response.ts'
@@ -60,10 +60,10 @@ function storeOutcome(
 ): Promise<Response> | null {
   const { memory } = fetch.context
   const read = fetch.reads[index] as PartitionRead
-  if (outcome.neededBytes !== undefined) {
+  if (outcome.oversizedBatchBytes !== undefined) {
     fetch.reads[index] = new PartitionRead(read.params)
     return memory
-      .reserveFirstBatch(outcome.neededBytes)
+      .reserveFirstBatch(outcome.oversizedBatchBytes)
       .then(() => readPartitionsFrom(fetch, index))
   }
   read.outcome = outcome
@@ -75,18 +75,18 @@ function storeOutcome(
 function respondOrWait(fetch: FetchState): FetchResult {
   const { broker, request, context, reads, strategy, readBytes } = fetch
   // If this broker has just become the leader of a partition, its high watermark may not have
-  // reached the start of the new epoch yet (KIP-207). `highWatermarkRecovery` is the wait for that.
-  if (reads.some(({ highWatermarkRecovery }) => highWatermarkRecovery !== null)) {
+  // reached the start of the new epoch yet (KIP-207). `highWatermarkCatchUp` is the wait for that.
+  if (reads.some(({ highWatermarkCatchUp }) => highWatermarkCatchUp !== null)) {
     // Wait for all such partitions concurrently, so that their fsyncs overlap.
     const highWatermarkWaits = reads.flatMap(
-      ({ highWatermarkRecovery }) => highWatermarkRecovery ?? [],
+      ({ highWatermarkCatchUp }) => highWatermarkCatchUp ?? [],
     )
     dropRecords(fetch)
     return Promise.all(highWatermarkWaits).then(() => readAgain(fetch))
   }
   if (!shouldWait(fetch)) return buildFetchResponse(fetch)
-  const { sessionPartitions } = fetch.plan
-  const waiterLists: DataWaiters[] = sessionPartitions === null ? [] : [sessionPartitions.waiters]
+  const { sessionPartitions } = fetch.fetchContext
+  const waiterLists: FetchWaiters[] = sessionPartitions === null ? [] : [sessionPartitions.waiters]
   // Records may have been appended during the disk reads, before this fetch registered as a waiter.
   let hasNewData = sessionPartitions?.hasChanged === true
   for (const { partition, waiters, endOffsetAtRead } of reads) {
@@ -98,7 +98,7 @@ function respondOrWait(fetch: FetchState): FetchResult {
   if (hasNewData) return readAgain(fetch)
   const isReadCommitted = request.isolationLevel === READ_COMMITTED
   const threshold = { minBytes: request.minBytes - readBytes, isReadCommitted }
-  const delayedFetch = awaitBytes(
+  const delayedFetch = awaitMinBytes(
     broker.io.clock,
     waiterLists,
     threshold,
@@ -127,9 +127,9 @@ function readAgainWhenScheduled(fetch: FetchState): FetchResult {
  * True if the fetch should be delayed. False if it has enough records, if a size or memory limit
  * allows no more, or if it must return an error, a diverging epoch or a preferred replica at once.
  */
-function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
+function shouldWait({ request, fetchContext, reads, readBytes }: FetchState): boolean {
   if (request.maxWaitMs <= 0 || readBytes >= request.minBytes) return false
-  let hasExistingPartition = (plan.sessionPartitions?.idleCount ?? 0) > 0
+  let hasExistingPartition = (fetchContext.sessionPartitions?.caughtUpCount ?? 0) > 0
   for (const { outcome, preferredReplica, wasLimitedByMemory } of reads) {
     const { errorCode } = outcome
     // As in Kafka, an unknown partition does not end the wait: the client asks for it in every
@@ -158,7 +158,7 @@ function dropRecords(fetch: FetchState): void {
 
 function readAgain(fetch: FetchState): FetchResult {
   const { broker, context, strategy } = fetch
-  const { sessionPartitions } = fetch.plan
+  const { sessionPartitions } = fetch.fetchContext
   // A new metadata image may change leaders or ACLs, so all partitions must then be read again.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
@@ -177,6 +177,6 @@ function resetReads(fetch: FetchState, isStale: (read: PartitionRead) => boolean
 }
 
 /** The placeholder response for a client that has disconnected. */
-function emptyResponse({ plan }: FetchState): Response {
-  return { sessionId: plan.sessionId, responses: [] }
+function emptyResponse({ fetchContext }: FetchState): Response {
+  return { sessionId: fetchContext.sessionId, responses: [] }
 }

@@ -1,7 +1,7 @@
 import { msUntilNextMultiple } from '../../base/index.ts'
 import { findLeaderEvenIfRestoring } from '../../partition-leader/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { failedFetch, markFollowerIdle } from '../../replication/index.ts'
+import { failedFetch, skipWhileCaughtUp } from '../../replication/index.ts'
 import { topicRefOf } from './request.ts'
 import type { FetchingReplica } from './request.ts'
 import { prepareReadSpec } from './state.ts'
@@ -54,15 +54,15 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     // leader.
     isUpToDate: () => false,
     onResponse(
-      { plan: { sessionPartitions: fetchSession } },
+      { fetchContext: { sessionPartitions: fetchSession } },
       { isEmptyAndUnchanged, params },
       { leader },
     ) {
       // The follower is caught up, so mark the partition idle: the fetch session skips it until it
       // changes.
       if (fetchSession === null || !isEmptyAndUnchanged || leader === null) return
-      fetchSession.beginIdle(params, (listener) =>
-        markFollowerIdle(leader, nodeId, fetchSession.fetchTimes, listener),
+      fetchSession.markCaughtUp(params, (listener) =>
+        skipWhileCaughtUp(leader, nodeId, fetchSession.fetchTimes, listener),
       )
     },
     // The delayed fetch expires at a multiple of `maxWaitMs`, so that the timers of an idle broker

@@ -14,7 +14,7 @@ type TopicResponse = { topic: string; topicId: string; partitions: PartitionResp
 export function buildFetchResponse(fetch: FetchState): Response {
   const { broker, context, reads, strategy } = fetch
   const { apiVersion } = context
-  const { sessionId, sessionPartitions, isFull } = fetch.plan
+  const { sessionId, sessionPartitions, isFull } = fetch.fetchContext
   const responses: TopicResponse[] = []
   const byTopic = new Map<string, TopicResponse>()
   let hints: LeaderHints | null = null

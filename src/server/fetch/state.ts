@@ -2,7 +2,7 @@
 import type { Yielder } from '../../io/index.ts'
 import type { PartitionOrError } from '../../partition-leader/index.ts'
 import { failedFetch } from '../../replication/index.ts'
-import type { DataWaiters, FetchOutcome, FetchPlan } from '../../replication/index.ts'
+import type { FetchWaiters, FetchOutcome, FetchContext } from '../../replication/index.ts'
 import type { FetchSpec, PartitionFetchParams, Partition } from '../../replication/index.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Broker } from '../services.ts'
@@ -14,10 +14,9 @@ export interface FetchState {
   readonly request: Request
   readonly context: RequestContext
   /**
-   * The request's fetch session, if any, and whether the response is full or incremental
-   * (FetchContext in Apache Kafka).
+   * The request's fetch session, if any, and whether the response is full or incremental.
    */
-  readonly plan: FetchPlan
+  readonly fetchContext: FetchContext
   readonly strategy: FetchStrategy
   yielder: Yielder
   /** The metadata image when the reads began. Only compared by identity. */
@@ -55,8 +54,8 @@ export interface FetchStrategy {
   /** True if the sender has the partition's current state, so that it need not be read again. */
   isUpToDate(fetch: FetchState, read: PartitionRead): boolean
   /**
-   * Called for each partition read when the response is built. May mark the partition idle, so that
-   * the fetch session skips it until it changes.
+   * Called for each partition read when the response is built. May mark the partition as caught up,
+   * so that the fetch session skips it until it changes.
    */
   onResponse(fetch: FetchState, read: PartitionRead, partition: Partition): void
   /** How long the request waits for records. */
@@ -71,7 +70,7 @@ export class PartitionRead {
   /** Null until the partition has been found and read. */
   partition: Partition | null = null
   /** The partition's delayed fetches, which this request joins if it has to wait. */
-  waiters: DataWaiters | null = null
+  waiters: FetchWaiters | null = null
   outcome = NOT_READ
   /**
    * The high watermark (for a consumer) or the log end offset (for a follower) at the time of the
@@ -81,11 +80,10 @@ export class PartitionRead {
   /** The follower that the consumer should read from; -1 for this broker. */
   preferredReplica = -1
   /**
-   * Set if the read was skipped because a new leader is still recovering its high watermark, which
-   * has not yet reached the start of the leader's epoch (KIP-207). The read is retried when the
-   * promise resolves.
+   * Set if the read was skipped because a new leader's high watermark has not yet reached the start
+   * of its epoch (KIP-207). The read is retried when the promise resolves.
    */
-  highWatermarkRecovery: Promise<void> | null = null
+  highWatermarkCatchUp: Promise<void> | null = null
   /** True if the partition had records, but the memory budget granted less than the fetch size. */
   wasLimitedByMemory = false
   #notificationsAtRead = -1
@@ -106,7 +104,7 @@ export class PartitionRead {
   }
 
   /** Call it just before the partition is read. */
-  begin(partition: Partition, waiters: DataWaiters, endOffsetAtRead: number): void {
+  begin(partition: Partition, waiters: FetchWaiters, endOffsetAtRead: number): void {
     this.partition = partition
     this.waiters = waiters
     this.endOffsetAtRead = endOffsetAtRead

@@ -7,7 +7,7 @@ import { SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { AppendAtEndApi } from '../../protocol/extensions/index.ts'
 import { defineHandler } from '../handler.ts'
-import { authorizeNamedTopic, resolveTopicName } from '../authorization.ts'
+import { authorizeTopicByNameOrId, resolveTopicName } from '../authorization.ts'
 import { isInternalTopic } from '../topic-names.ts'
 
 export const appendAtEnd = defineHandler(AppendAtEndApi, {
@@ -21,8 +21,8 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
     // A writer epoch fences earlier writers, so it requires WRITE even without a batch.
     const isWrite = request.batch !== null || request.writerEpoch >= 0
     const errorCode =
-      (isWrite ? authorizeNamedTopic(authContext, 'WRITE', request) : 0) ||
-      authorizeNamedTopic(authContext, 'READ', request)
+      (isWrite ? authorizeTopicByNameOrId(authContext, 'WRITE', request) : 0) ||
+      authorizeTopicByNameOrId(authContext, 'READ', request)
     return errorCode === 0
       ? authContext.runHandler(request)
       : authContext.refuse(request, errorCode)

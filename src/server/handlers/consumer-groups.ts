@@ -42,7 +42,7 @@ export const consumerGroupHandlers: readonly Handler[] = [
         // Log the reason on the broker, because clients replace the error message with their own.
         const { session, apiVersion, clientId } = context
         const header = { apiKey: ConsumerGroupHeartbeatApi.key, apiVersion, clientId }
-        context.unsupportedLog.warn(session, header, response.errorMessage ?? '')
+        context.unsupportedRequestLog.warn(session, header, response.errorMessage ?? '')
       }
       return response
     },

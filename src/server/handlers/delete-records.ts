@@ -10,7 +10,7 @@ import type { TopicAuthorizer } from '../../partition-leader/index.ts'
 import { LogError } from '../../log/index.ts'
 import { DeleteRecordsApi, errorCodes } from '../../protocol/index.ts'
 import type { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/index.ts'
-import { awaitLogStart } from '../../replication/index.ts'
+import { awaitLowWatermark } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
@@ -65,7 +65,7 @@ async function awaitFollowers(
 ): Promise<PartitionResponse> {
   if (partition === null) return response
   const timeoutMs = Math.max(0, deadlineMs - clock.monotonicMs())
-  const errorCode = await awaitLogStart(partition, response.lowWatermark ?? 0, clock, timeoutMs)
+  const errorCode = await awaitLowWatermark(partition, response.lowWatermark ?? 0, clock, timeoutMs)
   return errorCode === 0 ? response : { ...response, errorCode, lowWatermark: -1 }
 }
 
@@ -90,12 +90,12 @@ async function deleteOnLeader(
   offset: number,
   authorizeTopic: TopicAuthorizer | undefined,
 ): Promise<LocalDeletion> {
-  const refuse = (errorCode: number): LocalDeletion => ({
+  const errorResult = (errorCode: number): LocalDeletion => ({
     response: { partitionIndex, lowWatermark: -1, errorCode },
     partition: null,
   })
   if (isInternalTopic(name))
-    return refuse(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
+    return errorResult(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
   // On a newly elected leader, this waits briefly for the high watermark to reach the start offset
   // of the leader epoch.
   const partitionOrError = await findLeaderAwaitingHighWatermark(
@@ -104,26 +104,26 @@ async function deleteOnLeader(
     partitionIndex,
     authorizeTopic,
   )
-  if (typeof partitionOrError === 'number') return refuse(partitionOrError)
+  if (typeof partitionOrError === 'number') return errorResult(partitionOrError)
   const { cleanupCompact, cleanupDelete } = partitionOrError.log.config
-  if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
+  if (cleanupCompact && !cleanupDelete) return errorResult(errorCodes.POLICY_VIOLATION)
   // A new or possibly stale leader's high watermark may be too low, so the client must retry.
   if (
     partitionOrError.isHighWatermarkUnconfirmed &&
     (offset === HIGH_WATERMARK || offset > partitionOrError.highWatermark)
   ) {
-    return refuse(errorCodes.LEADER_NOT_AVAILABLE)
+    return errorResult(errorCodes.LEADER_NOT_AVAILABLE)
   }
   const newLogStart = offset === HIGH_WATERMARK ? partitionOrError.highWatermark : offset
   if (newLogStart < 0 || newLogStart > partitionOrError.highWatermark)
-    return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
+    return errorResult(errorCodes.OFFSET_OUT_OF_RANGE)
   return advanceLogStart(partitionOrError, newLogStart).then(
     (lowWatermark): LocalDeletion => ({
       response: { partitionIndex, lowWatermark, errorCode: 0 },
       partition: partitionOrError,
     }),
     (error: unknown) => {
-      if (error instanceof LogError) return refuse(errorCodes.KAFKA_STORAGE_ERROR)
+      if (error instanceof LogError) return errorResult(errorCodes.KAFKA_STORAGE_ERROR)
       throw error
     },
   )

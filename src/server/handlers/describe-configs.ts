@@ -11,7 +11,7 @@ import {
   describeGroupConfigs,
   describeTopicConfigs,
 } from '../../metadata/index.ts'
-import type { ConfigRow } from '../../metadata/index.ts'
+import type { DescribedConfig } from '../../metadata/index.ts'
 import { DescribeConfigsApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
 import type { Access, Operation } from '../../security/acls/index.ts'
@@ -100,7 +100,7 @@ function describe(services: NodeServices, request: Request, resource: Resource):
 function configRowsOrError(
   services: NodeServices,
   { resourceType, resourceName, configurationKeys }: Resource,
-): ConfigRow[] | number {
+): DescribedConfig[] | number {
   const image = services.image()
   // As in Kafka (ConfigHelper), an empty list means all keys, like null.
   const names = configurationKeys?.length === 0 ? null : configurationKeys
@@ -133,7 +133,7 @@ function configRowsOrError(
   }
 }
 
-function configOf(row: ConfigRow, request: Request): Result['configs'][number] {
+function configOf(row: DescribedConfig, request: Request): Result['configs'][number] {
   return {
     name: row.name,
     value: row.value,

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { BufferPool, ZERO_UUID } from '../../base/index.ts'
 import { TimeSliceScheduler } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
-import { FetchSessions } from '../../replication/index.ts'
+import { FetchSessionCache } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { ResponseMemory } from '../admission/response-memory.ts'
@@ -41,7 +41,7 @@ const partition = {
   isUsable: true,
   leader: {},
   highWatermark: 2,
-  awaitHighWatermarkRecovery: () => null,
+  awaitHighWatermarkCatchUp: () => null,
   replica: {
     consumerFetchWaiters: {
       add(listener: { notify(newBytes: number, stableBytes: number): void }) {
@@ -57,11 +57,18 @@ const partition = {
   }: Parameters<Partition['fetchForConsumer']>[0]) {
     allowed.push(maxBytes)
     const fitting = Math.min(2, Math.floor(maxBytes / BATCH_BYTES))
-    const neededBytes = minOneBatch && BATCH_BYTES > firstBatchBytesMax ? BATCH_BYTES : undefined
+    const oversizedBatchBytes =
+      minOneBatch && BATCH_BYTES > firstBatchBytesMax ? BATCH_BYTES : undefined
     const records = pool.take(
-      neededBytes ? 0 : Math.max(fitting, minOneBatch ? 1 : 0) * BATCH_BYTES,
+      oversizedBatchBytes ? 0 : Math.max(fitting, minOneBatch ? 1 : 0) * BATCH_BYTES,
     )
-    const outcome = { errorCode: 0, records, neededBytes, hasMore: false, divergingEpoch: null }
+    const outcome = {
+      errorCode: 0,
+      records,
+      oversizedBatchBytes,
+      hasMore: false,
+      divergingEpoch: null,
+    }
     if (disk === null) return outcome
     return new Promise((resolve) => disk?.push(() => resolve(outcome)))
   },
@@ -73,7 +80,7 @@ const broker = {
   logs: {},
   settings: { fetchBytesMax: 1e9 },
   brokerSettings: () => new Map(),
-  fetchSessions: new FetchSessions(0),
+  fetchSessions: new FetchSessionCache(0),
   image: () => ({ topics: { byName: () => ({ partitions: [{ leader: 1 }] }) } }),
   partitions: { get: () => partition },
 } as unknown as Broker

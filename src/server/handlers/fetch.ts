@@ -56,7 +56,7 @@ export const fetch = defineHandler(FetchApi, {
     if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
     const requestedPartitions = requestedPartitionsOf(request)
     const nowMs = clock.monotonicMs()
-    const fetchContext = broker.fetchSessions.planFetch(
+    const fetchContext = broker.fetchSessions.newContext(
       {
         sessionId: request.sessionId,
         sessionEpoch: request.sessionEpoch,
@@ -86,7 +86,7 @@ export const fetch = defineHandler(FetchApi, {
       broker,
       request,
       context,
-      plan: fetchContext,
+      fetchContext,
       strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
       yielder: new Yielder(context.scheduler),
       image: broker.image(),
@@ -110,7 +110,7 @@ const logEndProbeStrategy: FetchStrategy = {
   ...consumerStrategy,
   read: (fetchState, read, partitionOrError) =>
     partitionOrError === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.params)
-      ? fetchState.broker.partitions.answerLogEndProbe(read.params)
+      ? fetchState.broker.partitions.handleLogEndProbe(read.params)
       : consumerStrategy.read(fetchState, read, partitionOrError),
 }
 

@@ -16,7 +16,7 @@ import { estimateCommittedOffsets, sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import {
-  authorizeNamedTopic,
+  authorizeTopicByNameOrId,
   authorizeGroupRead,
   serveAuthorizedItems,
   splitByAuthorization,
@@ -58,7 +58,7 @@ export const offsetHandlers: readonly Handler[] = [
         request,
         authContext,
         ['topics', 'topics'],
-        (topic) => errorCode || authorizeNamedTopic(authContext, 'READ', topic),
+        (topic) => errorCode || authorizeTopicByNameOrId(authContext, 'READ', topic),
       )
     },
     handle: (broker, request, context) =>
@@ -75,7 +75,7 @@ export const offsetHandlers: readonly Handler[] = [
         request,
         authContext,
         ['topics', 'topics'],
-        (topic) => errorCode || authorizeNamedTopic(authContext, 'READ', topic),
+        (topic) => errorCode || authorizeTopicByNameOrId(authContext, 'READ', topic),
       )
     },
     async handle(broker, request, context) {
@@ -208,7 +208,7 @@ export const offsetHandlers: readonly Handler[] = [
       if (groupError !== 0) return authContext.refuse(request, groupError)
       const [topics, refused] = splitByAuthorization(
         request.topics,
-        (topic) => authorizeNamedTopic(authContext, 'READ', topic),
+        (topic) => authorizeTopicByNameOrId(authContext, 'READ', topic),
         ({ name, partitions }, errorCode) => ({
           name,
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
@@ -257,7 +257,7 @@ function filterAuthorizedOffsets<Topic extends TopicWithPartitions>(
     })
   }
   return topics.map((topic) => {
-    const errorCode = authorizeNamedTopic(authContext, 'DESCRIBE', topic)
+    const errorCode = authorizeTopicByNameOrId(authContext, 'DESCRIBE', topic)
     if (errorCode === 0) return topic
     const partitions = topic.partitions.map(({ partitionIndex }) => ({
       partitionIndex,

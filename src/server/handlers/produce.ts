@@ -21,7 +21,7 @@ import {
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
-import type { ProduceRules, Refusal, BatchSummary } from '../../records/index.ts'
+import type { BatchValidationConfig, Refusal, BatchSummary } from '../../records/index.ts'
 import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
@@ -76,7 +76,7 @@ const NO_RECORD_ERRORS: PartitionResult['recordErrors'] = []
  */
 const reusedRules = new WeakMap<
   object,
-  { -readonly [Key in keyof ProduceRules]: ProduceRules[Key] }
+  { -readonly [Key in keyof BatchValidationConfig]: BatchValidationConfig[Key] }
 >()
 
 /** zstd is refused below this version (KIP-110). */
@@ -264,7 +264,7 @@ class ProduceCall {
     const pending = this.#pendingAcks
     if (this.#request.acks === 0) disconnectOnError(this.#request, this.#responses, context)
     // The appends are done, so the connection's next request may run while this one waits for acks.
-    context.order.markApplied()
+    context.order.allowNextRequest()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#buildResponse()
     const removeCloseListener = context.onDisconnect(() => pending.cancel())
@@ -298,10 +298,13 @@ class ProduceCall {
   }
 
   /** Returns a shared object, which the next call overwrites, even from another request. */
-  #validationRulesOf({ produceRules }: Partition): ProduceRules {
-    let rules = reusedRules.get(produceRules)
+  #validationRulesOf({ validationConfig }: Partition): BatchValidationConfig {
+    let rules = reusedRules.get(validationConfig)
     if (rules === undefined) {
-      reusedRules.set(produceRules, (rules = { ...produceRules, nowMs: 0, zstdAllowed: false }))
+      reusedRules.set(
+        validationConfig,
+        (rules = { ...validationConfig, nowMs: 0, zstdAllowed: false }),
+      )
     }
     rules.nowMs = this.#nowMs
     rules.zstdAllowed = this.#context.apiVersion >= ZSTD_SINCE
@@ -317,10 +320,10 @@ class ProduceCall {
   }
 
   #logUnsupportedFormat({ kind, message }: Refusal): void {
-    const { unsupportedLog, session, apiVersion, clientId } = this.#context
+    const { unsupportedRequestLog, session, apiVersion, clientId } = this.#context
     const lacksZstd = kind === 'unsupportedCompression' && apiVersion < ZSTD_SINCE
     if (kind !== 'unsupportedFormat' && !lacksZstd) return
-    unsupportedLog.warn(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
+    unsupportedRequestLog.warn(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
   }
 
   /**
@@ -344,7 +347,12 @@ class ProduceCall {
     )
       return
     const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
-    this.#broker.refusedBatches.recordRefusal(topic, index, readBatchHeader(records, 0), errorCode)
+    this.#broker.producerOrderGuard.recordRefusal(
+      topic,
+      index,
+      readBatchHeader(records, 0),
+      errorCode,
+    )
   }
 
   #appendAndRecordStats(
@@ -408,7 +416,7 @@ class ProduceCall {
       : null
     if (txnError !== null) return this.#setError(result, txnError.errorCode, txnError.message)
     // Rejects the batch instead if it would overtake an earlier, rejected batch of its producer.
-    const appended = this.#broker.refusedBatches.appendInOrder(
+    const appended = this.#broker.producerOrderGuard.appendInOrder(
       partitionOrError,
       checked.batch,
       acks,
@@ -482,7 +490,7 @@ function disconnectOnError(
     for (const { errorCode, errorMessage: message } of partitionResponses) {
       if (errorCode === 0) continue
       // Record the errors for diagnostics, as the dispatcher does for an error response.
-      context.refusedWrites.recordErrors(context, ProduceApi, request, { responses })
+      context.refusedWriteTracker.recordErrors(context, ProduceApi, request, { responses })
       throw new WireError(`Cannot produce to ${name} with acks=0: ${message}`)
     }
   }

@@ -11,7 +11,7 @@ import type {
   RestoreAppendRequest,
   RestoreAppendResponse,
 } from '../../protocol/extensions/index.ts'
-import { awaitLogStart, PendingAcks } from '../../replication/index.ts'
+import { awaitLowWatermark, PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
@@ -45,7 +45,7 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
     const restore = new InFlightRestoreAppend(broker, request, context)
     if (!context.order.isHeadOfLine) await context.order.waitUntilHeadOfLine()
     await restore.append()
-    context.order.markApplied()
+    context.order.allowNextRequest()
     return restore.respond()
   },
 })
@@ -139,7 +139,7 @@ class InFlightRestoreAppend {
       throw error
     }
     const timeoutMs = Math.max(0, this.#request.timeoutMs)
-    return awaitLogStart(partition, logStart, this.#broker.io.clock, timeoutMs)
+    return awaitLowWatermark(partition, logStart, this.#broker.io.clock, timeoutMs)
   }
 }
 

@@ -34,10 +34,10 @@ export const shareStateHandlers: readonly Handler[] = [
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle(broker, request, context) {
       const response = forEachPartition(shareStateRequests.write, broker, request, context)
-      // `markApplied` lets the next pipelined request on this connection start before this one has
+      // `allowNextRequest` lets the next pipelined request on this connection start before this one has
       // its response. A request covers one group, writes for other groups must not wait for its
       // commit, and the order of the writes does not matter.
-      context.order.markApplied()
+      context.order.allowNextRequest()
       return response
     },
   }),

@@ -11,7 +11,7 @@ import { requireAcl, authorizeGroupRead } from '../authorization.ts'
 export const unsupportedApiHandlers: readonly Handler[] = [
   defineHandler(StreamsGroupHeartbeatApi, {
     authorize: requireAcl(authorizeGroupRead),
-    handle(_broker, request, { unsupportedLog: log, session, apiVersion, clientId }) {
+    handle(_broker, request, { unsupportedRequestLog: log, session, apiVersion, clientId }) {
       const message =
         'Highwater does not support group.protocol=streams: use group.protocol=classic'
       log.warn(session, { apiKey: StreamsGroupHeartbeatApi.key, apiVersion, clientId }, message)

@@ -23,7 +23,7 @@ import { leaderOffsets } from '../metrics/exporter/leader-offsets.ts'
 import { committedPositions } from '../metrics/exporter/positions.ts'
 import type { Broker } from '../services.ts'
 import { OffsetHistory } from './offset-history.ts'
-import type { Label } from './offset-history.ts'
+import type { SampleLabel } from './offset-history.ts'
 import { SLOTS_PER_HOUR, SAMPLE_INTERVAL_MS, runLengthEncode } from './slots.ts'
 import { TRAFFIC_METRICS, TrafficHistory } from './traffic-history.ts'
 import type { TrafficCounts } from './traffic-history.ts'
@@ -50,7 +50,10 @@ export class HourlyHistory {
    * unambiguous because topic names contain no spaces. Each sample carries a label: the encoded set
    * of partitions that the sum covers.
    */
-  readonly #commits = new OffsetHistory({ seriesMax: ACTIVE_GROUP_TOPICS_MAX, isMonotonic: false })
+  readonly #committedOffsets = new OffsetHistory({
+    seriesMax: ACTIVE_GROUP_TOPICS_MAX,
+    isMonotonic: false,
+  })
   /**
    * The values of each topic's traffic counters at the last sample, keyed by the live counter
    * object. The counters start at 0, and are garbage-collected with their topic.
@@ -72,7 +75,7 @@ export class HourlyHistory {
   *sample(slot: number, coversOneInterval: boolean): Generator<void> {
     const firstSlot = slot - SLOTS_PER_HOUR + 1
     // Sample the offsets first, so that all nodes read theirs at nearly the same moment.
-    yield* this.#sampleCommits(slot)
+    yield* this.#sampleCommittedOffsets(slot)
     yield* this.#sampleHighWatermarks(slot)
     yield* this.#traffic.beginSlot(slot, firstSlot)
     yield* this.#sampleTraffic(slot)
@@ -80,7 +83,7 @@ export class HourlyHistory {
       ...this.#slots.filter((sampled) => sampled >= firstSlot),
       ...(coversOneInterval ? [slot] : []),
     ]
-    yield* this.#commits.evictBefore(firstSlot)
+    yield* this.#committedOffsets.evictBefore(firstSlot)
     yield* this.#highWatermarks.evictBefore(firstSlot)
   }
 
@@ -124,14 +127,16 @@ export class HourlyHistory {
   ): Generator<void, CommittedOffsetsReport> {
     const slots = this.#slots
     const topics: Array<CommittedOffsetsReport['topics'][number]> = []
-    for (const key of this.#commits.keys()) {
+    for (const key of this.#committedOffsets.keys()) {
       const topic = key.slice(0, key.indexOf(' '))
       if (key === `${topic} ${groupId}` && isTopicVisible(topic)) {
-        const partitionSets = runLengthEncode(slots, (slot) => this.#commits.labelAt(key, slot))
+        const partitionSets = runLengthEncode(slots, (slot) =>
+          this.#committedOffsets.labelAt(key, slot),
+        )
         topics.push({
           topic,
           partitions: partitionSets.map(([slot, encoded]) => [slot, decodePartitionSet(encoded)]),
-          sums: runLengthEncode(slots, (slot) => this.#commits.valueAt(key, slot) ?? null),
+          sums: runLengthEncode(slots, (slot) => this.#committedOffsets.valueAt(key, slot) ?? null),
         })
       }
       yield
@@ -156,7 +161,7 @@ export class HourlyHistory {
     return { stepMs: SAMPLE_INTERVAL_MS, slots, partitions }
   }
 
-  *#sampleCommits(slot: number): Generator<void> {
+  *#sampleCommittedOffsets(slot: number): Generator<void> {
     for (const groupTopic of consumedTopics(this.#broker.groups)) {
       const indexes: number[] = []
       let sum = 0
@@ -165,7 +170,8 @@ export class HourlyHistory {
         sum += committed
       }
       const key = `${groupTopic.topic} ${groupTopic.groupId}`
-      if (indexes.length > 0) this.#commits.record(key, slot, sum, encodePartitionSet(indexes))
+      if (indexes.length > 0)
+        this.#committedOffsets.record(key, slot, sum, encodePartitionSet(indexes))
       yield
     }
   }
@@ -236,12 +242,12 @@ export class HourlyHistory {
  * Encodes the set of partitions in which a group has committed offsets. The usual set, 0 to n - 1,
  * is encoded as the number n, and any other as a comma-separated list.
  */
-function encodePartitionSet(indexes: readonly number[]): Label {
+function encodePartitionSet(indexes: readonly number[]): SampleLabel {
   const isFromZero = indexes.every((index) => index < indexes.length)
   return isFromZero ? indexes.length : indexes.toSorted((a, b) => a - b).join()
 }
 
-function decodePartitionSet(label: Label): number[] {
+function decodePartitionSet(label: SampleLabel): number[] {
   return typeof label === 'number'
     ? Array.from({ length: label }, (_, index) => index)
     : label.split(',').map(Number)

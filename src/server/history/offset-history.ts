@@ -12,13 +12,13 @@ import { RING_SLOTS } from './slots.ts'
  * Metadata that is stored with an offset and rarely changes, such as the set of partitions that a
  * sum of offsets covers.
  */
-export type Label = number | string
+export type SampleLabel = number | string
 
 interface RingBuffer {
   /** Indexed by slot modulo the length. NaN for a slot without a sample. */
   readonly values: Float64Array
   /** The earlier labels, oldest first. Each applied to the slots before its `slotEnd`. */
-  labels: Array<{ readonly label: Label; readonly slotEnd: number }>
+  labels: Array<{ readonly label: SampleLabel; readonly slotEnd: number }>
   /** The last slot in which the offset or its label changed. */
   changedSlot: number
 }
@@ -28,7 +28,7 @@ interface OffsetEntry {
   lastSlot: number
   /** The latest sample, taken at `lastSlot`. */
   value: number
-  label: Label
+  label: SampleLabel
   /**
    * True if the samples before `firstSlot` were dropped, because the limit of ring buffers was
    * reached.
@@ -66,7 +66,7 @@ export class OffsetHistory {
   }
 
   /** Records a sample. `slot` must not be lower than in earlier calls. */
-  record(key: string, slot: number, value: number, label: Label = 0): void {
+  record(key: string, slot: number, value: number, label: SampleLabel = 0): void {
     const entry = this.#entries.get(key)
     if (entry === undefined) {
       const newEntry = {
@@ -107,7 +107,7 @@ export class OffsetHistory {
     return Number.isNaN(value) ? null : value
   }
 
-  labelAt(key: string, slot: number): Label {
+  labelAt(key: string, slot: number): SampleLabel {
     const entry = this.#entries.get(key)
     return entry?.series?.labels.find(({ slotEnd }) => slot < slotEnd)?.label ?? entry?.label ?? 0
   }
@@ -127,7 +127,7 @@ export class OffsetHistory {
     }
   }
 
-  #recordChange(entry: OffsetEntry, slot: number, label: Label): void {
+  #recordChange(entry: OffsetEntry, slot: number, label: SampleLabel): void {
     if (entry.series === null) {
       if (this.#seriesCount >= this.#options.seriesMax) {
         entry.firstSlot = slot

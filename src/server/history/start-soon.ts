@@ -9,7 +9,7 @@ import type { RunningMetricsHistory } from './history-driver.ts'
 const LOAD_AFTER_MS = 1_000
 
 /** The returned `get` imports the module immediately if that has not happened yet. */
-export function startMetricsHistorySoon(broker: Broker): {
+export function startMetricsHistoryDeferred(broker: Broker): {
   readonly get: () => Promise<MetricsHistory>
   readonly close: () => void
 } {

@@ -4,8 +4,8 @@
  */
 import type { Samples } from '../../io/index.ts'
 import type { LogOffsetsAndSize } from '../../log/index.ts'
-import type { TopicTraffic } from '../../replication/index.ts'
-import { byReplica } from './collecting.ts'
+import type { BrokerTopicMetrics } from '../../replication/index.ts'
+import { samplesByReplica } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerCleanerMetrics } from './cleaner-metrics.ts'
@@ -122,7 +122,7 @@ function registerLogs(broker: Broker): void {
   })
 }
 
-function* byTopic(broker: Broker, counter: keyof TopicTraffic): Samples {
+function* byTopic(broker: Broker, counter: keyof BrokerTopicMetrics): Samples {
   for (const { id, name } of broker.image().topics) {
     const counters = broker.partitions.trafficOf(id)
     yield counters === undefined ? null : { labels: { topic: name }, value: counters[counter] }
@@ -131,7 +131,7 @@ function* byTopic(broker: Broker, counter: keyof TopicTraffic): Samples {
 
 function byLogField(broker: Broker, field: keyof LogOffsetsAndSize): Samples {
   const { logs } = broker
-  return byReplica(broker, ({ index }, { name }) => {
+  return samplesByReplica(broker, ({ index }, { name }) => {
     const log = logs.get(name, index)
     if (log !== null) return log.offsetsAndSize?.[field] ?? null
     // Logs are created on first use, so a missing log is empty, unless it may be in an offline log

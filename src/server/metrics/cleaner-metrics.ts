@@ -2,7 +2,7 @@
 import type { Metrics, Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
-import { byOpenLog } from './collecting.ts'
+import { samplesByOpenLog } from './collecting.ts'
 
 type CleanerStats = NonNullable<Broker['logs']['cleaner']>['stats']
 
@@ -103,7 +103,7 @@ function registerUncleanable(broker: Broker): void {
     help: '1 for each partition whose compaction fails',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byOpenLog(broker, (log) => (uncleanableBytes(log) === null ? null : 1)),
+    collect: () => samplesByOpenLog(broker, (log) => (uncleanableBytes(log) === null ? null : 1)),
   })
 }
 

@@ -20,7 +20,7 @@ export function singleSample(value: number | null | undefined): Sample[] {
 }
 
 /** One sample for each partition that has a replica on this broker, whether it is open or not. */
-export function* byReplica(broker: Broker, valueOf: PartitionGauge): Samples {
+export function* samplesByReplica(broker: Broker, valueOf: PartitionGauge): Samples {
   for (const topic of broker.image().topics) {
     for (const image of topic.partitions) {
       const value = image.replicas.includes(broker.nodeId) ? valueOf(image, topic) : null
@@ -31,11 +31,11 @@ export function* byReplica(broker: Broker, valueOf: PartitionGauge): Samples {
 }
 
 /** One sample for each local partition that is open and online. */
-export function byPartition(
+export function samplesByPartition(
   broker: Broker,
   valueOf: (partition: Partition) => number | null,
 ): Samples {
-  return byReplica(broker, ({ index }, { id }) => {
+  return samplesByReplica(broker, ({ index }, { id }) => {
     const partition = broker.partitions.getIfOpen(id, index)
     return partition?.isUsable === true ? valueOf(partition) : null
   })
@@ -45,8 +45,11 @@ export function byPartition(
  * One sample for each open log. Logs are opened lazily, and this includes those that only a
  * background task has opened, for a partition that no client uses.
  */
-export function byOpenLog(broker: Broker, valueOf: (log: PartitionLog) => number | null): Samples {
-  return byReplica(broker, ({ index }, topic) => {
+export function samplesByOpenLog(
+  broker: Broker,
+  valueOf: (log: PartitionLog) => number | null,
+): Samples {
+  return samplesByReplica(broker, ({ index }, topic) => {
     const log = openLogOf(broker, topic, index)
     return log === null ? null : valueOf(log)
   })

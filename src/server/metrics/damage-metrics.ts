@@ -5,7 +5,7 @@
 import type { Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
-import { byOpenLog } from './collecting.ts'
+import { samplesByOpenLog } from './collecting.ts'
 
 type DamagedRange = PartitionLog['damage'][number]
 
@@ -91,7 +91,7 @@ function byDamagedLog(
   broker: Broker,
   valueOf: (damage: readonly DamagedRange[]) => number,
 ): Samples {
-  return byOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : valueOf(damage)))
+  return samplesByOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : valueOf(damage)))
 }
 
 function sum(values: readonly number[]): number {

@@ -3,7 +3,7 @@
  * end" is the offset below which all records are fsynced, and so survive a power failure.
  */
 import type { Broker } from '../services.ts'
-import { byPartition, MS_PER_SECOND } from './collecting.ts'
+import { samplesByPartition, MS_PER_SECOND } from './collecting.ts'
 
 /** Registers the durability metrics. Call once. */
 export function registerDurabilityMetrics(broker: Broker): void {
@@ -13,14 +13,14 @@ export function registerDurabilityMetrics(broker: Broker): void {
     help: 'Offset below which all records are fsynced on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.durableEnd),
+    collect: () => samplesByPartition(broker, (p) => p.log.durableEnd),
   })
   metrics.register({
     name: 'highwater_durability_dirty_bytes',
     help: 'Bytes in the page cache that are not fsynced yet',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.unflushedBytes),
+    collect: () => samplesByPartition(broker, (p) => p.log.unflushedBytes),
   })
   metrics.register({
     name: 'highwater_durability_last_flush_timestamp_seconds',
@@ -28,7 +28,7 @@ export function registerDurabilityMetrics(broker: Broker): void {
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      byPartition(broker, ({ log }) =>
+      samplesByPartition(broker, ({ log }) =>
         log.flushedAtMs === null ? null : log.flushedAtMs / MS_PER_SECOND,
       ),
   })

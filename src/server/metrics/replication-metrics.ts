@@ -11,7 +11,7 @@ import {
 } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
-import { byReplica, countPartitions } from './collecting.ts'
+import { samplesByReplica, countPartitions } from './collecting.ts'
 
 type PartitionPredicate = (partition: PartitionImage, topic: TopicImage, broker: Broker) => boolean
 
@@ -98,7 +98,7 @@ function registerPartitions(broker: Broker): void {
   const leaderGauge = (
     valueOf: (...args: Parameters<PartitionPredicate>) => number | boolean,
   ): Samples =>
-    byReplica(broker, (partition, topic) =>
+    samplesByReplica(broker, (partition, topic) =>
       partition.leader === broker.nodeId ? Number(valueOf(partition, topic, broker)) : 0,
     )
   metrics.register({

@@ -1,7 +1,7 @@
 /** Metrics of the transaction coordinator, and of the transactions in this node's partitions. */
 import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
-import { byOpenLog, countPartitions, openLogOf } from './collecting.ts'
+import { samplesByOpenLog, countPartitions, openLogOf } from './collecting.ts'
 
 /**
  * A transaction counts as late once its producer's last write is older than
@@ -35,7 +35,7 @@ export function registerTransactionMetrics(broker: Broker): void {
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      byOpenLog(broker, (log) =>
+      samplesByOpenLog(broker, (log) =>
         log.firstUnstableOffset === null ? null : log.highWatermark - log.lastStableOffset,
       ),
   })

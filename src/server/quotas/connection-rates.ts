@@ -65,11 +65,11 @@ export class ConnectionRates {
     if (settings.isSetForListener(name, RATE_KEY)) {
       buckets.push(this.#refilledBucket(name, settings.getForListener(name, RATE_KEY)))
     }
-    // `debtMs` is the time until a bucket's negative token balance is back at zero.
-    if (buckets.some(({ debtMs }) => debtMs >= WAIT_MS_MAX))
+    // `requiredDelayMs` is the time until a bucket's negative token balance is back at zero.
+    if (buckets.some(({ requiredDelayMs }) => requiredDelayMs >= WAIT_MS_MAX))
       return { delayMs: 0, exceededLimit: RATE_KEY }
     for (const bucket of buckets) bucket.tokens -= 1
-    const delayMs = Math.max(0, ...buckets.map(({ debtMs }) => debtMs))
+    const delayMs = Math.max(0, ...buckets.map(({ requiredDelayMs }) => requiredDelayMs))
     return delayMs === 0 ? null : { delayMs, exceededLimit: null }
   }
 

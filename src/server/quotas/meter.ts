@@ -109,7 +109,9 @@ export class QuotaMeter {
     const bucket = bucketOf(quota)
     if (bucket === null) return
     bucket.recordUsage(sizeBytes)
-    this.#throttle.delay(this.#apiKey, bucket.throttle(), () => Boolean(bucketOf(quota)?.debtMs))
+    this.#throttle.delay(this.#apiKey, bucket.throttle(), () =>
+      Boolean(bucketOf(quota)?.requiredDelayMs),
+    )
   }
 
   /**
@@ -124,7 +126,7 @@ export class QuotaMeter {
     const delayMs = bucket.throttle()
     if (delayMs <= (this.#throttle.remainingMs(this.#apiKey) ?? 0)) return
     this.#throttle.delay(this.#apiKey, delayMs, () =>
-      Boolean(bucketOf('consumer_byte_rate')?.debtMs),
+      Boolean(bucketOf('consumer_byte_rate')?.requiredDelayMs),
     )
   }
 

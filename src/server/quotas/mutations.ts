@@ -44,8 +44,8 @@ export function submitWithMutationQuota<Request, Response>(
   const isStrict = context.apiVersion >= strictSince
   let isThrottled = false
   const admit = (partitionCount: number): boolean => {
-    // A positive `debtMs` means that the quota is exceeded.
-    const isRejected = isStrict && bucket.debtMs > 0
+    // A positive `requiredDelayMs` means that the quota is exceeded.
+    const isRejected = isStrict && bucket.requiredDelayMs > 0
     isThrottled ||= isRejected || !isStrict
     if (!isRejected) bucket.recordUsage(partitionCount)
     return !isRejected
@@ -70,7 +70,7 @@ export function ensureTopicWithinQuota(
   const bucket = mutationBucketOf(node, context)
   if (bucket === null) return node.controller.ensureTopic(name)
   // The quota is exceeded. Clients retry after this error.
-  if (bucket.debtMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
+  if (bucket.requiredDelayMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
   return node.controller.ensureTopic(name).then((errorCode) => {
     if (errorCode === errorCodes.NONE)
       bucket.recordUsage(node.brokerSettings().get('num.partitions'))

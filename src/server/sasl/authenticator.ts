@@ -23,7 +23,7 @@ import { WireError } from '../../wire/index.ts'
 import {
   rawSaslToken,
   illegalStateResponse,
-  decodeLoginRequest,
+  decodeAuthRequest,
   saslAuthenticateToken,
 } from './sasl-frames.ts'
 import type { SaslMessage } from './sasl-frames.ts'
@@ -42,7 +42,7 @@ const API_VERSIONS_ATTEMPTS_MAX = 3
 export interface SaslConnection {
   readonly transferredBytes: number
   /** Limits the request size during authentication. Null restores the normal limit. */
-  setLoginFrameLimit(sizeBytesMax: number | null): void
+  setAuthFrameLimit(sizeBytesMax: number | null): void
   closeAfterPendingResponses(): void
   destroy(): void
   onceClosed(handler: () => void): void
@@ -158,7 +158,7 @@ export class Authenticator {
     if (state.name === 'closing') return null
     if (state.name === 'authenticating') {
       if (state.usesRawTokens) return this.#exchange(state, rawSaslToken(frame))
-      const request = decodeLoginRequest(frame)
+      const request = decodeAuthRequest(frame)
       if (request.api.key === SaslAuthenticateRequest.key)
         return this.#exchange(state, saslAuthenticateToken(request))
       return this.#failAuthentication(
@@ -175,7 +175,7 @@ export class Authenticator {
   }
 
   #beginAuthentication(startMs: number): Timer {
-    this.#connection.setLoginFrameLimit(this.#sasl.settings().frameBytesMax)
+    this.#connection.setAuthFrameLimit(this.#sasl.settings().frameBytesMax)
     return this.#clock.after(
       Math.max(0, startMs + AUTHENTICATION_TIMEOUT_MS - this.#clock.monotonicMs()),
       () => {
@@ -189,7 +189,7 @@ export class Authenticator {
   }
 
   async #handshake(frame: Buffer): Promise<EncodedResponse> {
-    const { api, header, body, version } = decodeLoginRequest(frame)
+    const { api, header, body, version } = decodeAuthRequest(frame)
     if (api.key !== SaslHandshakeRequest.key) {
       return this.#failAuthentication(
         `it sent ${api.name} before the SASL handshake. Check the client's security.protocol`,
@@ -263,7 +263,7 @@ export class Authenticator {
     this.#sessionEndMs = this.#clock.monotonicMs() + lifetimeMs
     this.#state = { name: 'authenticated' }
     this.#authenticationTimer.cancel()
-    this.#connection.setLoginFrameLimit(null)
+    this.#connection.setAuthFrameLimit(null)
     return lifetimeMs === Infinity ? 0 : lifetimeMs
   }
 

@@ -7,7 +7,7 @@ import {
   errorCodes,
   openResponse,
 } from '../../protocol/index.ts'
-import { illegalStateResponse, decodeLoginRequest } from './sasl-frames.ts'
+import { illegalStateResponse, decodeAuthRequest } from './sasl-frames.ts'
 
 const withoutSize = (parts: Buffer[]): Buffer => Buffer.concat(parts).subarray(4)
 
@@ -15,7 +15,7 @@ test('another request in the middle of a login gets ILLEGAL_SASL_STATE for each 
   const header = { correlationId: 7, clientId: 'early' }
   const request = encodeRequest(DeleteGroupsRequest, 2, header, { groupsNames: ['a', 'b'] })
   const response = openResponse(
-    withoutSize(illegalStateResponse(decodeLoginRequest(withoutSize(request)))),
+    withoutSize(illegalStateResponse(decodeAuthRequest(withoutSize(request)))),
   )
   const errorCode = errorCodes.ILLEGAL_SASL_STATE
   expect(response.correlationId).toBe(7)

@@ -25,7 +25,7 @@ export interface SaslMessage {
 }
 
 /** Throws WireError. */
-export function decodeLoginRequest(frame: Buffer): RequestFrame {
+export function decodeAuthRequest(frame: Buffer): RequestFrame {
   const request = decodeRequest(frame)
   if (!request.ok) throw new WireError(request.message)
   request.body.elementCountMax = ELEMENTS_MAX

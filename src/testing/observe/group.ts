@@ -1,7 +1,7 @@
 /** Waits for a group of any kind as an ordinary client, so that it also works on an existing Kafka. */
 import { counted, partitionName } from '../../base/index.ts'
 import { findGroup, groupOffsets } from '../../client/admin/index.ts'
-import type { Committed, GroupDescription } from '../../client/admin/index.ts'
+import type { CommittedPartitionOffset, GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type {
   CommittedOffset,
@@ -131,7 +131,7 @@ export async function unassignedOf(
 async function describeLag(
   client: ClusterClient,
   topic: string,
-  committed: readonly Committed[],
+  committed: readonly CommittedPartitionOffset[],
 ): Promise<string[]> {
   const offsets = new Map(committed.map((item) => [partitionName(item), item]))
   const texts: string[] = []

@@ -15,7 +15,12 @@ import {
   verifyBatch,
   wholeBatches,
 } from '../../../src/records/index.ts'
-import type { BatchHeader, Codec, ProduceRules, RecordView } from '../../../src/records/index.ts'
+import type {
+  BatchHeader,
+  Codec,
+  BatchValidationConfig,
+  RecordView,
+} from '../../../src/records/index.ts'
 import { codecs, seal, soundBatch } from '../batches.ts'
 import { must, REFUSED, refusing, same } from './target.ts'
 import type { Fate, Target } from './target.ts'
@@ -90,7 +95,7 @@ function checkRebuilt(records: readonly RecordView[]): void {
   same('the batch built again', plain(again), plain(records))
 }
 
-const RULES: ProduceRules = {
+const RULES: BatchValidationConfig = {
   maxMessageBytes: MIB,
   segmentBytes: 64 * MIB,
   timestampType: 'CreateTime',
@@ -101,7 +106,7 @@ const RULES: ProduceRules = {
   nowMs: NOW_MS,
   zstdAllowed: true,
 }
-const RULE_SETS: readonly ProduceRules[] = [
+const RULE_SETS: readonly BatchValidationConfig[] = [
   RULES,
   { ...RULES, timestampType: 'LogAppendTime' },
   { ...RULES, compressionType: 'lz4' },

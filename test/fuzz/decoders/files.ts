@@ -2,10 +2,10 @@
 import { crc32c, partitionName, randomUuid, uuidFromBytes } from '../../../src/base/index.ts'
 import type { Prng } from '../../../src/base/index.ts'
 import {
-  decodeEpochs,
-  decodeOffsets,
+  decodeEpochCheckpoint,
+  decodeOffsetCheckpoint,
   encodeCheckpoint,
-  encodeEpochs,
+  encodeEpochCheckpoint,
 } from '../../../src/log/dirs/checkpoint-text.ts'
 import { readCleanShutdown } from '../../../src/log/dirs/markers.ts'
 import { SnapshotStore } from '../../../src/log/embedded/snapshot-store.ts'
@@ -54,11 +54,11 @@ const epochCheckpoint = roundTrip({
       ],
     ].map((rows) =>
       Buffer.from(
-        encodeEpochs(rows.map(([epoch = 0, startOffset = 0]) => ({ epoch, startOffset }))),
+        encodeEpochCheckpoint(rows.map(([epoch = 0, startOffset = 0]) => ({ epoch, startOffset }))),
       ),
     ),
-  decode: (input) => decodeEpochs(input.toString('utf8')),
-  encode: (entries) => Buffer.from(encodeEpochs(entries)),
+  decode: (input) => decodeEpochCheckpoint(input.toString('utf8')),
+  encode: (entries) => Buffer.from(encodeEpochCheckpoint(entries)),
   check(entries) {
     for (const { epoch, startOffset } of entries) {
       must(Number.isInteger(epoch) && epoch >= 0 && epoch <= INT32_MAX, `epoch ${epoch}`)
@@ -72,7 +72,7 @@ const offsetCheckpoint = roundTrip({
   name: 'offset-checkpoint',
   isText: true,
   seeds: () => text(encodeCheckpoint([]), encodeCheckpoint(['t 0 5', 'a.b_c 17 9000000000'])),
-  decode: (input) => decodeOffsets(input.toString('utf8')),
+  decode: (input) => decodeOffsetCheckpoint(input.toString('utf8')),
   encode: (offsets) => {
     const lines = [...offsets].map(([name, offset]) => {
       const dash = name.lastIndexOf('-')

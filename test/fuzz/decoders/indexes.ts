@@ -40,7 +40,7 @@ function checkEntries(file: IndexFile, entryBytes: number, sizeBytes: number): v
   for (const key of [0, 8, entryBytes - 8]) {
     const at = (buffer: Buffer, position: number): number =>
       buffer.readInt32BE(position + Math.max(Math.min(key, entryBytes - 4), 0))
-    const count = runReadsSync(file.countUpTo(5, at, HOT))
+    const count = runReadsSync(file.countKeysAtMost(5, at, HOT))
     must(count >= 0 && count <= file.count, `${count} of ${file.count} entries`)
   }
 }

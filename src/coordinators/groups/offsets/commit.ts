@@ -64,7 +64,7 @@ export const offsetCommit = routed(
     const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
     // One response of a leader ends the wait of hundreds of commits. Together they would block the
     // event loop, and with it the replication that each of them then waits for.
-    return scheduler === undefined ? store() : new Yielder(scheduler).runInLaterTurn(store)
+    return scheduler === undefined ? store() : new Yielder(scheduler).runAfterYield(store)
   },
 )
 

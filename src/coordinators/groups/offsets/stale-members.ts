@@ -30,7 +30,7 @@ const checkedFor = new WeakMap<object, TopicsView>()
  * wait for.
  */
 export function checkAllPositions(groups: GroupCoordinator, groupId: string): Promise<void> | null {
-  const offsets = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)
+  const offsets = groups.shardStateIfConfirmedLeader(groupId)?.offsets.committed.get(groupId)
   const topics = groups.options.topics()
   if (offsets === undefined || checkedFor.get(offsets) === topics) return null
   // The group's other members need not wait for the same answers.
@@ -64,7 +64,7 @@ export function checkReplacedPositions(
     }
     return check(groups, groupId, claims)
   }
-  const state = groups.confirmedShardStateOf(groupId)
+  const state = groups.shardStateIfConfirmedLeader(groupId)
   if (state !== null) return checkIn(state)
   // The shard may be loading, as after a power cut.
   return groups

@@ -13,7 +13,7 @@ import {
   wholeBatches,
 } from '../../../records/index.ts'
 import type { BatchHeader } from '../../../records/index.ts'
-import { decodeOffsets } from '../../dirs/checkpoint-text.ts'
+import { decodeOffsetCheckpoint } from '../../dirs/checkpoint-text.ts'
 import { LogError } from '../../errors.ts'
 import { journalPath } from '../../journal/file.ts'
 import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
@@ -34,7 +34,7 @@ const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
  * The offset and file position at which a batch begins, or at which the next batch will be
  * appended.
  */
-export interface Cursor {
+export interface BatchCursor {
   readonly offset: number
   /** The base offset of its segment. */
   readonly segment: number
@@ -49,11 +49,11 @@ export interface Cursor {
 export interface BatchesRead {
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
-  readonly next: Cursor
+  readonly next: BatchCursor
 }
 
 /** Stateless reads of one log's segments, checkpoints and snapshots. Methods throw DiskError. */
-export class LogFiles {
+export class ReadOnlyLogFiles {
   readonly #disk: Disk
   readonly #path: string
 
@@ -78,7 +78,7 @@ export class LogFiles {
   }
 
   /** A cursor at the beginning of the segment that contains this offset. */
-  cursorAtSegmentOf(offset: number): Cursor {
+  cursorAtSegmentOf(offset: number): BatchCursor {
     return cursorAtSegmentStart(
       this.#segmentBaseOffsets().findLast((base) => base <= offset) ?? offset,
     )
@@ -88,7 +88,11 @@ export class LogFiles {
    * Reads the valid batches from the cursor on that begin below `offsetEnd`: about `maxBytes`, and
    * at least one if there is one. Null if the batch before the cursor has been truncated.
    */
-  async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<BatchesRead | null> {
+  async read(
+    cursor: BatchCursor,
+    maxBytes: number,
+    offsetEnd = Infinity,
+  ): Promise<BatchesRead | null> {
     const { segment, position, previous } = cursor
     let buffer = await this.#readSegment(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
     const firstBatchBytes =
@@ -194,7 +198,7 @@ export class LogFiles {
 
   #readCheckpoint(name: string): number {
     const text = this.#readFileOrNull(`${this.#path}/${name}`)?.toString() ?? ''
-    return decodeOffsets(text)?.get(PARTITION_DIR) ?? 0
+    return decodeOffsetCheckpoint(text)?.get(PARTITION_DIR) ?? 0
   }
 
   #readFileOrNull(path: string): Buffer | null {
@@ -217,7 +221,7 @@ export class LogFiles {
   }
 }
 
-function cursorAtSegmentStart(segment: number): Cursor {
+function cursorAtSegmentStart(segment: number): BatchCursor {
   return { offset: segment, segment, position: 0, previous: null }
 }
 

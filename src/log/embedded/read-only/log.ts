@@ -9,14 +9,14 @@ import { LogError } from '../../errors.ts'
 import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import type { ReadOptions } from '../contracts.ts'
-import { hasLog } from '../internals.ts'
+import { hasEmbeddedLog } from '../internals.ts'
 import { throwIfMoveMarkerExists } from '../move-marker.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
 import { corruptError, outOfRangeError, decodeRecords } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
 import type { ReadOnlyLog } from './contracts.ts'
-import { LogFiles } from './files.ts'
-import type { Cursor } from './files.ts'
+import { ReadOnlyLogFiles } from './files.ts'
+import type { BatchCursor } from './files.ts'
 
 const READ_BYTES = 1024 * 1024
 const POLL_MS = 50
@@ -37,17 +37,17 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly path: string
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
-  readonly #files: LogFiles
+  readonly #files: ReadOnlyLogFiles
   readonly #refreshTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
   )
   #start = 0
-  #end: Cursor | null = null
+  #end: BatchCursor | null = null
   /**
    * Where the last read ended. A sequential reader continues there, without scanning the segment
    * again.
    */
-  #lastReadEnd: Cursor | null = null
+  #lastReadEnd: BatchCursor | null = null
   /** Set once the log was closed, or truncated by the writer. All later calls throw it. */
   #failure: LogError | null = null
 
@@ -55,7 +55,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.path = path
     this.#io = io
     this.#onEvent = onEvent
-    this.#files = new LogFiles(io.disk, path)
+    this.#files = new ReadOnlyLogFiles(io.disk, path)
     disableWriteMethods(this, WRITE_METHODS)
   }
 
@@ -68,7 +68,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     const log = new OpenedReadOnlyLog(path, io, onEvent)
     await log.#withErrorHandling(async () => {
       checkNoUnfinishedRestore(io.disk, path)
-      if (!hasLog(io.disk, path))
+      if (!hasEmbeddedLog(io.disk, path))
         throw new LogError('NOT_FOUND', `Cannot read ${path}: it has no log`)
       await log.#files.checkRecovered()
     })

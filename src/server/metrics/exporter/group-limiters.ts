@@ -14,7 +14,7 @@ import type { StoredShareState } from '../../../coordinators/share-state/index.t
 import type { Broker } from '../../services.ts'
 import { CardinalityLimiter } from '../cardinality-limiter.ts'
 import { committedPositions, shareGroupPosition, storedShareStates } from './positions.ts'
-import type { GroupPosition } from './positions.ts'
+import type { GroupPartitionOffset } from './positions.ts'
 
 /**
  * A group without members counts as active for this long after its last commit, because lag alerts
@@ -37,7 +37,7 @@ export interface GroupLimiters {
 }
 
 /** Returns the lag, or 0 if it is unknown. */
-type LagOf = (position: GroupPosition) => number
+type LagOf = (position: GroupPartitionOffset) => number
 
 export function createGroupLimiters(broker: Broker, lagOf: LagOf): GroupLimiters {
   const { groups } = broker
@@ -82,7 +82,7 @@ function createShareLagLimiter(broker: Broker, lagOf: LagOf): GroupLimiters['bac
       const shareKey = shareKeyOf(key)
       // Undefined if this node no longer leads the key's partition of `__share_group_state` (its
       // "shard"), or cannot confirm that it does.
-      return broker.shareCoordinator.confirmedShardStateOf(shareKey)?.stored.get(shareKey)
+      return broker.shareCoordinator.shardStateIfConfirmedLeader(shareKey)?.stored.get(shareKey)
     },
     seriesCountOf: () => 1,
     labelTextOf: ({ key }) => key.groupId + (broker.image().topics.byId(key.topicId)?.name ?? ''),
@@ -108,10 +108,10 @@ function recencyRank({ io }: Broker, lastActiveMs: number): number {
  * Yields the positions (committed offset per partition) of the groups that scrapes report. Null
  * values only let the caller yield to the event loop.
  */
-export function* reportedPositions(
+export function* reportedGroupOffsets(
   broker: Broker,
   limiters: GroupLimiters,
-): Generator<GroupPosition | null> {
+): Generator<GroupPartitionOffset | null> {
   yield* limiters.offsets.flatMap((groupTopic) => committedPositions(groupTopic, broker.image()))
   yield* limiters.backlogs.flatMap((shareState) => [shareGroupPosition(shareState, broker.image())])
 }

@@ -7,13 +7,13 @@ import type { Broker } from '../../services.ts'
 import type { GroupLimiters } from './group-limiters.ts'
 import type { LagMeter } from './lag-meter.ts'
 import { committedPositions, shareGroupPosition } from './positions.ts'
-import type { GroupPosition } from './positions.ts'
+import type { GroupPartitionOffset } from './positions.ts'
 
 /**
  * Computes a metric's value for a group's position in one partition, or null if the value is
  * unknown.
  */
-type PositionGauge = (position: GroupPosition) => number | null
+type PositionGauge = (position: GroupPartitionOffset) => number | null
 
 /**
  * @param limiters the cardinality limiters, which select the groups to report if there are too many
@@ -52,7 +52,7 @@ export function registerGroupMetrics(
     kind: 'gauge',
     labels: ['consumergroup', 'topic', 'partition'],
     collect() {
-      lagMeter.keepRunning()
+      lagMeter.keepPolling()
       return byPartition(broker, limiters, (position) => lagMeter.lagOf(position))
     },
   })

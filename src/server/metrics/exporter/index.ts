@@ -6,7 +6,7 @@
  */
 import type { ConnectTo } from '../../../partition-leader/index.ts'
 import type { Broker } from '../../services.ts'
-import { createGroupLimiters, reportedPositions } from './group-limiters.ts'
+import { createGroupLimiters, reportedGroupOffsets } from './group-limiters.ts'
 import { registerGroupMetrics } from './group-metrics.ts'
 import { LagMeter } from './lag-meter.ts'
 import { registerTopicMetrics } from './topic-metrics.ts'
@@ -19,7 +19,7 @@ export function registerExporterMetrics(broker: Broker, connectTo: ConnectTo): (
   // A position is a group's committed offset in one partition.
   const limiters = createGroupLimiters(broker, (position) => lagMeter.approximateLagOf(position))
   const lagMeter: LagMeter = new LagMeter(broker, connectTo, () =>
-    reportedPositions(broker, limiters),
+    reportedGroupOffsets(broker, limiters),
   )
   registerTopicMetrics(broker)
   registerGroupMetrics(broker, limiters, lagMeter)

@@ -20,8 +20,8 @@ import { ConnectionCache, offsetTimestamps, RpcError, sendListOffsets } from '..
 import type { Broker } from '../../services.ts'
 import { FULL_SCAN_INTERVAL_MS } from '../stateful-values.ts'
 import { leaderOffsets } from './leader-offsets.ts'
-import { allPositions } from './positions.ts'
-import type { GroupPosition } from './positions.ts'
+import { allGroupOffsets } from './positions.ts'
+import type { GroupPartitionOffset } from './positions.ts'
 
 const ROUND_INTERVAL_MS = 5_000
 /** A measurement expires after this time, which tolerates one failed round but not two. */
@@ -57,13 +57,13 @@ interface EndOffsetLookup {
   readonly topic: string
   readonly partition: number
   readonly leaderEpoch: number
-  readonly groupOffsets: GroupPosition[]
+  readonly groupOffsets: GroupPartitionOffset[]
 }
 
 export class LagMeter {
   readonly #broker: Broker
   readonly #connectTo: ConnectTo
-  readonly #reportedGroupOffsets: () => Iterable<GroupPosition | null>
+  readonly #reportedGroupOffsets: () => Iterable<GroupPartitionOffset | null>
   readonly #connections = new ConnectionCache()
   /** The leaders with a ListOffsets in flight. New rounds skip them. */
   readonly #leadersInFlight = new Set<number>()
@@ -71,7 +71,7 @@ export class LagMeter {
    * The last measurements, by group and topic and then by partition. An entry is garbage-collected
    * when the group's offsets are deleted or its coordinator changes.
    */
-  #measurements = new WeakMap<GroupPosition['cacheKey'], Map<number, Measurement>>()
+  #measurements = new WeakMap<GroupPartitionOffset['cacheKey'], Map<number, Measurement>>()
   /**
    * The state objects of the coordinator shards seen so far. A shard is a partition of
    * `__consumer_offsets` or `__share_group_state` that this node leads. A new object means that
@@ -89,7 +89,7 @@ export class LagMeter {
   constructor(
     broker: Broker,
     connectTo: ConnectTo,
-    reportedGroupOffsets: () => Iterable<GroupPosition | null>,
+    reportedGroupOffsets: () => Iterable<GroupPartitionOffset | null>,
   ) {
     this.#broker = broker
     this.#connectTo = connectTo
@@ -97,7 +97,7 @@ export class LagMeter {
   }
 
   /** Starts the polling, or keeps it from stopping as idle. Call it at each scrape. */
-  keepRunning(): void {
+  keepPolling(): void {
     this.#lastScrapeMs = this.#nowMs
     if (this.#timer === null) this.#scheduleTick()
   }
@@ -106,7 +106,7 @@ export class LagMeter {
    * Returns the exact lag if this node leads the partition, otherwise the lag from a recent round,
    * or null if there is none.
    */
-  lagOf(groupOffset: GroupPosition, ageMsMax = MEASUREMENT_AGE_MS_MAX): number | null {
+  lagOf(groupOffset: GroupPartitionOffset, ageMsMax = MEASUREMENT_AGE_MS_MAX): number | null {
     const { cacheKey, topic, partition, committed } = groupOffset
     if (partition.leader < 0) return null
     const localOffsets = leaderOffsets(this.#broker, topic, partition)
@@ -121,7 +121,7 @@ export class LagMeter {
    * The lag for ranking groups under the cardinality limit. Accepts older measurements, and returns
    * 0 if the lag is unknown.
    */
-  approximateLagOf(groupOffset: GroupPosition): number {
+  approximateLagOf(groupOffset: GroupPartitionOffset): number {
     return this.lagOf(groupOffset, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
   }
 
@@ -181,7 +181,9 @@ export class LagMeter {
     const byLeader = new Map<number, Map<PartitionImage, EndOffsetLookup>>()
     const isFullRound = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
     if (isFullRound) this.#lastFullRoundMs = atMs
-    for (const groupOffset of isFullRound ? allPositions(broker) : this.#reportedGroupOffsets()) {
+    for (const groupOffset of isFullRound
+      ? allGroupOffsets(broker)
+      : this.#reportedGroupOffsets()) {
       if (timeSlice.isSpent()) await timeSlice.yield()
       if (groupOffset === null) continue
       const { topic, partition } = groupOffset
@@ -260,7 +262,7 @@ export class LagMeter {
   }
 
   #recordLag(
-    { cacheKey, partition, committed }: GroupPosition,
+    { cacheKey, partition, committed }: GroupPartitionOffset,
     highWatermark: number,
     atMs: number,
   ): void {

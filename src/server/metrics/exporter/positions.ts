@@ -9,7 +9,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadat
 import type { Broker } from '../../services.ts'
 
 /** A group's position in one partition. */
-export interface GroupPosition {
+export interface GroupPartitionOffset {
   readonly groupId: string
   /**
    * A WeakMap key for cached lag. Its identity is stable for as long as this node coordinates the
@@ -32,7 +32,7 @@ export interface GroupPosition {
 export function* committedPositions(
   groupTopic: ConsumedTopic,
   image: MetadataImage,
-): Generator<GroupPosition> {
+): Generator<GroupPartitionOffset> {
   const { groupId, offsets } = groupTopic
   const topic = image.topics.byName(groupTopic.topic)
   if (topic === undefined) return
@@ -63,7 +63,7 @@ export function* storedShareStates({ shareCoordinator }: Broker): Generator<Stor
 export function shareGroupPosition(
   { key, value }: StoredShareState,
   image: MetadataImage,
-): GroupPosition | null {
+): GroupPartitionOffset | null {
   const topic = image.topics.byId(key.topicId)
   const partition = topic?.partitions[key.partition]
   if (topic === undefined || partition === undefined || value.startOffset < 0) return null
@@ -71,7 +71,7 @@ export function shareGroupPosition(
   return { groupId: key.groupId, cacheKey: key, topic, partition, committed }
 }
 
-export function* allPositions(broker: Broker): Generator<GroupPosition | null> {
+export function* allGroupOffsets(broker: Broker): Generator<GroupPartitionOffset | null> {
   const image = broker.image()
   for (const groupTopic of consumedTopics(broker.groups))
     yield* committedPositions(groupTopic, image)
