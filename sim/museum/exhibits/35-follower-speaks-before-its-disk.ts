@@ -7,7 +7,11 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
     'With flush.before.ack a follower fetches beyond what is on its disk: its leader takes that for durable',
   source: 'Redpanda on unflushed replicas (2022)',
   profile: 'cluster',
-  needs: (run) => hasThreeNodes(run) && hasMany(run, 'powerCutAtAnswer', 'powerCutAll'),
+  needs: (run) =>
+    hasThreeNodes(run) &&
+    run.minInsyncReplicas === 2 &&
+    run.faultKinds.includes('wipe') &&
+    hasMany(run, 'powerCutAtAnswer', 'powerCutAll'),
   complaint: /^lost:|^two values:/,
   seeds: 200,
   patches: [

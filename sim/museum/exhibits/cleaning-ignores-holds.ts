@@ -5,8 +5,12 @@ export const cleaningIgnoresHolds: Exhibit = {
   title: 'Cleaning deletes the packs that a running restore needs',
   source: 'litestream #1270',
   profile: 'backup',
-  needs: ({ nodes, restoresEarly, retentionMs }) =>
-    nodes.length === 1 && restoresEarly && retentionMs === 2_000,
+  needs: ({ nodes, restoresEarly, retentionMs, intervalMs, operations }) =>
+    nodes.length === 1 &&
+    restoresEarly &&
+    retentionMs === 2_000 &&
+    intervalMs === 600 &&
+    operations >= 120,
   complaint: /^hold:/,
   seeds: 30,
   patches: [

@@ -25,7 +25,7 @@ const CALL = frameOf(HttpCallRequest, { method: 'GET', path: '/api/node' })
 
 /** Sends the frames on one connection. The dispatcher answers with the principal that it sees. */
 async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret?: string } = {}) {
-  const start = (_: Buffer, { session, httpHandler: httpHandler }: ConnectionContext) => ({
+  const start = (_: Buffer, { session, httpHandler }: ConnectionContext) => ({
     response: [Buffer.from(httpHandler ? `${session.principal} with routes` : session.principal)],
   })
   const options = {
