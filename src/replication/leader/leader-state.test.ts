@@ -43,7 +43,7 @@ describe("the leader's assertions", () => {
     state.recordFollowerFetch(fetchOf(3, 5), 9, 0)
     state.assertCanCommit(8, 9)
     expect(() => state.assertCanCommit(9, 9)).toThrow('in-sync replica 2 has log end offset 8')
-    expect(() => state.assertCanCommit(8, 7)).toThrow('the leader may not acknowledge')
+    expect(() => state.assertCanCommit(8, 7)).toThrow('before the leader has written')
     state.maybeExpandIsr(3, 5)
     expect(() => state.assertCanCommit(8, 9)).toThrow('in-sync replica 3 has log end offset 5')
     expect(() => leaderOf({ isr: [1] }, 0, allActive, 2).assertCanCommit(1, 1)).toThrow('fewer')
