@@ -214,7 +214,7 @@ export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>
   for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
     if (!file.endsWith('.ts') || file.endsWith('.test.ts')) continue
     // Highwater's own APIs have no counterpart.
-    if (file.startsWith(join('protocol', 'own'))) continue
+    if (file.startsWith(join('protocol', 'extensions'))) continue
     const path = join(root, file)
     if (!/= message\(/.test(readFileSync(path, 'utf8'))) continue
     const module = (await import(pathToFileURL(path).href)) as Record<string, unknown>
