@@ -7,7 +7,7 @@ export const ackBeforeTheFlush: Exhibit = {
   source: 'etcd #14370',
   profile: 'storage',
   needs: (run) => flushesBeforeAck(run, 0) && losesPower(run),
-  complaint: /^lost:|Cannot (count|mark) \d+ bytes as durable/,
+  complaint: /^lost:|Cannot mark \d+ bytes as durable/,
   seeds: 20,
   patches: [
     {

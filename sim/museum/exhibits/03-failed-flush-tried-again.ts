@@ -8,7 +8,7 @@ export const failedFlushTriedAgain: Exhibit = {
   profile: 'storage',
   needs: (run) =>
     flushesBeforeAck(run, 0) && losesPower(run) && run.faultKinds.includes('syncError'),
-  complaint: /^lost:|Cannot (count|mark) \d+ bytes as durable/,
+  complaint: /^lost:|Cannot mark \d+ bytes as durable/,
   seeds: 200,
   patches: [
     {
