@@ -209,7 +209,8 @@ test('a follower that is back too late keeps the committed records that it must 
   await two.electUnclean('t')
   await four.start()
   expect(await nextOffset(two, three, four)).toBe(RECORDS - 2)
-  const path = /^error log.lost: .* copied to (.*-stray)$/m.exec(four.log.join('\n'))?.[1] ?? '/none'
+  const path =
+    /^error log.lost: .* copied to (.*-stray)$/m.exec(four.log.join('\n'))?.[1] ?? '/none'
   expect(four.files(path)).toEqual(new Map([['00000000000000000003.log', lost]]))
 })
 
