@@ -112,25 +112,6 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
   return [highwater, apache]
 }
 
-/**
- * The value in the dead letters of each record, sorted. A change of the leader can give a record
- * two letters, and Apache Kafka writes one without the value if it can no longer read the record
- * (ShareGroupDLQRecordFetcher). A record with only such a letter has the value 'null' here.
- */
-function copiedValuesOf(letters: Awaited<ReturnType<typeof deadLetters>>): string[] {
-  const byRecord = Map.groupBy(letters, ({ headers }) =>
-    headers
-      .filter((header) => /^__dlq\.errors\.(partition|offset)=/.test(header))
-      .toSorted()
-      .join(),
-  )
-  const values = [...byRecord.values()].flatMap((ofRecord) => {
-    const copies = ofRecord.map(({ value }) => value).filter((value) => value !== 'null')
-    return copies.length > 0 ? copies : ['null']
-  })
-  return [...new Set(values)].toSorted()
-}
-
 class Tour {
   readonly #client: TestClient
   readonly #load: GroupLoad
@@ -162,7 +143,8 @@ class Tour {
     const written = await load.drain()
     const rejected = written.filter((value) => value.endsWith('00')).toSorted()
     await eventually('a dead letter for each rejected record', async () => {
-      expectEqual('dead letters', copiedValuesOf(await deadLetters(this.#client)), rejected)
+      const letters = new Set((await deadLetters(this.#client)).map(({ value }) => value))
+      expectEqual('dead letters', [...letters].toSorted(), rejected)
       return true
     })
     return `${ROUNDS * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`
