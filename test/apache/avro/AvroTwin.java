@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.NameValidator;
+import org.apache.avro.ParseContext;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaCompatibility;
 
@@ -29,7 +30,8 @@ public class AvroTwin {
   /** Notes the schema's text with its references by name and inlined, or null if it is invalid. */
   @SuppressWarnings("deprecation")
   static Schema parse(JsonNode pair, String key, ObjectNode answer) {
-    Schema.Parser parser = new Schema.Parser(NameValidator.STRICT_VALIDATOR);
+    ParseContext context = new ParseContext(NameValidator.STRICT_VALIDATOR);
+    Schema.Parser parser = new Schema.Parser(context);
     List<Schema> references = new ArrayList<>();
     try {
       for (JsonNode text : pair.get("dependencies")) references.add(parser.parse(text.asText()));
@@ -39,8 +41,21 @@ public class AvroTwin {
     } catch (RuntimeException invalid) {
       answer.putNull(key);
       if ("Schema fields not set yet".equals(invalid.getMessage())) answer.put("hasStumbled", true);
+      if (namesPlaceholder(String.valueOf(invalid.getMessage()), context)) {
+        answer.put("hasPlaceholder", true);
+      }
       return null;
     }
+  }
+
+  /** Whether the type that a refusal is about holds a name that the parser has not resolved. */
+  static boolean namesPlaceholder(String refusal, ParseContext context) {
+    String redefined = "Can't redefine: ";
+    String type =
+        refusal.startsWith(redefined)
+            ? String.valueOf(context.getNamedSchema(refusal.substring(redefined.length())))
+            : refusal;
+    return type.contains("UnresolvedSchema_");
   }
 
   static boolean reads(Schema reader, Schema writer) {

@@ -30,20 +30,28 @@ interface Answer extends Partial<Record<Direction, boolean>> {
    * order of definitions, if a default holds a recursive record. The specification allows those.
    */
   readonly hasStumbled?: true
+  /**
+   * Its parser keeps a placeholder for each name that is used before its definition ends. It can
+   * then refuse a default that fits, or a second definition that equals the first.
+   */
+  readonly hasPlaceholder?: true
 }
 
 test('Apache Avro accepts, prints and compares random schemas as we do', async ({ annotate }) => {
   const prng = new Prng(firstSeed)
   const pairs = Array.from({ length: PAIRS }, () => randomPair(prng))
   const theirs = await askApache<Answer>('AvroTwin.java', pairs)
-  const differences = pairs
-    .map((pair, index) => {
-      const { hasStumbled, ...answer } = theirs[index] ?? {}
-      return { pair, ours: ourAnswer(pair), theirs: answer, hasStumbled }
-    })
-    .filter((it) => !isDeepStrictEqual(it.ours, it.theirs))
-  expect(differences.filter((it) => !it.hasStumbled).slice(0, 3)).toEqual([])
+  const differences = differencesIn(pairs, theirs)
+  const unexplained = differences.filter((it) => !it.hasStumbled && !it.hasPlaceholder)
+  expect(unexplained.slice(0, 3)).toEqual([])
   expect(differences.length).toBeLessThan(PAIRS / 100)
+
+  // Clients get a schema as we print it, with each definition at its first use. Java must read that.
+  const printed = differences.filter((it) => !it.hasStumbled).map(({ pair }) => asPrinted(pair))
+  expect(printed.length).toBeLessThan(PAIRS / 1000)
+  if (printed.length > 0) {
+    expect(differencesIn(printed, await askApache<Answer>('AvroTwin.java', printed))).toEqual([])
+  }
 
   const count = (backward?: boolean, forward?: boolean): number =>
     theirs.filter((it) => it.backward === backward && it.forward === forward).length
@@ -107,6 +115,24 @@ async function askApache<Reply>(program: string, questions: readonly object[]): 
   writeFileSync(input, JSON.stringify(questions))
   await javaToolOk(join(import.meta.dirname, program), [input, output], { jars })
   return JSON.parse(readFileSync(output, 'utf8')) as Reply[]
+}
+
+function differencesIn(pairs: readonly SchemaPair[], answers: readonly Answer[]) {
+  return pairs
+    .map((pair, index) => {
+      const { hasStumbled, hasPlaceholder, ...theirs } = answers[index] ?? {}
+      return { pair, ours: ourAnswer(pair), theirs, hasStumbled, hasPlaceholder }
+    })
+    .filter((it) => !isDeepStrictEqual(it.ours, it.theirs))
+}
+
+/** An invalid schema keeps its text. */
+function asPrinted({ dependencies, old, next }: SchemaPair): SchemaPair {
+  const print = (text: string): string => {
+    const schema = parseOrNull(text, dependencies)
+    return schema ? avroFormat.print(schema, false) : text
+  }
+  return { dependencies, old: print(old), next: print(next) }
 }
 
 function ourAnswer(pair: SchemaPair): Answer {
