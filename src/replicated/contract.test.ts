@@ -38,8 +38,9 @@ function onDisk(world: LogWorld): Opener {
     log,
     machine: (it) => embedded.openStateMachine('/log', { ...it, io, journalBytes: 0 }),
     async beginAt(state) {
-      await using opened = await log()
+      const opened = await log()
       await opened.saveSnapshot(state, { truncate: true })
+      await opened.close()
     },
   }
 }
@@ -49,10 +50,11 @@ function inCluster(world: LogWorld): Opener {
     log: (settings) => world.openLog(settings),
     machine: (it) => ReplicatedMachine.open(world.client(), 'log', { ...it, onEvent() {} }),
     async beginAt(state) {
-      await using log = new ReplicatedLog(
+      const log = new ReplicatedLog(
         await openStore(world.client(), 'log', {}, { base: state.offset }),
       )
       await log.saveSnapshot(state)
+      await log.close()
     },
   }
 }

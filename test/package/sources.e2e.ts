@@ -1,5 +1,5 @@
 /** A checkout on other versions of Node: each test runs some of our other tests there, in a vitest of its own. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
@@ -17,6 +17,16 @@ const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
 
 /** The test's own timeout comes first. */
 const RUN_TIMEOUT_MS = 3_600_000
+
+// Only a long run would meet the syntax error.
+test(`the rooms that run on Node ${NODES.oldestForSources} have no 'using', which it cannot parse`, () => {
+  const patterns = [...NEAR_NODE, ...OTHER_ROOMS].map((room) => `${room}**/*.ts`)
+  const files = globSync(patterns, { cwd: projectRoot })
+  const hasUsing = (file: string): boolean =>
+    /^\s*(await )?using \w+ =/m.test(readFileSync(join(projectRoot, file), 'utf8'))
+  expect(files.length).toBeGreaterThan(0)
+  expect(files.filter(hasUsing)).toEqual([])
+})
 
 for (const version of [NODES.oldestForSources, NODES.newest]) {
   describe(`the sources on Node ${version}`, () => {

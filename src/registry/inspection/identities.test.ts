@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { present, Prng } from '../../base/index.ts'
 import { keyOf, recordOf } from '../store/records.ts'
 import { RegistryState } from '../store/state.ts'
@@ -29,7 +29,8 @@ test('a search looks only at the versions that were unknown to the last one', ()
   }
   expect(numbersFor(state, 'TEXT 7')).toEqual([7])
   put(state, 201, 'new')
-  using looks = vi.spyOn(identities, 'get')
+  const looks = vi.spyOn(identities, 'get')
+  onTestFinished(() => looks.mockRestore())
   expect(numbersFor(state, 'TEXT 8')).toEqual([8, 201])
   expect(looks).toHaveBeenCalledTimes(1)
 })

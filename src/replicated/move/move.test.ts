@@ -25,11 +25,12 @@ function processFor(world: LogWorld, path: string, name = 'log'): MoveOptions {
 
 /** A state machine whose log has the offsets 2 to 5, and snapshots at 2 and 4. */
 async function fill({ io, path }: MoveOptions): Promise<void> {
-  await using list = await openStateMachine(path, { ...LIST, io })
+  const list = await openStateMachine(path, { ...LIST, io })
   for (const item of ITEMS) {
     if (list.appliedEnd === 2 || list.appliedEnd === 4) await list.snapshot()
     await list.commit(item)
   }
+  await list.close()
 }
 
 /** The items of each place that opens. */
@@ -44,11 +45,12 @@ async function liveCopies(world: LogWorld, { io, path, name, client }: MoveOptio
   }
   const found: Record<string, readonly string[]> = {}
   for (const [place, open] of Object.entries(opening)) {
-    await using list = await open()?.catch((error: { code: string }) => {
+    const list = await open()?.catch((error: { code: string }) => {
       expect(['UNREADABLE', 'UNSUITABLE']).toContain(error.code)
       return null
     })
     if (list && list.appliedEnd > 0) found[place] = list.state.items
+    await list?.close()
   }
   return found
 }
@@ -68,13 +70,14 @@ test.each(['Highwater', 'Apache Kafka'])(
       await fill(there)
       expect(await moveToCluster(there)).toEqual({ start: 2, end: 6, snapshotOffsets: [2, 4] })
       expect(await liveCopies(world, there)).toEqual({ cluster: ITEMS })
-      await using running = await world.openList()
+      const running = await world.openList()
       expect(await running.commit('g')).toBe(7)
 
       expect(await moveToDirectory(back)).toEqual({ start: 2, end: 7, snapshotOffsets: [2, 4] })
       expect((await failureOf(running.commit('too late'))).mayBeStored).toBe(false)
       expect(await liveCopies(world, back)).toEqual({ directory: [...ITEMS, 'g'] })
       expect(await liveCopies(world, there)).toEqual({})
+      await running.close()
     })(),
 )
 
@@ -91,9 +94,10 @@ test(
     await old.close()
     await moveToCluster(there)
     await moveToDirectory(back)
-    await using log = await openLog('/new', { io: back.io })
+    const log = await openLog('/new', { io: back.io })
     expect(JSON.stringify(await all(log.iterate())) === JSON.stringify(records)).toBe(true)
     expect(() => log.loadSnapshot()).toThrow('no valid snapshot')
+    await log.close()
   }),
 )
 
@@ -123,8 +127,9 @@ test(
     expect(await why(cancelMoveToDirectory(at('/c')))).toContain('may be in use')
     at('/c').io.disk.removeTree('/c')
     await cancelMoveToDirectory(at('/c'))
-    await using list = await world.openList()
+    const list = await world.openList()
     expect(await list.commit('g')).toBe(7)
+    await list.close()
   }),
 )
 

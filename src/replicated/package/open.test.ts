@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { startCluster } from '../../testing/index.ts'
 import { failureOf } from '../log-world.fixture.ts'
 import { openLog, openStateMachine } from './index.ts'
@@ -29,15 +29,16 @@ test(
   'two copies sell exactly the stock on a test cluster with logins and TLS',
   { tags: 'ci' },
   async () => {
-    await using kafka = await startCluster({ brokers: 3, sasl: true, tls: true })
+    const kafka = await startCluster({ brokers: 3, sasl: true, tls: true })
+    onTestFinished(() => kafka[Symbol.asyncDispose]())
     const open = () =>
       openStateMachine('shop', {
         ...kafka.settingsFor('log'),
         initial: () => ({ stock: 25 }),
         apply: (state, _buyer: number) => state.stock > 0 && --state.stock >= 0,
       })
-    await using first = await open()
-    await using second = await open()
+    const [first, second] = [await open(), await open()]
+    for (const copy of [first, second]) onTestFinished(() => copy[Symbol.asyncDispose]())
     const buy = (count: number) =>
       Promise.all(Array.from({ length: count }, (_, n) => (n % 2 ? first : second).commit(n)))
     const before = await buy(10)
