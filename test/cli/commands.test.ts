@@ -16,8 +16,12 @@ let home = ''
 
 beforeAll(async () => {
   home = temporaryFolder('cli')
-  // A test describes a group without offsets, which the next check would delete.
-  const config = { 'offsets.retention.check.interval.ms': 3_600_000 }
+  const config = {
+    // A test describes a group without offsets, which the next check would delete.
+    'offsets.retention.check.interval.ms': 3_600_000,
+    // Some records have old timestamps, which retention would delete 30 s after the start.
+    'log.retention.ms': -1,
+  }
   kafka = await startTestCluster({ brokers: 1, config })
 })
 
@@ -276,8 +280,7 @@ describe('what people bring', () => {
     { tags: 'ci' },
     async () => {
       const ts = Date.UTC(2026, 0, 31, 12)
-      // The records are older than the default retention, which could delete them during the test.
-      await ok(['topic', 'create', 'zones', '-c', 'retention.ms=-1'])
+      await ok(['topic', 'create', 'zones'])
       await ok(['produce', 'zones', '-f', 'json'], `{"value":"a","ts":${ts - 1}}\n{"ts":${ts}}\n`)
       const env = { TZ: 'Asia/Tokyo' }
       const time = '@2026-01-31T12:00:00'
