@@ -8,6 +8,7 @@ import {
   FetchRequest,
   JoinGroupRequest,
   ProduceRequest,
+  ShareFetchRequest,
   SyncGroupRequest,
   UnregisterBrokerRequest,
 } from '../../src/protocol/index.ts'
@@ -60,6 +61,9 @@ export function fateOf(frame: Buffer, served: Served): Fate {
       const { maxWaitMs, minBytes } = decoded as Decoded<typeof FetchRequest>
       return maxWaitMs > WAIT_MS && minBytes > 0 ? 'wait' : 'answer'
     }
+    case ShareFetchRequest.key:
+      // It waits for a record that it can acquire, whatever its minBytes.
+      return (decoded as Decoded<typeof ShareFetchRequest>).maxWaitMs > WAIT_MS ? 'wait' : 'answer'
     case JoinGroupRequest.key:
     case SyncGroupRequest.key:
       return 'wait'
