@@ -33,6 +33,22 @@ export function check(file: Tree.File): void {
   const messages = allMessages(file)
   for (const message of messages) checkMessage(message, file)
   checkExtensions([file, ...messages].flatMap((it) => it.extensions))
+  checkKeywords(file, [...messages, ...[file, ...messages].flatMap((it) => it.enums)])
+}
+
+/** A descriptor can hold what its syntax has no keyword for. Its text could not be read again. */
+function checkKeywords(file: Tree.File, types: readonly (Tree.Message | Tree.Enum)[]): void {
+  const is2024 = file.syntax === '2024'
+  for (const it of file.imports) {
+    if (it.modifier === 'weak' && is2024) {
+      refuse(it, `${quote(it.name)} has "import weak", which edition 2024 does not allow`)
+    }
+    if (it.modifier === 'option' && !is2024) {
+      refuse(it, `${quote(it.name)} has "import option", which needs edition 2024`)
+    }
+  }
+  const marked = is2024 ? undefined : types.find((it) => it.visibility !== '')
+  if (marked) refuse(marked, `${marked.name} has "${marked.visibility}", which needs edition 2024`)
 }
 
 function checkUnique<Item extends Tree.Located>(

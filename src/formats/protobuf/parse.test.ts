@@ -154,6 +154,21 @@ describe('an invalid descriptor', () => {
     expect(serialized(serialized(text))).toBe(serialized(text))
   })
 
+  const empty = 'google/protobuf/empty.proto'
+  const enumType = [{ name: 'E', visibility: 1, value: [{ name: 'A', number: 0 }] }]
+  test.each<[MessageInitShape<typeof FileDescriptorProtoSchema>, string]>([
+    [{ syntax: 'proto3', optionDependency: [empty] }, '"import option", which needs edition 2024'],
+    [
+      { syntax: 'editions', edition: 1001, dependency: [empty], weakDependency: [0] },
+      '"import weak", which edition 2024 does not allow',
+    ],
+    [{ messageType: [{ name: 'M', visibility: 2 }] }, 'M has "export", which needs edition 2024'],
+    [{ messageType: [{ name: 'M', enumType }] }, 'E has "local", which needs edition 2024'],
+  ])('a new one is refused if its syntax has no keyword for a part of it: %#', (file, cause) => {
+    expect(refusal(descriptor(file))).toContain(cause)
+    expect(() => format.parse(descriptor(file), [], true)).not.toThrow()
+  })
+
   test('an unknown edition is refused by name', () => {
     expect(refusal(descriptor({ syntax: 'editions', edition: 1002 }))).toContain(
       'the edition is "2026"',
