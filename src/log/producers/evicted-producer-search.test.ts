@@ -15,6 +15,8 @@ import { searchForEvictedProducer } from './evicted-producer-search.ts'
 const HOUR_MS = 3_600_000
 const OLD = { timestampMs: 1000 }
 const MANY = byDepth(2500, 4500, 50_000)
+/** A search may read the whole log, so its time grows with `MANY`. */
+const TRIES_MAX = byDepth(100, 100, 1_000)
 const SEARCHING = { kind: 'refused', reason: 'producerStateLoading' }
 
 const old = (producerId: number, sequence: number): CheckedBatch =>
@@ -37,7 +39,7 @@ async function replicaOf(batches: CheckedBatch[], config: Partial<LogConfig> = {
 
 /** Sends the batch as a client does: again, for as long as the log searches. */
 async function send(lives: Lives, log: PartitionLog, batch: CheckedBatch): Promise<AppendResult> {
-  for (let tries = 0; tries < 100; tries++) {
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
     const result = log.append(batch, EPOCH)
     if (result.kind !== 'refused' || result.reason !== 'producerStateLoading') return result
     await lives.world.run({ forMs: 100 })
