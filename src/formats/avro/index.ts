@@ -3,7 +3,7 @@ import type { Format } from '../format.ts'
 import { isJsonLongerThan, printJson } from '../json-text.ts'
 import { explain } from './advice.ts'
 import { findMismatches } from './compare.ts'
-import { NORMALIZED } from './normalize.ts'
+import { normalized } from './normalize.ts'
 import { spellByValue } from './numbers.ts'
 import { parseAvro } from './parse.ts'
 import { printAvro, toJson } from './print.ts'
@@ -19,8 +19,8 @@ export const avroFormat: Format<AvroSchema> = {
   parse: (text, dependencies, isStored) =>
     parseAvro(text, dependencies, isStored ? 'stored' : 'new'),
 
-  print: ({ root, referenced }, normalize) =>
-    printAvro(toJson(root, referenced, normalize ? NORMALIZED : undefined)),
+  print: ({ root, referenced, referencedFields }, normalize) =>
+    printAvro(toJson(root, referenced, normalize ? normalized(referencedFields) : undefined)),
 
   // A client in JavaScript parses the file and prints it again. That turns 1.0 into 1, and moves keys.
   // A serializer may send the referenced types written out.

@@ -1,7 +1,7 @@
 /** Avro's names: how they are split, checked, shortened and bound to their types. */
 import { InvalidSchema } from '../format.ts'
 import { isPrimitive } from './types.ts'
-import type { Name, NamedType } from './types.ts'
+import type { Field, Name, NamedType } from './types.ts'
 
 const COMPLEX_KINDS = new Set(['record', 'enum', 'array', 'map', 'union', 'fixed'])
 
@@ -46,6 +46,13 @@ export class TypeTable {
 
   definitionOf(name: Name): NamedType | undefined {
     return this.#defined.get(name.full)
+  }
+
+  /** The fields of all records that are defined so far. */
+  fields(): Field[] {
+    return [...this.#defined.values()].flatMap((type) =>
+      type.kind === 'record' ? [...type.fields.values()] : [],
+    )
   }
 
   /** Returns the one object for this name, which earlier uses hold already. */

@@ -10,9 +10,13 @@ import { nameIn } from './names.ts'
 import { doubleOf, isIntegerOf, roundToFloat } from './numbers.ts'
 import type { Rewrite } from './print.ts'
 import { branchesOf, isNamed } from './types.ts'
-import type { AvroType, Branch } from './types.ts'
+import type { AvroType, Branch, Field } from './types.ts'
 
-export const NORMALIZED: Rewrite = {
+/**
+ * The text defines an inner type of a reference again, and the two definitions must be equal. So
+ * the defaults of `referencedFields` stay as they are: for a parser, 1 is not 1.0.
+ */
+export const normalized = (referencedFields: ReadonlySet<Field>): Rewrite => ({
   type(type) {
     const properties = sorted(type.properties, logicalKeysOf(type))
     if (!isNamed(type)) return { ...type, properties }
@@ -29,9 +33,12 @@ export const NORMALIZED: Rewrite = {
     ...field,
     properties: sorted(field.properties),
     aliases: field.aliases.toSorted(),
-    default: field.default === undefined ? undefined : normalValue(field.default, field.type),
+    default:
+      field.default === undefined || referencedFields.has(field)
+        ? field.default
+        : normalValue(field.default, field.type),
   }),
-}
+})
 
 function sorted(object: JsonObject, firstKeys: readonly string[] = []): JsonObject {
   const keys = [...firstKeys, ...[...object.keys()].toSorted()]

@@ -49,7 +49,8 @@ export function parseAvro(
       throw new InvalidSchema(`in its reference "${dependency.name}", ${error.message}`)
     }
   }
-  return { root: new Parser(table, effort, strictness).parse(text), referenced }
+  const referencedFields = new Set(table.fields())
+  return { root: new Parser(table, effort, strictness).parse(text), referenced, referencedFields }
 }
 
 /** Reads one text. It checks names and defaults only in a new one. */

@@ -82,6 +82,13 @@ test('a changed default, doc or property changes the identity', () => {
   expect(new Set(identities).size).toBe(endings.length)
 })
 
+test('a normalized schema that uses an inner type of its reference can be read again', () => {
+  const inner = record('Inner', [field('ratio', 'double', { default: 1 })])
+  const references = [{ name: 'Outer', text: JSON.stringify(record('Outer', [field('a', inner)])) }]
+  const text = avroFormat.print(parse(record('R', [field('b', 'Inner')]), references), true)
+  expect(avroFormat.fieldNames(parse(text, references, true))).toEqual(['b'])
+})
+
 test('a printed schema is printed the same again, and keeps its identity', () => {
   const prng = new Prng(firstSeed)
   for (let count = byDepth(100, 1_000, 5_000); count > 0; count--) {

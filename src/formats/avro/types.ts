@@ -62,6 +62,8 @@ export interface AvroSchema {
   readonly root: AvroType
   /** The full names of the outermost types of its dependencies. */
   readonly referenced: ReadonlySet<string>
+  /** The fields that its dependencies define, at any depth. */
+  readonly referencedFields: ReadonlySet<Field>
 }
 
 export function isPrimitive(name: string): name is PrimitiveKind {
