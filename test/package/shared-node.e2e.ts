@@ -246,8 +246,7 @@ describe('--data', () => {
       ['schema list', 'SUBJECT'],
     ] as const) {
       const stdout = expect.stringContaining(words)
-      // A node loads its HTTP routes at the first request, which is slow on a busy machine.
-      expect(await ask(`${command} --timeout 1m`)).toMatchObject({ code: 0, stdout, stderr: '' })
+      expect(await ask(command)).toMatchObject({ code: 0, stdout, stderr: '' })
     }
     changeAddressFile(() => ({ clusterId: 'another' }))
     expect(await ask('topic list')).toMatchObject(refusal('belongs to cluster another'))

@@ -64,7 +64,7 @@ if (!testsApache) {
     const client = new TestClient(bootstrap)
     const load = new GroupLoad(bootstrap, await kafkaJars('newest'))
     try {
-      await annotate(await new Tour(client, load, nodes[1]).run(new Tools(bootstrap)))
+      await annotate(await new Tour(client, load).run(new Tools(bootstrap)))
     } catch (cause) {
       throw new Error(`Highwater: ${nodes[0].child.lastWords()}`, { cause })
     } finally {
@@ -115,13 +115,11 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
 class Tour {
   readonly #client: TestClient
   readonly #load: GroupLoad
-  readonly #apache: ApacheNode
   readonly #places = new Map<Role, number>()
 
-  constructor(client: TestClient, load: GroupLoad, apache: ApacheNode) {
+  constructor(client: TestClient, load: GroupLoad) {
     this.#client = client
     this.#load = load
-    this.#apache = apache
   }
 
   /** Returns a note on the work that was done. */
@@ -145,25 +143,11 @@ class Tour {
     const written = await load.drain()
     const rejected = written.filter((value) => value.endsWith('00')).toSorted()
     await eventually('a dead letter for each rejected record', async () => {
-      const letters = (await deadLetters(this.#client)).filter((it) => !this.#apacheLeftEmpty(it))
-      const values = new Set(letters.map(({ value }) => value))
-      expectEqual('dead letters', [...values].toSorted(), rejected)
+      const letters = new Set((await deadLetters(this.#client)).map(({ value }) => value))
+      expectEqual('dead letters', [...letters].toSorted(), rejected)
       return true
     })
     return `${ROUNDS * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`
-  }
-
-  /**
-   * Apache Kafka writes a letter without a value if it loses the leadership before it has read the
-   * record, and logs that (ShareGroupDLQRecordFetcher). The next leader writes the whole letter.
-   */
-  #apacheLeftEmpty({ value, headers }: { value: string; headers: string[] }): boolean {
-    if (value !== 'null') return false
-    const [partition, offset] = ['partition', 'offset'].map(
-      (name) => headers.find((it) => it.startsWith(`__dlq.errors.${name}=`))?.split('=')[1],
-    )
-    const warning = `Unable to read records at offset ${offset} for .*:${ROLES.leader.topic}-${partition},`
-    return new RegExp(warning).test(this.#apache.child.stderr)
   }
 
   async #prepare(tools: Tools): Promise<void> {
