@@ -57,13 +57,13 @@ export function fateOf(frame: Buffer, served: Served): Fate {
   switch (api.key) {
     case ProduceRequest.key:
       return (decoded as Decoded<typeof ProduceRequest>).acks === 0 ? 'silent' : 'answer'
-    case FetchRequest.key: {
-      const { maxWaitMs, minBytes } = decoded as Decoded<typeof FetchRequest>
+    case FetchRequest.key:
+    case ShareFetchRequest.key: {
+      const { maxWaitMs, minBytes } = decoded as
+        | Decoded<typeof FetchRequest>
+        | Decoded<typeof ShareFetchRequest>
       return maxWaitMs > WAIT_MS && minBytes > 0 ? 'wait' : 'answer'
     }
-    case ShareFetchRequest.key:
-      // It waits for a record that it can acquire, whatever its minBytes.
-      return (decoded as Decoded<typeof ShareFetchRequest>).maxWaitMs > WAIT_MS ? 'wait' : 'answer'
     case JoinGroupRequest.key:
     case SyncGroupRequest.key:
       return 'wait'
