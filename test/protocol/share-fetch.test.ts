@@ -139,6 +139,17 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       expect(await timed({ topics: [], forgottenTopicsData })).toEqual(['', 0])
     }))
 
+  it.for([0, -1])('does not wait for a record if MinBytes is %i', (minBytes) =>
+    Queue.play(async (queue) => {
+      const a = await queue.member('a')
+      await queue.produce(1)
+      const startMs = queue.io.clock.monotonicMs()
+      expect(await a.fetch({ ...WAIT, minBytes })).toBe('0-0#1')
+      expect(await a.fetch({ ...WAIT, minBytes })).toBe('')
+      expect(queue.io.clock.monotonicMs() - startMs).toBeLessThan(1_000)
+    }),
+  )
+
   it('sends no more records than one request can acknowledge', () =>
     Queue.play(
       async (queue) => {

@@ -139,7 +139,8 @@ export class Fetching {
   async #fetch(): Promise<void> {
     const { clock } = this.#node.io
     const { maxWaitMs, minBytes } = this.#request
-    const dueMs = this.#arrivedMs + maxWaitMs
+    // An empty response satisfies a MinBytes of 0, as in DelayedShareFetch.isMinBytesSatisfied.
+    const dueMs = this.#arrivedMs + (minBytes > 0 ? maxWaitMs : 0)
     while (!this.#isInterrupted) {
       this.#wakeup.clear()
       const isDue = clock.monotonicMs() >= dueMs
