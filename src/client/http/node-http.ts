@@ -28,6 +28,12 @@ export interface HttpNodes {
   readonly missing: ReadonlyMap<number, string>
 }
 
+/** An address to try, and the brokers that may listen there. */
+interface HttpTarget {
+  readonly address: HttpAddress
+  readonly brokerIds: readonly number[]
+}
+
 const HTTP_LISTENER = 'http.listener'
 const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
 
@@ -63,10 +69,12 @@ export async function findHttpNodes(
   timeoutMs = client.timeoutMs,
 ): Promise<HttpNodes> {
   const missing = new Map<number, string>()
-  const places = addresses ?? (await configuredPlaces(client, brokers, missing))
+  const targets =
+    addresses?.map((address) => ({ address, brokerIds: brokers.map(({ id }) => id) })) ??
+    (await configuredTargets(client, brokers, missing))
   const found = new Map<number, HttpNode>()
   await Promise.all(
-    places.map(async (address) => {
+    targets.map(async ({ address, brokerIds }) => {
       try {
         const startedMs = client.io.clock.wallMs()
         const report = (await getJson(
@@ -81,40 +89,48 @@ export async function findHttpNodes(
         }
       } catch (error) {
         if (!(error instanceof UnreachableError)) throw error
-        const { message } = error
-        // A guessed address may be out of reach. But a refused login or certificate needs a reason.
-        if (addresses === null && !/status 40[13]|certificate/.test(message)) return
-        for (const { id } of brokers) if (!missing.has(id)) missing.set(id, message)
+        for (const id of brokerIds) if (!missing.has(id)) missing.set(id, error.message)
       }
     }),
   )
+  const reason =
+    addresses === null
+      ? 'another server answers at its http.listener'
+      : 'it answers at none of the given HTTP addresses'
   for (const { id } of brokers) {
     if (found.has(id)) missing.delete(id)
-    else if (!missing.has(id))
-      missing.set(id, 'nothing that is this node answers at its http.listener')
+    else if (!missing.has(id)) missing.set(id, reason)
   }
   return { found, missing }
 }
 
-async function configuredPlaces(
+/** The addresses in the brokers' `http.listener`. Adds the brokers that have none to `missing`. */
+async function configuredTargets(
   client: ClusterClient,
   brokers: readonly Broker[],
   missing: Map<number, string>,
-): Promise<HttpAddress[]> {
-  const places = await Promise.all(
-    brokers.map(async ({ id, host, isFenced }) => {
-      const place = isFenced ? 'it does not serve' : await configuredPlace(client, id, host)
-      if (typeof place !== 'string') return [place]
-      missing.set(id, place)
-      return []
-    }),
+): Promise<HttpTarget[]> {
+  const configured = await Promise.all(
+    brokers.map(async ({ id, host, isFenced }) => ({
+      id,
+      address: isFenced ? 'it does not serve' : await configuredAddress(client, id, host),
+    })),
   )
   // Brokers on different hosts may have the same loopback address. Ask it only once.
-  return [...new Map(places.flat().map((place) => [formatAddress(place), place])).values()]
+  const byAddress = new Map<string, HttpTarget>()
+  for (const { id, address } of configured) {
+    if (typeof address === 'string') {
+      missing.set(id, address)
+      continue
+    }
+    const key = formatAddress(address)
+    byAddress.set(key, { address, brokerIds: [...(byAddress.get(key)?.brokerIds ?? []), id] })
+  }
+  return [...byAddress.values()]
 }
 
 /** Returns the broker's HTTP address, or a text that explains why there is none. */
-async function configuredPlace(
+async function configuredAddress(
   client: ClusterClient,
   id: number,
   host: string,
