@@ -204,8 +204,8 @@ interface QueuedAppend {
 }
 
 /**
- * Tracks the offset up to which a log has left the write queue and reached the page cache. Those
- * records survive a crash of the process.
+ * Tracks the offset below which all records have left the write queue and reached the page cache.
+ * Those records survive a crash of the process.
  */
 export class PageCacheEnd {
   readonly #queue: QueueProgress

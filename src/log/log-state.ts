@@ -202,7 +202,7 @@ export function checkUsable(log: LogState): void {
  * once the log was truncated or closed, or one of the given segments was removed. Appends do not
  * count as changes.
  */
-export function beginOptimisticCheck(log: LogState): IsUnchanged {
+export function captureLogVersion(log: LogState): IsUnchanged {
   const { truncationCount } = log.offsets
   return (segments = []) =>
     log.phase === 'open' &&

@@ -15,7 +15,7 @@ import { closedError, unusableError } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { QuarantineDir } from './recovery/quarantine-dir.ts'
-import { deleteExpiredSegments } from './write/retain.ts'
+import { deleteExpiredSegments } from './write/retention.ts'
 
 /**
  * Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted.

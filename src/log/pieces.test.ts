@@ -2,7 +2,7 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
-import { countExpired } from './write/retain.ts'
+import { countExpired } from './write/retention.ts'
 import { CoalescingTask } from './tasks/coalescing-task.ts'
 import { runReads, runReadsAsync, runReadsSync } from './disk/read-steps.ts'
 import type { ReadSteps } from './disk/read-steps.ts'

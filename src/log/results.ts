@@ -173,7 +173,7 @@ export interface CutTail {
 }
 
 /** A range of a `.log` file whose flushed bytes are corrupt or missing. */
-export interface Damage {
+export interface CorruptRange {
   /** The first corrupt byte, which is where the preceding valid batch ends. */
   readonly position: number
   /**
@@ -189,7 +189,7 @@ export interface Damage {
 }
 
 /** A corrupt range, and the path of the segment file that it is in. */
-export interface LogDamage extends Damage {
+export interface LogDamage extends CorruptRange {
   readonly file: string
 }
 

@@ -11,7 +11,7 @@ import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint, syncSegments } from '../flush/log-flush.ts'
-import { offsetEndOfSegment, beginOptimisticCheck } from '../log-state.ts'
+import { offsetEndOfSegment, captureLogVersion } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { CLEANED_SUFFIX } from '../names.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -31,7 +31,7 @@ export class SegmentRewrite {
 
   private constructor(log: LogState, throttle: CleanerIoLimits['throttle']) {
     this.#log = log
-    this.#isUnchanged = beginOptimisticCheck(log)
+    this.#isUnchanged = captureLogVersion(log)
     this.#throttle = throttle
   }
 

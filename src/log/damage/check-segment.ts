@@ -12,7 +12,7 @@ import {
   activeSegment,
   mayHaveGapsIn,
   offsetEndOfSegment,
-  beginOptimisticCheck,
+  captureLogVersion,
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
@@ -97,7 +97,7 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
     txnCheck?.addBatch(header, buffer)
   })
   if (!isScanValid) return []
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   if (segment.damage.length > 0) {
     yield* reindex(log, segment, builder, end)
     return []
@@ -139,7 +139,7 @@ export function* scanAndRecordDamage(
   segment: Segment,
   visit: BatchCallback,
 ): ReadSteps<boolean> {
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   const { repairWriteCount } = segment
   const range = {
     file: segment.log,
@@ -167,7 +167,7 @@ function* reindex(
   from: number,
 ): ReadSteps<void> {
   const { baseOffset, log: file } = segment
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   const addBatch = (header: BatchHeader, position: number): boolean => {
     builder.addBatch(header, position)
     return true

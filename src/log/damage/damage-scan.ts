@@ -10,7 +10,7 @@ import {
   verifyBatch,
 } from '../../records/index.ts'
 import type { KnownEpochs } from '../../records/index.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import type { FileWindow } from '../disk/file-window.ts'
 import { findNextBatch, scanBatches, createScanWindow } from '../segments/scan.ts'
 import type { ScanRange, BatchVisitor, BatchCallback } from '../segments/scan.ts'
@@ -36,14 +36,17 @@ export interface DamageScanRange {
 }
 
 /** Checks the whole range and visits each valid batch. Returns the damaged parts in file order. */
-export function* scanForDamage(range: DamageScanRange, visit: BatchCallback): ReadSteps<Damage[]> {
+export function* scanForDamage(
+  range: DamageScanRange,
+  visit: BatchCallback,
+): ReadSteps<CorruptRange[]> {
   const wholeRange = { ...range, from: 0, nextOffset: range.offsetEnd }
   const window = createScanWindow(wholeRange, VERIFY_CRC_ASYNC)
-  const damage: Damage[] = []
+  const damage: CorruptRange[] = []
   /** The offset after the last valid batch. */
   let offset = range.baseOffset
   /** The start of a damaged range whose end is not known yet. The next valid batch ends it. */
-  let pendingDamage: Pick<Damage, 'position' | 'problem'> | null = null
+  let pendingDamage: Pick<CorruptRange, 'position' | 'problem'> | null = null
 
   const endDamage = (positionEnd: number, offsetEnd: number): void => {
     if (pendingDamage !== null) damage.push({ ...pendingDamage, positionEnd, offset, offsetEnd })

@@ -1,15 +1,15 @@
 /**
- * Tracks the corrupt ranges of a segment. Each is a `Damage`: a range of flushed bytes that fail
- * validation, and the offsets in it. The ranges are kept only in memory. After a restart, a read or
- * the periodic background check finds the corruption again, because bytes that may have left the
- * page cache are validated before they are served (log/read/read.ts).
+ * Tracks the corrupt ranges of a segment: flushed bytes that fail validation, and the offsets in
+ * them. The ranges are kept only in memory. After a restart, a read or the periodic background
+ * check finds the corruption again, because bytes that may have left the page cache are validated
+ * before they are served (log/read/read.ts).
  */
 import type { LogState } from '../log-state.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /** The known corrupt range that contains `offset`, or null. */
-export function damageAt(segment: Segment, offset: number): Damage | null {
+export function corruptRangeAt(segment: Segment, offset: number): CorruptRange | null {
   for (const damage of segment.damage) {
     if (damage.offset <= offset && offset < damage.offsetEnd) return damage
   }
@@ -17,7 +17,7 @@ export function damageAt(segment: Segment, offset: number): Damage | null {
 }
 
 /** The first known corrupt range that ends after the file position `position`, or null. */
-export function firstDamageAfter(segment: Segment, position: number): Damage | null {
+export function nextCorruptRange(segment: Segment, position: number): CorruptRange | null {
   for (const damage of segment.damage) if (damage.positionEnd > position) return damage
   return null
 }
@@ -29,7 +29,7 @@ export function firstDamageAfter(segment: Segment, position: number): Damage | n
 export function replaceDamage(
   log: LogState,
   segment: Segment,
-  scannedDamage: readonly Damage[],
+  scannedDamage: readonly CorruptRange[],
 ): void {
   const previousDamage = segment.damage
   segment.damage = scannedDamage
@@ -42,7 +42,7 @@ export function replaceDamage(
   if (newDamage.length > 0) log.env.notifyDamage(log.name)
 }
 
-export function reportDamage(log: LogState, segment: Segment, damage: Damage): void {
+export function reportDamage(log: LogState, segment: Segment, damage: CorruptRange): void {
   const { position, positionEnd, offset, offsetEnd, problem } = damage
   const file = segment.log.path
   log.env.telemetry.log(

@@ -21,17 +21,15 @@ import type { BatchChunk } from '../compaction/reader.ts'
 import { SegmentRewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, beginOptimisticCheck } from '../log-state.ts'
+import { activeSegment, checkUsable, captureLogVersion } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 import { rollTo, segmentsBelow } from '../write/roll.ts'
 import { REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
-/**
- * A range is buffered in memory for the comparison, so a larger range is never repaired in place.
- */
+/** The largest range that is repaired in place, because its replacement is buffered in memory. */
 const IN_PLACE_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
 const FLUSH_POLLS_MAX = 30
 const FLUSH_POLL_MS = 100
@@ -43,7 +41,7 @@ const FLUSH_POLL_MS = 100
  */
 export async function fetchRangeIfSameSize(
   log: LogState,
-  damage: Damage,
+  damage: CorruptRange,
   fetch: FetchBatches,
 ): Promise<Buffer | null> {
   const parts: Buffer[] = []
@@ -87,8 +85,8 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
       const empty = buildBatch([], { baseOffset, leaderEpoch: log.epochs.epochAt(baseOffset) })
       await add(empty, readBatchHeader(empty, 0))
     }
-    // It is unknown how far the other replica has compacted. A first dirty offset of 0 allows
-    // offset gaps, and makes the cleaner start from the beginning.
+    // It is unknown how far the other replica has compacted. Any entry in the cleaner's checkpoint
+    // tells recovery to accept offset gaps, and 0 makes the cleaner start from the beginning.
     await rewrite.saveFirstDirtyOffset(0)
     await rewrite.replace(oldSegments)
     return sizeBytes
@@ -108,7 +106,7 @@ async function rollAndFlush(log: LogState): Promise<number> {
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.offsets.logEnd)
     return log.offsets.logEnd
   })
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   for (let polls = 0; polls < FLUSH_POLLS_MAX; polls++) {
     if (!isUnchanged() || log.offsets.logStart >= offsetEnd) break
     if (log.offsets.recoveryPoint >= offsetEnd) return offsetEnd

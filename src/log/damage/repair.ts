@@ -5,9 +5,9 @@
  * log may have to be copied in full instead: see recopy.ts.
  */
 import { INT32_MAX } from '../../base/index.ts'
-import type { Damage, LogDamage } from '../results.ts'
+import type { CorruptRange, LogDamage } from '../results.ts'
 import { checkAndReindex } from './check-segment.ts'
-import { activeSegment, mayHaveGapsIn, beginOptimisticCheck } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, captureLogVersion } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchRangeIfSameSize, replaceLogFromReplica } from './recopy.ts'
 import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
@@ -70,18 +70,18 @@ export async function repairDamage(
 class Repair {
   readonly #log: LogState
   readonly #segment: Segment
-  readonly #damage: Damage
+  readonly #damage: CorruptRange
   readonly #isUnchanged: IsUnchanged
   /** The range is at the end of a rolled segment. Only there may the replacement differ in size. */
   readonly #isAtSegmentEnd: boolean
   /** The file position of the next write. */
   #position: number
 
-  constructor(log: LogState, segment: Segment, damage: Damage) {
+  constructor(log: LogState, segment: Segment, damage: CorruptRange) {
     this.#log = log
     this.#segment = segment
     this.#damage = damage
-    this.#isUnchanged = beginOptimisticCheck(log)
+    this.#isUnchanged = captureLogVersion(log)
     this.#isAtSegmentEnd =
       damage.positionEnd === segment.sizeBytes && segment !== activeSegment(log)
     this.#position = damage.position
@@ -98,7 +98,7 @@ class Repair {
   }
 
   /** The damage that remains in the range. */
-  get remainingDamage(): Damage | null {
+  get remainingDamage(): CorruptRange | null {
     const { offset, offsetEnd } = this.#damage
     const { damage } = this.#segment
     return (

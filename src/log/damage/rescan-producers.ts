@@ -17,7 +17,7 @@ import {
   producerExpiryContextOf,
   segmentAfter,
   segmentAt,
-  beginOptimisticCheck,
+  captureLogVersion,
 } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
@@ -96,7 +96,7 @@ class ProducerStateRebuild {
 
   constructor(log: LogState) {
     this.#log = log
-    this.#isUnchanged = beginOptimisticCheck(log)
+    this.#isUnchanged = captureLogVersion(log)
     this.#expiryContext = producerExpiryContextOf(log)
   }
 

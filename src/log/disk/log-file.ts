@@ -20,9 +20,9 @@ const COALESCING_BLOCK_BYTES = 8 * 1024
 type WriteKind = 'normal' | 'rewrite' | 'coalesced'
 
 /**
- * A segment or index file of an open log, with write-behind. Changes return synchronously; the log
- * dir's DirWriter makes them immediately, or queues them while the device is busy. While changes
- * are queued, reads get the end of the file from memory.
+ * A segment or index file of an open log, with write-behind. Methods that change the file return at
+ * once. The log dir's DirWriter applies each change immediately, or queues it while the device is
+ * busy. While changes are queued, reads get the end of the file from memory.
  *
  * Only one LogFile at a time may use a path. All methods throw DiskError.
  */
@@ -123,8 +123,8 @@ export class LogFile {
   }
 
   /**
-   * Like {@link overwrite}, for bytes that the file has already. So the write needs no free disk
-   * space.
+   * Writes the same bytes that the file already has at `position`, so that the next fsync covers
+   * them. Unlike {@link overwrite}, this counts as needing no free disk space.
    */
   rewrite(bytes: Buffer, position: number): void {
     if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'rewrite')

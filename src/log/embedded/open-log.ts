@@ -156,9 +156,9 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // repairs, such as rebuilt indexes.
   const { verifiedBytes, cut, warnings } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
-  // so that the state on which the program acts survives a power cut. An empty log needs its first
-  // segment on disk before a roll, because with `synchronousWrites` a roll cannot wait for the
-  // directory fsync.
+  // so that the state on which the program acts survives a power cut. Sync an empty log too: the
+  // directory entry of its first segment must be durable before the first roll, and with
+  // `synchronousWrites` that roll cannot await an fsync.
   if (!clean || partition.sizeBytes === 0) await partition.syncOpenedLog()
   await partition.flush()
   // A crash may have interrupted the installation of a snapshot beyond the log end, which empties

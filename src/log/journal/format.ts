@@ -69,7 +69,7 @@ const SIZE_AT = 8
 const ID_AT = 12
 const LOGICAL_POSITION_AT = 28
 const PREVIOUS_POSITION_AT = 36
-const OLDEST_NEEDED_AT = 44
+const REPLAY_START_AT = 44
 const ENTRY_COUNT_AT = 52
 const FRAME_HEADER_BYTES = 56
 
@@ -216,7 +216,7 @@ export function encodeFrame(
   frame.set(id, ID_AT)
   writeInt64(frame, positions.logicalPosition, LOGICAL_POSITION_AT)
   writeInt64(frame, positions.previousPosition, PREVIOUS_POSITION_AT)
-  writeInt64(frame, positions.replayStartPosition, OLDEST_NEEDED_AT)
+  writeInt64(frame, positions.replayStartPosition, REPLAY_START_AT)
   putInt32(frame, entries.length, ENTRY_COUNT_AT)
   putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
   return frame
@@ -259,7 +259,7 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   return {
     logicalPosition: readInt64(frame, LOGICAL_POSITION_AT),
     previousPosition: readInt64(frame, PREVIOUS_POSITION_AT),
-    replayStartPosition: readInt64(frame, OLDEST_NEEDED_AT),
+    replayStartPosition: readInt64(frame, REPLAY_START_AT),
     entries,
   }
 }

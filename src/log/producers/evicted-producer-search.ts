@@ -11,7 +11,7 @@ import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
-import { segmentAfter, segmentAt, beginOptimisticCheck } from '../log-state.ts'
+import { segmentAfter, segmentAt, captureLogVersion } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -42,7 +42,7 @@ async function runPendingSearches(
   evicted: EvictedProducers,
   pendingIds: Set<number>,
 ): Promise<void> {
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   evicted.pendingSearchIds = pendingIds
   try {
     // The loop also visits the ids that are added while it waits.
@@ -106,7 +106,7 @@ function* searchSegment(
 ): ReadSteps<boolean> {
   const { producers } = log
   const { repairWriteCount } = segment
-  const isUnchanged = beginOptimisticCheck(log)
+  const isUnchanged = captureLogVersion(log)
   const corruptRanges = yield* visitBatchesInRange(log, segment, range, visit)
   if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
   // A corrupt range may hide a batch of an evicted producer. Record that the producer state lacks

@@ -20,7 +20,7 @@ import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import type { OffsetRange, ProducerStateManager } from './producers.ts'
 
 /**
@@ -73,15 +73,15 @@ export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<vo
 }
 
 /**
- * Visits the segment's valid batches that begin in the range. Returns one `Damage` for each range
- * of corrupt or missing bytes there.
+ * Visits the segment's valid batches that begin in the range. Returns one `CorruptRange` for each
+ * range of corrupt or missing bytes there.
  */
 export function* visitBatchesInRange(
   log: LogState,
   segment: Segment,
   { offset, offsetEnd }: OffsetRange,
   visit: BatchCallback,
-): ReadSteps<Damage[]> {
+): ReadSteps<CorruptRange[]> {
   const range = {
     file: segment.log,
     from: yield* positionOfOffset(log, segment, offset),

@@ -4,10 +4,10 @@
  * from the batches alone: leaders, followers and recovery all pass each batch to
  * {@link ProducerStateManager.apply}, or to {@link ProducerStateManager.replay} if it may be old.
  *
- * Two things differ from Kafka. A producer whose timestamps look expired is only "stale", and the
- * oldest stale producers are "evicted": reduced to id ranges, from which a search of the log can
- * restore them (stale-producers.ts). And the state records the "missing ranges": offsets whose
- * batches could not be replayed.
+ * Two things differ from Kafka. Old batch timestamps do not expire a producer, but only make it
+ * evictable ("stale"). Eviction keeps ranges of producer ids, so that a log scan can reload their
+ * state (stale-producers.ts). And the state records the "missing ranges": offsets whose batches
+ * could not be replayed.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -97,7 +97,7 @@ export class ProducerStateManager {
   #snapshotOffset = 0
   /**
    * A lower bound for the wall-clock time at which the next batch was written: the largest
-   * plausible timestamp before it.
+   * timestamp replayed so far, ignoring those far in the future.
    */
   #writeTimeLowerBoundMs = -1
   /**
@@ -319,7 +319,7 @@ export class ProducerStateManager {
     for (const entry of this.#entries.values()) entry.currentTxnFirstOffset = -1
     this.#entries = new Map([...this.#entries, ...replayed.#entries])
     this.#missingRanges = replayed.#missingRanges
-    // Re-add all evicted ranges, which resets the ids that each range was already searched for.
+    // Re-add all evicted ranges, which clears each range's set of already searched producer ids.
     // Those searches may have missed batches that were corrupt then and are readable now.
     for (const { evicted } of [this, replayed]) {
       for (const range of evicted?.ranges() ?? []) this.#addEvictedRange(range)

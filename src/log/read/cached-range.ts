@@ -7,7 +7,7 @@ import { BATCH_HEADER_SIZE, batchSizeAt } from '../../records/index.ts'
 import { hasTransactionalBatch, offsetEndAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
 import { addReadHint } from './read-hints.ts'
-import type { Damage, ReadBatches, ReadOptions } from '../results.ts'
+import type { CorruptRange, ReadBatches, ReadOptions } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /**
@@ -62,7 +62,7 @@ export class CachedRange {
   readonly #truncationCount: number
   readonly #swapCount: number
   /** The segment's `damage`: its list of known corrupt ranges. */
-  readonly #corruptRanges: readonly Damage[]
+  readonly #corruptRanges: readonly CorruptRange[]
   /**
    * The position of each batch in the block. Filled lazily, when a reader wants only part of the
    * range.

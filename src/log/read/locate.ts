@@ -8,7 +8,7 @@
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { damageAt, firstDamageAfter } from '../damage/damage.ts'
+import { corruptRangeAt, nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
@@ -70,7 +70,7 @@ function* lookUpFromIndex(
   offset: number,
   inPageCache: boolean,
 ): ReadSteps<LookupResult> {
-  const corruptRange = damageAt(segment, offset)
+  const corruptRange = corruptRangeAt(segment, offset)
   if (corruptRange !== null)
     throw new CorruptLogError(offset, corruptRange.position, corruptRange.problem)
   return yield* scanToOffset(
@@ -134,7 +134,7 @@ function* scanToOffset(
     return false
   }
   for (;;) {
-    const corruptRange = firstDamageAfter(segment, start)
+    const corruptRange = nextCorruptRange(segment, start)
     const end = corruptRange === null ? segment.sizeBytes : Math.max(start, corruptRange.position)
     const range = { file: segment.log, from: start, end, baseOffset: segment.baseOffset }
     const options = { verify: false, inPageCache, chunkBytes: LOOKUP_READ_BYTES }

@@ -12,7 +12,7 @@ import {
   BatchWalker,
   wholeBatches,
 } from '../../records/index.ts'
-import { firstDamageAfter } from '../damage/damage.ts'
+import { nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { locateBatch } from './locate.ts'
@@ -207,16 +207,16 @@ interface ReadStart {
 }
 
 /**
- * Returns the position at which an earlier read ended with `offset`, which saves an index lookup.
- * Null if there is no such hint, or no valid batch is there.
+ * If an earlier read stopped just before `offset`, returns its cached file position, which saves an
+ * index lookup. Null if there is no such hint, or no valid batch is there.
  */
 function startFromHint(log: LogState, offset: number, inPageCache: boolean): ReadStart | null {
   const hint = log.readHints?.find(offset) ?? null
   if (hint === null && !inPageCache) log.readHints?.growCapacity()
   if (hint === null || hint.position >= hint.segment.sizeBytes) return null
   const { segment, position } = hint
-  const damage = firstDamageAfter(segment, position)
-  if (damage !== null && damage.position <= position) return null
+  const corruptRange = nextCorruptRange(segment, position)
+  if (corruptRange !== null && corruptRange.position <= position) return null
   return { segment, position, previousEnd: offset, sizeBytes: 0 }
 }
 
@@ -265,7 +265,7 @@ function* readAt(
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const availableBytes =
-    (firstDamageAfter(segment, position)?.position ?? segment.sizeBytes) - position
+    (nextCorruptRange(segment, position)?.position ?? segment.sizeBytes) - position
   const emptyRead = batchesResult(NO_BYTES, offset)
   if (minOneBatch && start.sizeBytes > firstBatchBytesMax) {
     return { ...emptyRead, oversizedBatchBytes: start.sizeBytes }
@@ -373,8 +373,8 @@ function nextOffsetOf(
 ): number | null {
   const { segment } = start
   const next = start.position + sizeBytes
-  const damage = firstDamageAfter(segment, next)
-  if (damage?.position === next) return damage.offset
+  const corruptRange = nextCorruptRange(segment, next)
+  if (corruptRange?.position === next) return corruptRange.offset
   if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
   return bytes.length >= sizeBytes + BATCH_HEADER_SIZE ? baseOffsetAt(bytes, sizeBytes) : null
 }

@@ -10,7 +10,7 @@
  */
 import { readInt64 } from '../../base/index.ts'
 import { offsetEndOf, verifyBatch } from '../../records/index.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import { HEADERS_ONLY_ASYNC, findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { BatchVisitor, BatchCallback } from '../segments/scan.ts'
 import type { ReadableFile, ReadSteps } from '../disk/read-steps.ts'
@@ -49,7 +49,7 @@ export interface FlushedScanResult {
    */
   readonly offsetEnd: number
   /** The damage in flushed records before `position`. */
-  readonly damage: readonly Damage[]
+  readonly damage: readonly CorruptRange[]
   /** Flushed records are missing at the end, so the bytes after `position` count as damage. */
   readonly isEndMissing: boolean
 }

@@ -22,7 +22,7 @@
 import { assert } from '../../base/index.ts'
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import { scanFlushedBatches } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
 import type { QuarantineDir } from './quarantine-dir.ts'
@@ -549,7 +549,7 @@ class Recovery {
     this.#log.epochs.assign(epoch, startOffset)
   }
 
-  #reportDamage(segment: Segment, damage: readonly Damage[]): void {
+  #reportDamage(segment: Segment, damage: readonly CorruptRange[]): void {
     const { name, producers } = this.#log
     const { producerSnapshotOffset } = this.#input
     for (const { position, offset, offsetEnd, problem } of damage) {

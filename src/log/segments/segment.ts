@@ -17,7 +17,7 @@ import { LogFile } from '../disk/log-file.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { LogError } from '../errors.ts'
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetFileName, SEGMENT_SUFFIXES } from '../names.ts'
-import type { Damage } from '../results.ts'
+import type { CorruptRange } from '../results.ts'
 import { SegmentDurability } from './segment-durability.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 
@@ -45,7 +45,7 @@ export class Segment {
    */
   wasScannedForDamage = false
   /** Known corrupt ranges, ascending. */
-  damage: readonly Damage[] = NO_ITEMS
+  damage: readonly CorruptRange[] = NO_ITEMS
   /**
    * Counts the writes that repair corrupt ranges with bytes from another replica, so that a scan
    * for corruption can detect that the file changed while it ran.

@@ -6,7 +6,7 @@
  * are known to be in the page cache, and so may be read synchronously.
  */
 import type { BatchHeader } from '../../records/index.ts'
-import { damageAt } from '../damage/damage.ts'
+import { corruptRangeAt } from '../damage/damage.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { CorruptLogError } from '../errors.ts'
@@ -117,9 +117,10 @@ function* locateFirstRemovedBatch(
   try {
     return yield* locateBatch(log, segment, offset, inPageCache)
   } catch (error) {
-    const damage = damageAt(segment, offset)
-    if (damage === null || !(error instanceof CorruptLogError)) throw error
-    const position = damage.offset === offset ? damage.position : damage.positionEnd
+    const corruptRange = corruptRangeAt(segment, offset)
+    if (corruptRange === null || !(error instanceof CorruptLogError)) throw error
+    const position =
+      corruptRange.offset === offset ? corruptRange.position : corruptRange.positionEnd
     return { position, baseOffset: offset }
   }
 }

@@ -9,7 +9,7 @@ import { present } from '../../base/index.ts'
 import { findLogEndAfterTruncation, planSegmentTruncation } from './truncate-segment.ts'
 import type { SegmentTruncation } from './truncate-segment.ts'
 import { checkpointLogStart } from './log-start.ts'
-import { damageAt } from '../damage/damage.ts'
+import { corruptRangeAt } from '../damage/damage.ts'
 import { LogError } from '../errors.ts'
 import { lowerCleanerCheckpoint, saveEpochs } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
@@ -132,7 +132,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   // If the log now ends in a corrupt range, roll. Repairing that range from another replica may
   // need more or fewer bytes than the range has, which is possible only at the end of an inactive
   // segment.
-  if (damageAt(activeSegment(log), logEnd - 1) !== null) rollTo(log, logEnd)
+  if (corruptRangeAt(activeSegment(log), logEnd - 1) !== null) rollTo(log, logEnd)
   if (isEmpty) {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
     // a power loss could bring them back, and recovery would trust their unflushed records.

@@ -42,8 +42,8 @@ export interface MachineOptions<State extends object, Change, Result> {
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
   /**
-   * A snapshot is taken when the changes since the last one occupy this many bytes in the log, and
-   * at least as many as that snapshot. Infinity disables automatic snapshots. Default 4 MiB.
+   * A snapshot is taken once the log has grown by this many bytes, or by the size of the last
+   * snapshot if that is larger. Infinity disables automatic snapshots. Default 4 MiB.
    */
   readonly snapshotBytes?: number
 }

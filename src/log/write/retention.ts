@@ -54,9 +54,9 @@ const CLOCK_SKEW_MS_MAX = 60_000
 const segmentsWarnedAbout = new WeakSet<Segment>()
 
 /**
- * Warns once per segment that a future timestamp blocks retention by time, so that the log grows.
- * Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`). `firstRetained` is
- * the oldest segment that is not deleted.
+ * Warns once per segment if a future timestamp blocks time-based retention and the log keeps
+ * growing. Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`).
+ * `firstRetained` is the oldest segment that is not deleted.
  */
 function warnOfFutureTimestamp(
   { env, name, config }: LogState,
