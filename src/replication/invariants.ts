@@ -35,7 +35,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
   // `ackedEnd` is the follower's log end offset as of its last fetch, or -1 before its first fetch.
-  for (const { nodeId, ackedEnd, implicitFetchTimes } of state.followersWithoutRefresh) {
+  for (const { nodeId, ackedEnd, sessionFetchTimes } of state.followersWithoutRefresh) {
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, "a follower's log end is beyond the leader's")
     const isMemberWithoutFetch = ackedEnd < 0 && isr.committed.includes(nodeId)
@@ -49,7 +49,7 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
     // implicit, caught-up fetch of it. That is only correct if the follower is at the log end.
     check(
       partition,
-      implicitFetchTimes === null || ackedEnd === logEnd,
+      sessionFetchTimes === null || ackedEnd === logEnd,
       'a fetch session skips the partition although the follower is behind',
     )
   }

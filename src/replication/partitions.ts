@@ -533,7 +533,8 @@ export class Partitions {
     if (partition === undefined) {
       const { logs } = this.#options
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
-      // The only electable replica may be this one, in a log dir that the controller does not know.
+      // If the partition has no leader, report this replica's log dir. It may be the only
+      // candidate, and the controller cannot elect it while its directory assignment is stale.
       const storedLog = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (storedLog !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
         this.#directories.reportIfChanged(topic.id, storedLog.logDir, image, () =>

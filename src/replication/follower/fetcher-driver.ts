@@ -159,8 +159,8 @@ export class Fetcher implements FollowerListener {
       const connection = await this.#ensureConnected()
       if (this.#session.needsFullFetch)
         for (const key of this.#partitionStates.keys()) this.#dirty.add(key)
-      for (let unflushed; (unflushed = this.#followersToFlush()).length > 0;) {
-        await Promise.all(unflushed.map((follower) => follower.flush()))
+      for (let unackable; (unackable = this.#unackableFollowers()).length > 0;) {
+        await Promise.all(unackable.map((follower) => follower.waitUntilAckable()))
       }
       // Do not await between here and the send. A partition that became ready in between would
       // neither be in the request nor cancel it.
@@ -209,10 +209,10 @@ export class Fetcher implements FollowerListener {
     return states
   }
 
-  #followersToFlush(): Follower[] {
+  #unackableFollowers(): Follower[] {
     return this.#dirtyStates()
       .map(({ follower }) => follower)
-      .filter(({ needsFlush }) => needsFlush)
+      .filter(({ hasUnackableRecords }) => hasUnackableRecords)
   }
 
   /**

@@ -161,11 +161,11 @@ export class Follower {
   }
 
   /**
-   * True if the next fetch must wait for {@link flush}. A fetch acknowledges all records below its
-   * offset, so those records must first reach the page cache, or the disk with `flush.before.ack`.
-   * The log's `ackableOffset` is the offset up to which they have.
+   * True if the next fetch must wait for {@link waitUntilAckable}. A fetch acknowledges all records
+   * below its offset, so those records must first reach the page cache, or the disk with
+   * `flush.before.ack`. The records below the log's `ackableOffset` meet this requirement.
    */
-  get needsFlush(): boolean {
+  get hasUnackableRecords(): boolean {
     if (!this.isReady) return false
     const { log } = this.replica
     try {
@@ -180,7 +180,7 @@ export class Follower {
    * Resolves when the appended records may be acknowledged, or writing them has failed. Unless the
    * topic's settings demand a flush to disk, it waits only for the page cache.
    */
-  flush(): Promise<void> {
+  waitUntilAckable(): Promise<void> {
     return this.replica.log
       .advanceAckableOffset()
       .catch((error: unknown) => this.#handleLogError(error))
@@ -294,7 +294,7 @@ export class Follower {
       }
       if (result.kind === 'refused') return this.#rejectRecords(result.message)
       if (isEmpty && log.config.cleanupCompact) replica.initialSyncLeaderId = this.leaderId
-      this.#recordCompactionGaps(records, logEnd, highWatermark)
+      this.#trackCompactionGaps(records, logEnd, highWatermark)
     } else if (log.logEnd >= highWatermark) {
       this.#onCaughtUp?.(replica)
       this.#onCaughtUp = undefined
@@ -329,12 +329,11 @@ export class Follower {
   }
 
   /**
-   * Records whether compaction has left offset gaps in `records`. Call it after appending them at
-   * `offset`. A later truncation must know which part of the log was already compacted when it was
-   * fetched. So if there are gaps, this saves the leader's high watermark: the newer records that
-   * superseded the removed records are all below it.
+   * Saves the leader's high watermark if compaction has left offset gaps in the fetched batches. A
+   * later truncation below that watermark could remove a key's only remaining value: see
+   * `#truncateOrReset`. Call this after appending the batches at `offset`.
    */
-  #recordCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
+  #trackCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
     // The leader compacts only committed records, so a follower that keeps up copies no gaps.
     if (offset >= highWatermark || !replica.log.config.cleanupCompact) return
@@ -378,7 +377,7 @@ export class Follower {
     this.#runTruncation(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'Cannot append validated batches')
-      this.#recordCompactionGaps(records, offset, highWatermark)
+      this.#trackCompactionGaps(records, offset, highWatermark)
       const isInitialSyncUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
       this.replica.initialSyncLeaderId = isInitialSyncUnfinished ? this.leaderId : null
       log.highWatermark = Math.min(highWatermark, log.logEnd)

@@ -40,7 +40,7 @@ export interface FollowerProgress extends FetchTimes {
    * session skips this partition. The value is the session's fetch times. The follower's own times
    * are then stale until {@link applySessionFetchTimes} copies them.
    */
-  implicitFetchTimes: FetchTimes | null
+  sessionFetchTimes: FetchTimes | null
 }
 
 /** The fields of a fetch that show the follower's progress. */
@@ -75,7 +75,7 @@ export function initialProgress(
     connection: null,
     lastReadMs: -Infinity,
     leaderConfirmedMs: -Infinity,
-    implicitFetchTimes: null,
+    sessionFetchTimes: null,
   }
 }
 
@@ -100,7 +100,7 @@ export function recordFetchArrival(times: FetchTimes, connection: object, nowMs:
  * fetch at the log end of this partition.
  */
 export function applySessionFetchTimes(follower: FollowerProgress): FollowerProgress {
-  const times = follower.implicitFetchTimes
+  const times = follower.sessionFetchTimes
   if (times === null) return follower
   follower.lastFetchMs = times.lastFetchMs
   follower.connection = times.connection

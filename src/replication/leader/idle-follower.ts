@@ -28,8 +28,9 @@ export function skipWhileCaughtUp(
 }
 
 /**
- * Forwards a replica's change notifications to a fetch session. The session's fetches stop counting
- * for the partition when the replica changes or the session unsubscribes.
+ * Forwards a replica's change notifications to a fetch session. Once the partition has new records
+ * or offsets, or the session unsubscribes, the session's fetches no longer update the follower's
+ * last caught-up time for it.
  */
 class SkippedPartitionSubscription implements DataListener, DataSubscription {
   readonly #leader: Leader

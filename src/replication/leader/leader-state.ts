@@ -211,18 +211,18 @@ export class LeaderState {
     if (follower?.ackedEnd !== logEnd || follower.connection !== sessionTimes.connection)
       return false
     if (!this.isr.committed.includes(nodeId) || this.needsConfirmationFrom(nodeId)) return false
-    follower.implicitFetchTimes = sessionTimes
+    follower.sessionFetchTimes = sessionTimes
     return true
   }
 
   isFetchingImplicitly(nodeId: number): boolean {
-    return (this.#findFollower(nodeId)?.implicitFetchTimes ?? null) !== null
+    return (this.#findFollower(nodeId)?.sessionFetchTimes ?? null) !== null
   }
 
   /** Stops counting the session's fetches as fetches of this partition. */
   endImplicitFetches(nodeId: number, sessionTimes: FetchTimes): void {
     const follower = this.#findFollower(nodeId)
-    if (follower?.implicitFetchTimes === sessionTimes) follower.implicitFetchTimes = null
+    if (follower?.sessionFetchTimes === sessionTimes) follower.sessionFetchTimes = null
   }
 
   /** Records that a delayed fetch reads the log again, just before its response is sent. */

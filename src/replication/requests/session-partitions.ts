@@ -136,7 +136,8 @@ export class SessionPartitions {
 
   /**
    * Records the arrival of a request. Call it after applying the request's changes, so that the
-   * fetch does not count for partitions that it has removed from the session.
+   * fetch does not update the follower's last caught-up time for partitions that it has removed
+   * from the session.
    *
    * @param dependencies all inputs to a response other than the replica and the fetch parameters,
    *   such as the ACLs. They are compared by identity. If one has changed, all partitions become
