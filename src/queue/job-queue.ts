@@ -72,7 +72,9 @@ export class JobQueue<T> implements Queue<T> {
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
-  /** The calls in flight that take several requests. A close waits for them. */
+  /**
+   * In-flight operations that need more than one round trip to a broker. A close waits for them.
+   */
   readonly #callsInFlight = new Set<Promise<unknown>>()
   /** Resolves when the retries and deletions of dead letters so far have ended. */
   #lastDeadLetterRemoval: Promise<unknown> = Promise.resolve()

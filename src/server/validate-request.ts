@@ -1,10 +1,10 @@
 /**
- * Request validation that applies to every API, before any handler runs. It rejects a request with
- * a string that the node could not serialize again: one that exceeds the protocol's length limit
- * once its invalid UTF-8 bytes are replaced with U+FFFD, so that the decoder truncates it.
- * Handlers, coordinators and the controller can therefore write any string of a request into a
- * record, a response or a request to another node. Only code that builds a longer string from it
- * must check the length again.
+ * Request validation that applies to every API, before any handler runs. The decoder replaces each
+ * invalid UTF-8 byte with U+FFFD (3 bytes), which can push a string over the protocol's length
+ * limit. It then truncates the string, and this module rejects the request. Handlers, coordinators
+ * and the controller can therefore write any string of a request into a record, a response or a
+ * request to another node. Only code that builds a longer string from it must check the length
+ * again.
  *
  * Apache Kafka also decodes such a request, and fails only when it writes the string ("field is too
  * long to be serialized"). Both accept shorter strings that are not valid UTF-8.

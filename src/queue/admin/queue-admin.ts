@@ -53,7 +53,7 @@ export type ScheduleEntry = Timing & {
  */
 const SCHEDULE_BYTES_MAX = 16 * 1024
 /**
- * How long to wait until every worker has registered that it checks the shared state before each
+ * How long to wait until every worker has confirmed that it now checks the shared state before each
  * job (state/gate.ts). Longer than the session timeout, so that a dead worker leaves the group
  * first.
  */
@@ -264,7 +264,7 @@ export class QueueAdmin {
   }
 
   /**
-   * Resolves when each member of the share group has registered that it checks the shared state
+   * Resolves when each member of the share group has confirmed that it now checks the shared state
    * before every job (state/gate.ts).
    */
   async #awaitWorkerRegistration(action: string): Promise<void> {

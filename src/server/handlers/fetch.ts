@@ -18,7 +18,7 @@ import { defineHandler } from '../handler.ts'
 import { isBackupArchiver, topicAuthorizerFor } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
-/** The request fields that make a Fetch a consumer's. */
+/** Overrides that turn a follower's Fetch into a consumer's. */
 const CONSUMER_REPLICA_FIELDS = { replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 } }
 
 export const fetch = defineHandler(FetchApi, {

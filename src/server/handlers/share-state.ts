@@ -34,9 +34,9 @@ export const shareStateHandlers: readonly Handler[] = [
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle(broker, request, context) {
       const response = forEachPartition(shareStateRequests.write, broker, request, context)
-      // `allowNextRequest` lets the next pipelined request on this connection start before this one has
-      // its response. A request covers one group, writes for other groups must not wait for its
-      // commit, and the order of the writes does not matter.
+      // `allowNextRequest` lets the next pipelined request on this connection start before this one
+      // has its response. That avoids head-of-line blocking between groups, and is safe because the
+      // writes need no ordering.
       context.order.allowNextRequest()
       return response
     },
