@@ -61,9 +61,11 @@ export async function produce(
 export async function fetchValues(
   node: NodeConnection,
   { name, topicId }: Topic,
-  { partition = 0, offset = 0, maxWaitMs = 0 } = {},
+  { partition = 0, offset = 0, maxWaitMs = 0, currentLeaderEpoch = -1 } = {},
 ): Promise<{ values: string[]; highWatermark: number }> {
-  const partitions = [{ partition, fetchOffset: offset, partitionMaxBytes: FETCH_BYTES }]
+  const partitions = [
+    { partition, currentLeaderEpoch, fetchOffset: offset, partitionMaxBytes: FETCH_BYTES },
+  ]
   const request = { maxWaitMs, minBytes: 1, topics: [{ topicId, partitions }] }
   const { responses } = await node.send(FetchRequest, FetchResponse, request)
   const found = present(responses[0]?.partitions[0], 'It names the partition')
@@ -109,6 +111,7 @@ export async function endOf(
 interface PartitionState extends Topic {
   /** -1: none. */
   readonly leader: number
+  readonly leaderEpoch: number
   readonly isr: readonly number[]
 }
 
@@ -137,7 +140,8 @@ export class TestClient extends ClusterClient {
     const [topic] = (await this.metadata([name])).topics
     const partition = topic?.partitions[0]
     if (topic === undefined || partition === undefined) throw new Error(`${name} is not known`)
-    return { name, topicId: topic.topicId, leader: partition.leaderId, isr: partition.isrNodes }
+    const { leaderId: leader, leaderEpoch, isrNodes: isr } = partition
+    return { name, topicId: topic.topicId, leader, leaderEpoch, isr }
   }
 
   /** Waits until exactly these replicas are in sync, and one of them leads. */
@@ -172,7 +176,7 @@ export class TestClient extends ClusterClient {
     )
   }
 
-  /** All values below the high watermark. */
+  /** All values below the leader's high watermark. */
   async read(topic: string): Promise<string[]> {
     const all: string[] = []
     for (;;) {
@@ -181,7 +185,10 @@ export class TestClient extends ClusterClient {
         `records of ${topic} from ${offset}`,
         async () => {
           const state = await this.state(topic)
-          return fetchValues(await this.node(state.leader), state, { offset })
+          // Without the epoch, a leader that has just become a follower would answer with its own
+          // high watermark, which may be lower (KIP-392). With it, that node refuses (KIP-320).
+          const options = { offset, currentLeaderEpoch: state.leaderEpoch }
+          return fetchValues(await this.node(state.leader), state, options)
         },
         PATIENCE_MS,
       )
