@@ -13,6 +13,13 @@ import type {
   SaveSnapshotOptions,
   TailOptions,
 } from './api.ts'
+import {
+  CALL_OPTIONS,
+  COMMIT_OPTIONS,
+  ITERATE_OPTIONS,
+  READ_OPTIONS,
+  SAVE_SNAPSHOT_OPTIONS,
+} from './call-options.ts'
 import { abortable, closed, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
@@ -70,14 +77,17 @@ export class ReplicatedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
     if (this.#closing !== null) return Promise.reject(closed(this.name))
+    this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
     return this.#store.writer.commit(records, options)
   }
 
   sync(options?: CallOptions): Promise<void> {
+    this.#store.checkOptions('sync', options, CALL_OPTIONS)
     return this.#call(options, () => this.#syncs.request())
   }
 
   read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
+    this.#store.checkOptions('read', options, READ_OPTIONS)
     return this.#call(options, async () => {
       const reader = this.#reader(offset, options)
       if (!(offset < this.end)) await this.sync()
@@ -90,7 +100,8 @@ export class ReplicatedLog implements Log {
     offset?: number,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    await this.sync(options)
+    this.#store.checkOptions('iterate', options, ITERATE_OPTIONS)
+    await this.sync({ signal: options.signal })
     const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
     const reader = this.#reader(offset ?? this.start, options)
     this.#checkOffset(reader.offset)
@@ -102,6 +113,7 @@ export class ReplicatedLog implements Log {
   }
 
   tail(offset = this.end, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    this.#store.checkOptions('tail', options, READ_OPTIONS)
     return this.#tail(offset, options)
   }
 
@@ -111,7 +123,7 @@ export class ReplicatedLog implements Log {
     const reader = this.#reader(offset, { ...options, purpose: `tail ${this.#tailCount++}` })
     this.#tails.add(reader)
     try {
-      if (offset > this.end) await this.sync(options)
+      if (offset > this.end) await this.sync({ signal })
       this.#checkOffset(offset)
       while (!isOver()) {
         for (const { records } of await this.#call(options, () => reader.wait())) {
@@ -127,6 +139,7 @@ export class ReplicatedLog implements Log {
   }
 
   truncateBefore(offset: number, options?: CallOptions): Promise<number> {
+    this.#store.checkOptions('truncateBefore', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.sync()
       this.#checkOffset(offset, -Infinity)
@@ -136,6 +149,7 @@ export class ReplicatedLog implements Log {
   }
 
   saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
+    this.#store.checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     return this.#call(options, async () => {
       if (!(data instanceof Uint8Array)) {
         const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
@@ -149,6 +163,7 @@ export class ReplicatedLog implements Log {
   }
 
   loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
+    this.#store.checkOptions('loadSnapshot', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       const snapshot = await this.#store.snapshots.load()
       return snapshot && { offset: snapshot.offset, data: snapshot.data }

@@ -10,6 +10,7 @@ import { MachineDefinition, LogError } from '../log/embedded/machine/index.ts'
 import type { LogRecord } from '../log/embedded/machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import type { CallOptions, CommitOptions, MachineSettings, StateMachine } from './api.ts'
+import { CALL_OPTIONS, COMMIT_OPTIONS } from './call-options.ts'
 import { abortable, aborted, closed, ofCommit } from './errors.ts'
 import { ReplicatedLog } from './log.ts'
 import { Reader } from './partition/reader.ts'
@@ -89,6 +90,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   }
 
   commit(change: Change, options: CommitOptions = {}): Promise<Result> {
+    this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
     const commit = this.#commit(change, options)
     const forget = (): boolean => this.#commits.delete(ended)
     const ended = commit.then(forget, forget)
@@ -105,14 +107,16 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
 
   async waitFor(
     condition: (state: Readonly<State>) => boolean,
-    { signal }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<void> {
+    this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
     this.#checkOpen()
-    await this.#until(() => condition(this.#state), signal)
+    await this.#until(() => condition(this.#state), options.signal)
   }
 
-  snapshot({ signal }: CallOptions = {}): Promise<void> {
-    return abortable(signal, async () => {
+  snapshot(options: CallOptions = {}): Promise<void> {
+    this.#store.checkOptions('snapshot', options, CALL_OPTIONS)
+    return abortable(options.signal, async () => {
       this.#checkOpen()
       // If `apply` itself has asked, let it finish.
       await Promise.resolve()

@@ -14,6 +14,7 @@ import { BackupError, invalid } from './errors.ts'
 import { loadLineage, saveLineage } from './lineage.ts'
 import type { Lineage } from './lineage.ts'
 import { LogSource } from './log-source.ts'
+import { warnOfUnknownOptions } from './options.ts'
 
 const DEFAULTS = { intervalMs: 10_000, retentionMs: 7 * 86_400_000, closeMs: 30_000 }
 const CHECK_INTERVAL_MS = { min: 10, default: 7 * 86_400_000 }
@@ -39,6 +40,7 @@ export function startBackup(log: Log, options: BackupOptions): Promise<Backup> {
     const refusal = `Cannot start a backup of ${log.path}`
     if (inside.state() === 'closed') throw new BackupError('CLOSED', `${refusal}: it is closed`)
     if (backedUp.has(log)) throw new BackupError('BUSY', `${refusal}: it has one already`)
+    warnOfUnknownOptions('startBackup', options)
     const settings = settingsOf(options)
     backedUp.add(log)
     let store: ObjectStore | undefined
@@ -129,7 +131,9 @@ class RunningBackup implements Backup {
     })
   }
 
-  async close({ timeoutMs = DEFAULTS.closeMs } = {}): Promise<void> {
+  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    warnOfUnknownOptions('close', options as object, this.#parts.options.onEvent)
+    const { timeoutMs = DEFAULTS.closeMs } = options
     if (!(timeoutMs >= 0)) throw invalid('timeoutMs', timeoutMs, 'a number of at least 0')
     return (this.#closing ??= this.#close(timeoutMs))
   }

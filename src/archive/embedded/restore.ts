@@ -25,6 +25,7 @@ import { isStandIn, Salvage, withStandIns } from '../reading/salvage.ts'
 import { backupPointOf, LOG_NAME, warn } from './calls.ts'
 import type { RestoredLog, RestoreOptions } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
+import { warnOfUnknownOptions } from './options.ts'
 import { withHeldArchive } from './reading.ts'
 
 /** A marker begins with this, which tells it from that of a cluster's restore. */
@@ -48,6 +49,7 @@ interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
  */
 export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
+  warnOfUnknownOptions('restoreLog', options)
   const { disk, entropy } = options.io ?? { disk: nodeDisk, entropy: nodeEntropy }
   const wish = { id: options.point, timeMs: timeOf(options), mayBeInexact: options.allowInexact }
   return withHeldArchive(options, async (reader) => {

@@ -14,6 +14,13 @@ import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
 import { applyRetention, checkpointRecoveryPoint } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
+import {
+  COMMIT_OPTIONS,
+  ITERATE_OPTIONS,
+  READ_OPTIONS,
+  SAVE_SNAPSHOT_OPTIONS,
+  TAIL_OPTIONS,
+} from './call-options.ts'
 import { AppendedRecords, BufferedCommits } from './commits.ts'
 import type {
   Appended,
@@ -41,6 +48,8 @@ import {
 } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import type { ChangeWaiters } from './reader.ts'
+import { optionCheckFor } from './warnings.ts'
+import type { OptionCheck } from './warnings.ts'
 
 export interface LogParts {
   readonly path: string
@@ -64,6 +73,7 @@ export class OpenedLog implements Log {
   readonly #clock: Clock
   readonly #disk: Disk
   readonly #options: OpenLogOptions
+  readonly #checkOptions: OptionCheck
   readonly #batchBytesMax: number
   readonly #changeWaiters: ChangeWaiters
   readonly #truncations = new Truncations()
@@ -84,6 +94,7 @@ export class OpenedLog implements Log {
     this.#clock = parts.io.clock
     this.#disk = parts.io.disk
     this.#options = parts.options
+    this.#checkOptions = optionCheckFor(`the log ${parts.path}`, parts.options.onEvent)
     this.#changeWaiters = parts.changeWaiters
     this.#commits = new BufferedCommits(parts.partition, {
       append: (batches) => this.#appendBufferedBatches(batches),
@@ -122,11 +133,12 @@ export class OpenedLog implements Log {
     return this.#partition.durableEnd
   }
 
-  append(record: RecordInput): Appended {
-    return this.appendAll([record])
+  append(record: RecordInput, options?: unknown): Appended {
+    return this.appendAll([record], options)
   }
 
-  appendAll(records: readonly RecordInput[]): Appended {
+  appendAll(records: readonly RecordInput[], options?: unknown): Appended {
+    this.#checkOptions('append', options, COMMIT_OPTIONS)
     const buffer = this.#encode(records)
     const partition = this.#partitionWithCommitsWritten
     const { logEnd: offset } = partition
@@ -135,12 +147,13 @@ export class OpenedLog implements Log {
     return new AppendedRecords(partition, this.#truncations, offset, partition.logEnd)
   }
 
-  commit(record: RecordInput): Promise<number> {
-    return this.commitAll([record])
+  commit(record: RecordInput, options?: unknown): Promise<number> {
+    return this.commitAll([record], options)
   }
 
-  commitAll(records: readonly RecordInput[]): Promise<number> {
+  commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
     try {
+      this.#checkOptions('commit', options, COMMIT_OPTIONS)
       return this.#commits.add(this.#encode(records), records.length)
     } catch (error) {
       return Promise.reject(error)
@@ -181,6 +194,7 @@ export class OpenedLog implements Log {
   }
 
   async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
+    this.#checkOptions('read', options, READ_OPTIONS)
     const { maxBytes = DEFAULT_READ_BYTES } = options
     const chunk = await readChunk(this.#partitionWithCommitsWritten, offset, Infinity, maxBytes)
     if (chunk.kind === 'damaged') throw corruptError(this.path, chunk.range)
@@ -191,6 +205,7 @@ export class OpenedLog implements Log {
     offset: number = this.start,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
+    this.#checkOptions('iterate', options, ITERATE_OPTIONS)
     return this.#iterate(this.#createReader(offset, options), options.offsetEnd ?? this.end)
   }
 
@@ -214,6 +229,7 @@ export class OpenedLog implements Log {
     offset: number = this.end,
     options: TailOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
+    this.#checkOptions('tail', options, TAIL_OPTIONS)
     return this.#tail(this.#createReader(offset, options), options)
   }
 
@@ -285,6 +301,7 @@ export class OpenedLog implements Log {
   }
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
+    this.#checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     if (this.#closing !== null) {
       throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
     }

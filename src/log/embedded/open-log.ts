@@ -14,12 +14,13 @@ import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './internals.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
 import { throwIfMoveMarkerExists } from './move-marker.ts'
-import { configOf, DEFAULTS, journalOptionsOf, unknownOptionsIn } from './options.ts'
-import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
+import { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
+import type { LogIo, OpenLogOptions } from './options.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
+import { emitOrWarn, optionCheckFor } from './warnings.ts'
 
 const PARTITION = 0
 /**
@@ -66,7 +67,7 @@ export async function openLog(
 export function validateOpenArguments(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
-  extraOptionNames: readonly string[] = [],
+  extraOptionNames: object = {},
 ): void {
   if (typeof path !== 'string' || path === '') {
     throw new LogError(
@@ -79,12 +80,10 @@ export function validateOpenArguments(
     const message = `Cannot open a log: readOnly is ${String(readOnly)}, need true or false`
     throw new LogError('INVALID', message)
   }
-  for (const name of unknownOptionsIn(options).filter(
-    (option) => !extraOptionNames.includes(option),
-  )) {
-    const message = `The option '${name}' has no effect on the log ${path}`
-    emitOrWarn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
-  }
+  optionCheckFor(`the log ${path}`, options.onEvent)('opening', options, {
+    ...OPEN_OPTIONS,
+    ...extraOptionNames,
+  })
 }
 
 export function openForReading(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog> {
@@ -201,10 +200,4 @@ function telemetryForListener(listener: Listener): Telemetry {
     log: (level, event, message) => listener?.({ level, event, message }),
     metrics: { register: () => () => undefined, all: () => [] },
   }
-}
-
-/** For an event that must not be dropped: without a listener it goes to `process.emitWarning`. */
-export function emitOrWarn(event: LogEvent, listener: Listener): void {
-  if (listener === undefined) process.emitWarning(event.message, 'HighwaterWarning')
-  else listener(event)
 }

@@ -41,7 +41,10 @@ export interface LogEvent {
   readonly message: string
 }
 
-/** An unknown option causes the event `log.option.unknown`, or without `onEvent` a warning. */
+/**
+ * An unknown option, here or in a later call, causes the event `log.option.unknown`, or without
+ * `onEvent` a warning.
+ */
 export interface OpenLogOptions {
   /** A segment file never grows beyond this. Default 64 MiB. */
   readonly segmentBytes?: number
@@ -94,7 +97,7 @@ export interface OpenLogOptions {
   readonly readOnly?: false
 }
 
-const KNOWN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
+export const OPEN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
   segmentBytes: true,
   segmentMs: true,
   retentionMs: true,
@@ -109,11 +112,6 @@ const KNOWN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
   onEvent: true,
   io: true,
   readOnly: true,
-}
-
-export function unknownOptionsIn(options: object): string[] {
-  const given = Object.entries(options).filter(([, value]) => value !== undefined)
-  return given.map(([name]) => name).filter((name) => !Object.hasOwn(KNOWN_OPTIONS, name))
 }
 
 const MIB = 1024 * 1024

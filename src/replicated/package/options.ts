@@ -1,7 +1,7 @@
 /** Checks what a program passes. */
 import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options/index.ts'
 import type { Rule, Rules } from '../../client/options/index.ts'
-import { emitOrWarn, LogError } from '../../log/embedded/machine/index.ts'
+import { LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
 
 const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -57,8 +57,5 @@ export function checkOptions(
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined
     if (rule?.isValid(value) === false) throw invalid(`${key} must be ${rule.expected}`)
   }
-  for (const [key] of given.filter(([it]) => !Object.hasOwn(rules, it))) {
-    const message = `The option '${key}' has no effect on the replicated log '${name}'`
-    emitOrWarn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
-  }
+  optionCheckFor(`the replicated log '${name}'`, options.onEvent)('opening', options, rules)
 }

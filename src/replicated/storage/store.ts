@@ -1,8 +1,8 @@
 /** Opens what a log has in the cluster. */
 import { CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { DEFAULTS, emitOrWarn } from '../../log/embedded/machine/index.ts'
-import type { LogEvent } from '../../log/embedded/machine/index.ts'
+import { DEFAULTS, emitOrWarn, optionCheckFor } from '../../log/embedded/machine/index.ts'
+import type { LogEvent, OptionCheck } from '../../log/embedded/machine/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
 import { Fence } from '../partition/fence.ts'
@@ -24,6 +24,7 @@ export interface Store {
   readonly writer: Writer
   readonly snapshots: Snapshots
   readonly report: (event: LogEvent) => void
+  readonly checkOptions: OptionCheck
   /** What the option `exclusive` does. */
   readonly fenceOthers: () => Promise<void>
 }
@@ -83,5 +84,6 @@ async function open(
   const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
   const snapshots = new Snapshots(partitions, report)
-  return { header, records, writer, snapshots, report, fenceOthers }
+  const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
+  return { header, records, writer, snapshots, report, checkOptions, fenceOthers }
 }

@@ -9,15 +9,20 @@
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
+import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { Log } from '../contracts.ts'
-import { validateOpenArguments, emitOrWarn, openForReading, openForWriting } from '../open-log.ts'
+import { validateOpenArguments, openForReading, openForWriting } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
 import { ReadOnlyMachine } from '../read-only/state-machine.ts'
+import { emitOrWarn, optionCheckFor } from '../warnings.ts'
+import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { StateMachine, StateMachineOptions } from './contracts.ts'
 import { MachineDefinition } from './definition.ts'
 
-const MACHINE_OPTIONS = ['initial', 'apply', 'changeFormat', 'stateFormat', 'snapshotBytes']
+const MACHINE_OPTIONS: OptionNames<
+  Omit<StateMachineOptions<object, unknown, unknown>, keyof OpenLogOptions>
+> = { initial: true, apply: true, changeFormat: true, stateFormat: true, snapshotBytes: true }
 
 /** Loads the state without a lock, and writes nothing. Another process may be the writer. */
 export function openStateMachine<State extends object, Change, Result = void>(
@@ -70,6 +75,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   readonly log: Log
   readonly #definition: MachineDefinition<State, Change, Result>
   readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #checkOptions: OptionCheck
   readonly #state: State
   #appliedEnd: number
   readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
@@ -89,6 +95,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     this.log = log
     this.#definition = definition
     this.#onEvent = onEvent
+    this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
     const snapshot = log.loadSnapshot()
     this.#state = snapshot === null ? initial : definition.decodeSnapshot(snapshot.data)
     this.#appliedEnd = snapshot?.offset ?? 0
@@ -110,7 +117,8 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     }
   }
 
-  async commit(change: Change): Promise<Result> {
+  async commit(change: Change, options?: unknown): Promise<Result> {
+    this.#checkOptions('commit', options, COMMIT_OPTIONS)
     this.#checkOpen('commit to')
     const { bytes, copy } = this.#definition.encodeChange(change)
     const offset = await this.log.commit(bytes)

@@ -8,12 +8,15 @@ import { offsetEndOf } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
+import { READ_OPTIONS } from '../call-options.ts'
 import type { ReadOptions } from '../contracts.ts'
 import { hasEmbeddedLog } from '../internals.ts'
 import { throwIfMoveMarkerExists } from '../move-marker.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
 import { corruptError, outOfRangeError, decodeRecords } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
+import { optionCheckFor } from '../warnings.ts'
+import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { ReadOnlyLog } from './contracts.ts'
 import { ReadOnlyLogFiles } from './files.ts'
 import type { BatchCursor } from './files.ts'
@@ -33,10 +36,15 @@ const WRITE_METHODS = [
   'truncateFrom',
 ]
 
+type OptionsOf<Call extends 'iterate' | 'tail'> = NonNullable<Parameters<ReadOnlyLog[Call]>[1]>
+const ITERATE_OPTIONS: OptionNames<OptionsOf<'iterate'>> = { maxBytes: true, offsetEnd: true }
+const TAIL_OPTIONS: OptionNames<OptionsOf<'tail'>> = { maxBytes: true, signal: true }
+
 export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly path: string
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #checkOptions: OptionCheck
   readonly #files: ReadOnlyLogFiles
   readonly #refreshTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
@@ -55,6 +63,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.path = path
     this.#io = io
     this.#onEvent = onEvent
+    this.#checkOptions = optionCheckFor(`the read-only log ${path}`, onEvent)
     this.#files = new ReadOnlyLogFiles(io.disk, path)
     disableWriteMethods(this, WRITE_METHODS)
   }
@@ -88,7 +97,9 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.#refreshTask.request()
   }
 
-  async read(offset: number, { maxBytes }: ReadOptions = {}): Promise<LogRecord[]> {
+  async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
+    this.#checkOptions('read', options, READ_OPTIONS)
+    const { maxBytes } = options
     await this.sync()
     this.#checkOffset(offset)
     return offset === this.end ? [] : this.#readRecords(this.end, offset, maxBytes)
@@ -96,8 +107,9 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   async *iterate(
     offset?: number,
-    options: ReadOptions & { readonly offsetEnd?: number } = {},
+    options: OptionsOf<'iterate'> = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
+    this.#checkOptions('iterate', options, ITERATE_OPTIONS)
     await this.sync()
     let next = offset ?? this.start
     this.#checkOffset(next)
@@ -111,18 +123,19 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   tail(
     offset = this.end,
-    options: ReadOptions & { readonly signal?: AbortSignal } = {},
+    options: OptionsOf<'tail'> = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
+    this.#checkOptions('tail', options, TAIL_OPTIONS)
     return this.#tail(offset, options)
   }
 
   async *#tail(
     offset: number,
-    { signal, ...options }: ReadOptions & { readonly signal?: AbortSignal },
+    { signal, maxBytes = READ_BYTES }: OptionsOf<'tail'>,
   ): AsyncGenerator<LogRecord, void, undefined> {
     const shouldStop = (): boolean => signal?.aborted === true || this.#failure?.code === 'CLOSED'
     for (let next = offset; !shouldStop();) {
-      const records = await this.read(next, options).catch((error: unknown) => {
+      const records = await this.read(next, { maxBytes }).catch((error: unknown) => {
         if (shouldStop()) return []
         throw error
       })

@@ -1,0 +1,19 @@
+/** The options that the calls of an open log or state machine know. */
+import type { OptionNames } from '../log/embedded/machine/index.ts'
+import type {
+  CallOptions,
+  CommitOptions,
+  IterateOptions,
+  ReadOptions,
+  SaveSnapshotOptions,
+  TailOptions,
+} from './api.ts'
+
+export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true }
+export const COMMIT_OPTIONS: OptionNames<CommitOptions> = { signal: true, ifEnd: true }
+export const READ_OPTIONS: OptionNames<ReadOptions & TailOptions> = { signal: true, maxBytes: true }
+export const ITERATE_OPTIONS: OptionNames<IterateOptions> = { ...READ_OPTIONS, offsetEnd: true }
+export const SAVE_SNAPSHOT_OPTIONS: OptionNames<SaveSnapshotOptions> = {
+  signal: true,
+  truncate: true,
+}
