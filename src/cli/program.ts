@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander'
 import { commands } from './commands/index.ts'
 import { exitCodes, reportFailure } from './failure.ts'
 import { printErr, printOut } from './output.ts'
+import { guardRepeatedOptions } from './repeated-options.ts'
 import { version } from './version.ts'
 
 /**
@@ -34,6 +35,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
       await import('./completion.ts').then((module) => module.register(program, argv))
     } else if (asked !== undefined) {
       await asked.load().then((module) => module.register(program))
+      guardRepeatedOptions(program)
     } else {
       // Help or a mistyped name: the names and summaries are enough.
       for (const { name, summary } of commands) program.command(name).description(summary)
