@@ -2,6 +2,9 @@
  * The one rule for commands that destroy something. With `--dry-run` they say what would be lost, and
  * change nothing. On a terminal they say the same and ask, unless `--yes` is given. A script is never
  * asked, and causes no further request. `commands/destructive.test.ts` lists these commands.
+ *
+ * A command makes its plan and its checks before it asks, so that the dry run and the real run share
+ * them. `findLoss` only describes that plan, or narrows it to what the user is shown.
  */
 import type { Command } from 'commander'
 import { note, printJson, printText } from './command-kit.ts'
@@ -87,7 +90,7 @@ export async function checkAndAsk(
   return { losses: lines }
 }
 
-function willAsk({ dryRun, yes }: ConfirmOptions): boolean {
+export function willAsk({ dryRun, yes }: ConfirmOptions): boolean {
   return !dryRun && !yes && process.stdin.isTTY && process.stderr.isTTY
 }
 

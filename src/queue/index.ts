@@ -1,6 +1,14 @@
 export { QueueAdmin } from './admin/queue-admin.ts'
 export type { QueueStatus, ScheduleEntry } from './admin/queue-admin.ts'
-export { checkQueueExists, deleteQueue, listQueues } from './admin/queues.ts'
+export {
+  checkQueueExists,
+  deleteQueue,
+  listQueues,
+  noQueueError,
+  planQueueDeletion,
+  runQueueDeletion,
+} from './admin/queues.ts'
+export type { QueueDeletion } from './admin/queues.ts'
 export { retryOrDeleteDeadLetters } from './admin/remove-dead-letters.ts'
 export type { DeadLetter, Job, QueueOptions, Timing } from './api.ts'
 export { FinalError, QueueError } from './errors.ts'

@@ -137,3 +137,85 @@ it('context set keeps the rest of the file, and redirects no command', async () 
     contexts: { ...file.contexts, prod: { bootstrap: 'b:2' } },
   })
 })
+
+describe('a dry run and the real run', () => {
+  const topicsLike = async (name: string): Promise<string[]> =>
+    (await client.metadata(null)).topics.flatMap((it) => (it.name?.includes(name) ? it.name : []))
+
+  it.each([
+    ['two', 'two two.delayed'],
+    ['three', 'three three.delayed dlq.three'],
+    ['wide', 'wide wide.delayed dlq.wide -p 20'],
+    ['kept', 'kept kept.delayed -p 20 -c retention.ms=-1'],
+  ])('both leave ordinary topics with the names of queue %s', async (name, topics) => {
+    await ok(`topic create ${topics}`)
+    const before = await topicsLike(name)
+    for (const flag of ['--dry-run', '--yes']) {
+      const { code, stderr } = await hw(`queue delete ${name} ${flag}`)
+      expect([code, stderr]).toEqual([1, expect.stringContaining('there is no job queue')])
+    }
+    expect(await topicsLike(name)).toEqual(before)
+  })
+
+  it('both find what an interrupted deletion has left of a queue', async () => {
+    await ok('queue create halved')
+    await ok('topic delete halved')
+    expect((await hw('queue delete halved --dry-run')).stdout).toContain(
+      'halved.delayed, dlq.halved',
+    )
+    await ok('queue delete halved')
+    expect(await topicsLike('halved')).toEqual([])
+  })
+
+  it.each([
+    'topic delete absent',
+    'topic alter absent -s retention.ms=1',
+    'topic elect-leaders absent',
+    'topic trim absent -o end --execute',
+    'group delete absent',
+    'group delete-offsets absent -t present',
+    'queue cancel present absent',
+    'queue delete absent',
+    'queue delete-dead present absent',
+    'queue delete-dead alike --all',
+    'queue remove-schedule present absent',
+    'txn abort absent',
+    'config set topic absent retention.ms=1',
+    'user delete absent',
+    'broker unregister 99',
+    'broker decommission 99',
+    'reassign cancel absent',
+    'context delete absent',
+  ])('fail alike: %s', async (line) => {
+    await ok('queue create present')
+    await ok('topic create alike alike.delayed dlq.alike --if-not-exists')
+    const [dry, real] = [await hw(`${line} --dry-run`), await hw(line)]
+    expect(real.code).not.toBe(0)
+    expect(real.stderr).not.toContain('--help')
+    expect(dry.code).toBe(real.code)
+  })
+})
+
+describe('a repeated option', () => {
+  it.each([
+    'quota delete --user a --user b',
+    'acl delete --principal a --principal b',
+    'topic trim t -p 0 -p 1 -o end',
+    'consume t -G a -G b -e',
+    'txn abort -t a -t b -p 0 --start-offset 0',
+    'queue jobs q --state waiting --state delayed',
+    'reassign cancel --file a --file b',
+  ])('is refused if it selects: %s', async (line) => {
+    const { code, stderr } = await hw(line)
+    expect([code, stderr]).toEqual([2, expect.stringContaining('cannot be repeated')])
+  })
+
+  it('overrides a setting, and says so', async () => {
+    const line = 'topic create twice -p 1 -p 2 -c retention.ms=-1 -c segment.ms=100000'
+    expect(await hw(line)).toMatchObject({
+      code: 0,
+      stderr: 'Option --partitions is repeated: only its last value counts\n',
+    })
+    expect((await client.metadata(['twice'])).topics[0]?.partitions).toHaveLength(2)
+  })
+})

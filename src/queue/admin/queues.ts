@@ -4,15 +4,20 @@ import {
   deleteGroup,
   deleteTopics,
   describeConfigsAt,
+  describeTopicConfigs,
   findGroup,
   visibleTopics,
 } from '../../client/admin/index.ts'
-import { checkError } from '../../client/index.ts'
+import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
+import { DELAY_LEVEL_COUNT } from '../storage/delay-levels.ts'
 import { layoutOf, findQueueNames, topicsOf } from '../storage/layout.ts'
 import type { QueueLayout } from '../storage/layout.ts'
+
+/** Every version has created a queue's topics with these settings. */
+const QUEUE_TOPIC_SETTINGS = { 'retention.ms': '-1', 'segment.bytes': String(16 * 1024 * 1024) }
 
 /** The queues whose topics the user may see, sorted by name. */
 export async function listQueues(client: ClusterClient): Promise<QueueLayout[]> {
@@ -22,8 +27,8 @@ export async function listQueues(client: ClusterClient): Promise<QueueLayout[]> 
 }
 
 /**
- * Throws KafkaError if one of the queue's topics is missing. A topic that ACLs hide counts as
- * existing.
+ * Throws KafkaError if one of the queue's topics is missing, or only has such a name. A topic that
+ * ACLs hide counts as existing.
  */
 export async function checkQueueExists(
   client: ClusterClient,
@@ -31,10 +36,26 @@ export async function checkQueueExists(
 ): Promise<void> {
   const { topics } = await client.metadata([name, delayed, dead])
   for (const topic of [name, delayed, dead]) {
-    const errorCode = topics.find((it) => it.name === topic)?.errorCode
+    const { errorCode, partitions = [] } = topics.find((it) => it.name === topic) ?? {}
+    if (topic === delayed && errorCode === 0 && partitions.length < DELAY_LEVEL_COUNT)
+      throw noQueueError({ name, delayed })
     if (errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
     checkError(errorCode, `find topic '${topic}'`, `there is no job queue '${name}'`)
   }
+}
+
+/** For topics that only have the names of a queue's. */
+export function noQueueError({ name, delayed }: Pick<QueueLayout, 'name' | 'delayed'>): KafkaError {
+  const reason = `there is no job queue '${name}': topic '${delayed}' was not made for one`
+  return new KafkaError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, `find queue '${name}'`, reason)
+}
+
+/** What the deletion of a queue removes. */
+export interface QueueDeletion {
+  readonly layout: QueueLayout
+  readonly topics: readonly string[]
+  /** False for what an interrupted creation or deletion has left. */
+  readonly isWhole: boolean
 }
 
 /**
@@ -43,18 +64,45 @@ export async function checkQueueExists(
  * workers, because they would recreate it. Also throws the errors of the Kafka client.
  */
 export async function deleteQueue(client: ClusterClient, layout: QueueLayout): Promise<boolean> {
-  const { topics } = await client.metadata(topicsOf(layout))
-  const visible = topics.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
+  const plan = await planQueueDeletion(client, layout)
+  if (plan !== null) await runQueueDeletion(client, plan)
+  return plan !== null
+}
+
+/** Changes nothing. Null if there is no such queue. Throws as {@link deleteQueue} does. */
+export async function planQueueDeletion(
+  client: ClusterClient,
+  layout: QueueLayout,
+): Promise<QueueDeletion | null> {
+  const found = (await client.metadata(topicsOf(layout))).topics
+  const topics = topicsOf(layout).filter((name) =>
+    found.some((it) => it.name === name && it.errorCode === 0),
+  )
   // A queue is recognised by its topic `NAME.delayed`. That topic is deleted last, so that a retry
   // after a failure still finds the queue.
-  const delayedTopicErrorCode = topics.find(({ name }) => name === layout.delayed)?.errorCode ?? -1
-  if (delayedTopicErrorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
-  checkError(delayedTopicErrorCode, `describe topic '${layout.delayed}'`)
+  const { errorCode = -1, partitions = [] } = found.find((it) => it.name === layout.delayed) ?? {}
+  if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return null
+  checkError(errorCode, `describe topic '${layout.delayed}'`)
+  if (partitions.length < DELAY_LEVEL_COUNT) return null
+  const isWhole = findQueueNames(topics).includes(layout.name)
+  const configs = (await describeTopicConfigs(client, [layout.delayed], null)).get(layout.delayed)
+  const matches = Object.entries(QUEUE_TOPIC_SETTINGS).map(([name, value]) =>
+    configs?.some((it) => it.name === name && it.value === value),
+  )
+  // An operator may have changed a setting. Where topics are missing, the names prove less.
+  if (!(isWhole ? matches.some(Boolean) : matches.every(Boolean))) return null
+  await findEmptyGroupsOrThrow(client, layout)
+  return { layout, topics, isWhole }
+}
+
+/** Throws as {@link deleteQueue} does, also for a worker that has started since the plan. */
+export async function runQueueDeletion(
+  client: ClusterClient,
+  { layout, topics }: QueueDeletion,
+): Promise<void> {
   const groups = await findEmptyGroupsOrThrow(client, layout)
   // Delete the topics before the groups: without the offsets, finished jobs would run again.
-  for (const name of topicsOf(layout)) {
-    if (name !== layout.delayed && visible.includes(name)) await deleteTopic(client, name)
-  }
+  for (const name of topics) if (name !== layout.delayed) await deleteTopic(client, name)
   for (const group of groups) {
     const { errorCode, errorMessage } = await deleteGroup(client, group)
     if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
@@ -62,7 +110,6 @@ export async function deleteQueue(client: ClusterClient, layout: QueueLayout): P
   }
   await resetGroupConfigs(client, layout.name)
   await deleteTopic(client, layout.delayed)
-  return true
 }
 
 /**

@@ -28,25 +28,39 @@ async function cancel(
   ids: ReadonlySet<string>,
   options: CancelOptions,
 ): Promise<void> {
-  if (!(await confirmed(options, () => findLoss(admin, name, ids)))) return
+  // A job that is added while the user reads the question is not covered by the answer.
+  let planned = ids
+  const findLoss = async (): Promise<Loss> => {
+    planned = await findJobs(admin, ids)
+    return {
+      question: planned.size === 1 ? 'Cancel it?' : 'Cancel them?',
+      lines: Array.from(planned, (id) => `Would cancel job '${id}' of queue '${name}'`),
+    }
+  }
+  if (!(await confirmed(options, findLoss)))
+    return noteNotWaiting(
+      name,
+      [...ids].filter((id) => !planned.has(id)),
+    )
   const notFound: string[] = []
-  for (const id of ids) if (!(await admin.cancel(id))) notFound.push(id)
+  for (const id of ids) if (!planned.has(id) || !(await admin.cancel(id))) notFound.push(id)
   const cancelled = ids.size - notFound.length
   if (options.format === 'json') printJson({ queue: name, cancelled, notFound })
   else printText(`Cancelled ${counted(cancelled, 'job')} of queue '${name}'`)
-  for (const id of notFound) {
+  noteNotWaiting(name, notFound)
+}
+
+function noteNotWaiting(name: string, ids: readonly string[]): void {
+  for (const id of ids) {
     note(oneLine(`Cannot cancel job '${id}' of queue '${name}': it is neither waiting nor delayed`))
     failPartly()
   }
 }
 
-async function findLoss(admin: QueueAdmin, name: string, ids: ReadonlySet<string>): Promise<Loss> {
+async function findJobs(admin: QueueAdmin, ids: ReadonlySet<string>): Promise<Set<string>> {
   const found = new Set<string>()
   for (const state of ['delayed', 'waiting'] as const) {
     for await (const { job } of admin.jobs(state)) if (ids.has(job.id)) found.add(job.id)
   }
-  return {
-    question: found.size === 1 ? 'Cancel it?' : 'Cancel them?',
-    lines: Array.from(found, (id) => `Would cancel job '${id}' of queue '${name}'`),
-  }
+  return found
 }

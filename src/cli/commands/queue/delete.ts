@@ -1,7 +1,12 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
-import { checkQueueExists, deleteQueue } from '../../../queue/index.ts'
-import type { QueueLayout } from '../../../queue/index.ts'
+import {
+  checkQueueExists,
+  noQueueError,
+  planQueueDeletion,
+  runQueueDeletion,
+} from '../../../queue/index.ts'
+import type { QueueDeletion, QueueLayout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
@@ -18,17 +23,29 @@ export function register(queue: Command): void {
     .addHelpText('after', examples('highwater queue delete mails --dry-run'))
     .action((layout: QueueLayout, options: DeleteOptions) =>
       runCommand(options, async (client) => {
-        if (!(await confirmed(options, () => findLoss(client, layout)))) return
-        // The check words the error.
-        if (!(await deleteQueue(client, layout))) await checkQueueExists(client, layout)
+        const plan = await planQueueDeletion(client, layout)
+        if (plan === null) {
+          // The check names a missing topic.
+          await checkQueueExists(client, layout)
+          throw noQueueError(layout)
+        }
+        if (!(await confirmed(options, () => findLoss(client, plan)))) return
+        await runQueueDeletion(client, plan)
         if (options.format === 'json') printJson({ queue: layout.name, isDeleted: true })
         else printText(`Deleted queue '${layout.name}'`)
       }),
     )
 }
 
-async function findLoss(client: ClusterClient, layout: QueueLayout): Promise<Loss> {
-  await checkQueueExists(client, layout)
+async function findLoss(
+  client: ClusterClient,
+  { layout, topics, isWhole }: QueueDeletion,
+): Promise<Loss> {
+  const question = 'Delete it?'
+  if (!isWhole) {
+    const line = `Would delete what is left of queue '${layout.name}': ${topics.join(', ')}`
+    return { question, lines: [line] }
+  }
   const status = await withAdmin(client, layout, (admin) => admin.status(() => {}))
   const [waiting, delayed, dead, schedules] = [
     status.waiting,
@@ -37,5 +54,5 @@ async function findLoss(client: ClusterClient, layout: QueueLayout): Promise<Los
     status.scheduleCount,
   ].map((count) => count ?? 'unknown')
   const line = `Would delete queue '${layout.name}' for good (jobs: ${waiting} waiting, ${delayed} delayed, ${dead} dead; schedules: ${schedules})`
-  return { question: 'Delete it?', lines: [line] }
+  return { question, lines: [line] }
 }

@@ -118,15 +118,14 @@ async function remove(
   options: CommonOptions & ConfirmOptions,
 ): Promise<void> {
   const what = `schedule '${name}' of queue '${queue}'`
-  const findLoss = async (): Promise<Loss> => {
-    const exists = (await admin.schedules()).some((it) => it.name === name)
-    return { question: 'Remove it?', lines: exists ? [`Would remove ${what}`] : [] }
+  let exists = (await admin.schedules()).some((it) => it.name === name)
+  const loss: Loss = { question: 'Remove it?', lines: exists ? [`Would remove ${what}`] : [] }
+  if (await confirmed(options, () => loss)) {
+    exists &&= await admin.removeSchedule(name)
+    if (options.format === 'json') printJson({ queue, schedule: name, isRemoved: exists })
+    else if (exists) printText(oneLine(`Removed ${what}`))
   }
-  if (!(await confirmed(options, findLoss))) return
-  const isRemoved = await admin.removeSchedule(name)
-  if (options.format === 'json') printJson({ queue, schedule: name, isRemoved })
-  else if (isRemoved) printText(oneLine(`Removed ${what}`))
-  if (isRemoved) return
+  if (exists) return
   note(oneLine(`Cannot find ${what}`))
   failPartly()
 }

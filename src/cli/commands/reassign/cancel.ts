@@ -62,9 +62,16 @@ async function cancel(
   options: CancelOptions,
 ): Promise<void> {
   const partitions = await chosen(client, selections, options)
-  if (!(await confirmed(options, () => lossOf(client, partitions)))) return
-  const dirAnswers = await cancelLogDirMoves(client, partitions)
-  const changes = (partitions ?? (await listReassignments(client))).map(({ topic, partition }) => ({
+  // With --all, a move that starts while the user reads the question is not covered by the answer.
+  const betweenBrokers = partitions ?? (await listReassignments(client))
+  const dirMoves = await listLogDirMoves(client, null, partitions, ({ message }) =>
+    note(oneLine(message)),
+  )
+  if (!(await confirmed(options, () => lossOf(client, betweenBrokers, dirMoves)))) return
+  // A request for the dir in which a replica is cancels its move.
+  const back = dirMoves.flatMap((it) => (it.from === null ? [] : { ...it, logDir: it.from }))
+  const dirAnswers = await moveToLogDirs(client, back)
+  const changes = betweenBrokers.map(({ topic, partition }) => ({
     topic,
     partition,
     replicas: null,
@@ -86,15 +93,11 @@ async function cancel(
 
 async function lossOf(
   client: ClusterClient,
-  partitions: readonly TopicPartition[] | null,
+  partitions: readonly TopicPartition[],
+  inDirs: Awaited<ReturnType<typeof listLogDirMoves>>,
 ): Promise<Loss> {
-  const names = partitions && new Set(partitions.map((it) => partitionName(it)))
-  const moving = (await listReassignments(client)).filter(
-    (it) => names?.has(partitionName(it)) ?? true,
-  )
-  const inDirs = await listLogDirMoves(client, null, partitions, ({ message }) =>
-    note(oneLine(message)),
-  )
+  const names = new Set(partitions.map((it) => partitionName(it)))
+  const moving = (await listReassignments(client)).filter((it) => names.has(partitionName(it)))
   const lines = [
     ...(await cancellationLosses(client, moving)),
     ...inDirs
@@ -108,18 +111,6 @@ async function lossOf(
 }
 
 type DirAnswer = LogDirMove & { readonly errorCode: number }
-
-/** A request for the dir in which a replica is cancels its move. */
-async function cancelLogDirMoves(
-  client: ClusterClient,
-  partitions: readonly TopicPartition[] | null,
-): Promise<DirAnswer[]> {
-  const moves = await listLogDirMoves(client, null, partitions, ({ message }) =>
-    note(oneLine(message)),
-  )
-  const back = moves.flatMap((it) => (it.from === null ? [] : { ...it, logDir: it.from }))
-  return moveToLogDirs(client, back)
-}
 
 /** Null: all. */
 async function chosen(

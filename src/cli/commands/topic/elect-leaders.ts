@@ -11,7 +11,7 @@ import type { ClusterClient, TopicMetadata, TopicSelection } from '../../../clie
 import { errorCodes } from '../../../protocol/index.ts'
 import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { confirmed, withConfirmation } from '../../confirm.ts'
+import { confirmed, willAsk, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
@@ -61,13 +61,25 @@ async function elect(
   options: ElectOptions,
 ): Promise<void> {
   check(selections, options)
-  const chosen = options.all ? null : await selectedPartitions(client, selections)
+  let chosen: readonly TopicPartition[] | null = options.all
+    ? null
+    : await selectedPartitions(client, selections)
+  // A partition that loses its leader while the user reads the question is not covered by the answer.
+  if (options.unclean && willAsk(options)) chosen ??= await leaderlessPartitions(client)
   const mayLose = options.unclean || options.dryRun
   if (mayLose && !(await confirmed(options, () => lossOf(client, chosen, options)))) return
   const type = options.unclean ? 'unclean' : 'preferred'
   const outcomes = (await electLeaders(await client.controller(), type, chosen)).map(outcomeOf)
   printOutcomes(options.format, 'partitions', outcomes)
   if (options.format === 'text' && outcomes.length === 0) printText('No election was needed')
+}
+
+async function leaderlessPartitions(client: ClusterClient): Promise<TopicPartition[]> {
+  return (await client.metadata(null)).topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leaderId }) => leaderId < 0)
+      .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
+  )
 }
 
 /** An election of preferred leaders loses nothing, so only its dry run comes here. */
