@@ -33,6 +33,7 @@ import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { joinCluster, refuseStartAlone } from './cluster/join-driver.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { Leadership, startQuorum } from './cluster/metadata-quorum.ts'
+import { recallSecurity } from './cluster/stored-security.ts'
 import { withOwnName } from './config/addresses.ts'
 import { withLevels } from './config/log-levels.ts'
 import { httpAddress, readNodeConfig, serverSettings } from './config/node-config.ts'
@@ -134,6 +135,7 @@ async function assemble(
   await checkBackup(io, config)
   checkRestoredCluster(io.disk, config)
   checkEvidence(io, config)
+  if (config.derivedListener !== null) await recallSecurity(io.disk, config, security)
   if (config.members.length > 0) await joinCluster(io, config, security, refusal)
   else await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
@@ -269,6 +271,9 @@ async function startCore(
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
   if (onLocked !== undefined) teardown.push(await onLocked({ config, identity, logs }))
+  // Again, because the commit journal may have brought back the end of the metadata log.
+  const servesEarly =
+    config.derivedListener === null || (await recallSecurity(io.disk, config, security))
   const lastRun = new LastRun(io.disk, { ...identity, config, logs }, metadata)
   const detector = startDetector(io, config, teardown)
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }
@@ -321,7 +326,7 @@ async function startCore(
     } else controller.resign()
     membership.onLeaderChange()
   })
-  if (config.isController) await openControllerListeners(core, services)
+  if (config.isController) await openControllerListeners(core, services, servesEarly)
   return core
 }
 
@@ -375,6 +380,7 @@ function watchBrokers(
 async function openControllerListeners(
   { config, security, server, teardown }: NodeCore,
   services: NodeServices,
+  servesEarly: boolean,
 ): Promise<void> {
   const { listeners, controllerNames } = config.listeners
   const own = listeners.filter(({ name }) => controllerNames.includes(name))
@@ -385,7 +391,7 @@ async function openControllerListeners(
       isControllerListener: true,
       services,
     },
-    { deferUntilServing: false },
+    { deferUntilServing: !servesEarly },
   )
   teardown.push(() => endpoint.close())
 }

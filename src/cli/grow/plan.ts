@@ -101,7 +101,7 @@ function checkBrokers({ running, down, quorum }: ClusterState): void {
   const alone = running.find(({ settings }) => !settings.has('process.roles'))
   if (alone !== undefined) {
     refuse(
-      `node ${alone.id} runs alone, and other machines cannot join it. Restart it with '--join HOST-1,HOST-2,HOST-3 --node-id 1', or in a program with the settings cluster.join and node.id. Then start the other two with the same list (${page()})`,
+      `node ${alone.id} runs alone, and other machines cannot join it. Restart it with '--join HOST-1,HOST-2,HOST-3 --node-id 1', or in a program with the settings cluster.join and node.id. That opens its ports to the network, so give it SASL or client certificates first. Then start the other two with the same list (${page()})`,
     )
   }
   if (running.length >= REPLICAS) return

@@ -87,7 +87,7 @@ test('a listener that only this machine reaches is told where clients elsewhere 
     return warnings
   }
   expect(warningsOf('PLAINTEXT://localhost:9092', 'PLAINTEXT://kafka:443')).toEqual([
-    'Clients on other machines cannot connect to listener PLAINTEXT: they are told kafka:443, but it is open on localhost alone, which is this machine. Set listeners to PLAINTEXT://:9092, unless something here forwards connections to it',
+    'Clients on other machines cannot connect to listener PLAINTEXT: they are told kafka:443, but it is open on localhost alone, which is this machine. Unless something here forwards connections to it, make sure that it demands SASL or client certificates, and then bind it to an address that they reach',
   ])
   expect(warningsOf('PLAINTEXT://127.0.0.1:9092', 'PLAINTEXT://localhost:9092')).toEqual([])
   expect(warningsOf('PLAINTEXT://:9092', 'PLAINTEXT://kafka:443', false)).toEqual([])

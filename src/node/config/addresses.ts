@@ -42,7 +42,7 @@ export function warnOfUnreachable(
   for (const { name, host, port } of advertised) {
     if (!local.has(name) || isLoopback(host)) continue
     const own = listeners.find((listener) => listener.name === name) as Listener
-    const message = `Clients on other machines cannot connect to listener ${name}: they are told ${host}:${port}, but it is open on ${own.host} alone, which is this machine. Set listeners to ${name}://:${own.port}, unless something here forwards connections to it`
+    const message = `Clients on other machines cannot connect to listener ${name}: they are told ${host}:${port}, but it is open on ${own.host} alone, which is this machine. Unless something here forwards connections to it, make sure that it demands SASL or client certificates, and then bind it to an address that they reach`
     telemetry.log('warn', 'listener.unreachable', message, { listener: name })
   }
 }

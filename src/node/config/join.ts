@@ -8,6 +8,8 @@ import { isLoopback } from '../../io/index.ts'
 import { BrokerSettings, listenerPrefix, planListeners } from '../../metadata/index.ts'
 import type { Listener, ListenerPlan } from '../../metadata/index.ts'
 import type { HostPort } from '../../quorum/index.ts'
+import { demandsLogin, hasWeakerProtocol } from '../../security/node/index.ts'
+import type { DerivedListener } from '../../security/node/index.ts'
 import { showAddress } from './host-port.ts'
 import { ConfigError } from './config-error.ts'
 
@@ -22,6 +24,7 @@ export interface Member extends HostPort {
 type Properties = ReadonlyMap<string, string>
 
 const ENTRY = /^(?:(\d{1,9})@)?(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?$/i
+const MAP_KEY = 'listener.security.protocol.map'
 const PORT_DEFAULT = 9092
 const PORT_MAX = 65_534
 const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
@@ -80,7 +83,7 @@ export function withJoinSettings(given: Properties): Map<string, string> {
     properties.set('advertised.listeners', named.join(','))
   }
   addControllerListener(properties, plan, own)
-  checkReachable(planOf(properties), own)
+  checkReachable(properties, own)
   return properties
 }
 
@@ -108,24 +111,65 @@ function addControllerListener(
   const append = (key: string, item: string): void =>
     void properties.set(key, `${properties.get(key)},${item}`)
 
-  const mapKey = 'listener.security.protocol.map'
-  if (!properties.has(mapKey) || !protocols.has(name)) {
-    setDefault(mapKey, new BrokerSettings(properties).get(mapKey))
-    append(mapKey, `${name}:${model.securityProtocol}`)
-    const prefix = listenerPrefix(model.name)
-    for (const [key, value] of Array.from(properties)) {
-      if (key.startsWith(prefix)) setDefault(listenerPrefix(name) + key.slice(prefix.length), value)
-    }
-    const mechanism = properties.get('sasl.mechanism.inter.broker.protocol')
-    if (mechanism !== undefined) setDefault('sasl.mechanism.controller.protocol', mechanism)
+  const opensPort = properties.get('process.roles')?.includes('controller')
+  const mapped = properties.has(MAP_KEY) ? protocols.get(name) : undefined
+  // A broker alone opens no such port. Its map says how the controllers listen.
+  if (mapped !== undefined && !opensPort) return
+  const prefix = listenerPrefix(model.name)
+  for (const [key, value] of Array.from(properties)) {
+    if (key.startsWith(prefix)) setDefault(listenerPrefix(name) + key.slice(prefix.length), value)
   }
-  if (!properties.get('process.roles')?.includes('controller')) return
+  const mechanism = properties.get('sasl.mechanism.inter.broker.protocol')
+  if (mechanism !== undefined) setDefault('sasl.mechanism.controller.protocol', mechanism)
+  const settings = new BrokerSettings(new Map(properties))
+  // Kafka's sample files map CONTROLLER to PLAINTEXT, and a single node never used that entry.
+  if (
+    mapped === undefined ||
+    hasWeakerProtocol({ name, securityProtocol: mapped, model }, settings)
+  ) {
+    const isOther = (pair: string): boolean => pair.split(':')[0]?.trim().toUpperCase() !== name
+    const others = settings.get(MAP_KEY).split(',').filter(isOther)
+    properties.set(MAP_KEY, [...others, `${name}:${model.securityProtocol}`].join())
+  }
+  if (!opensPort) return
   append('listeners', showListener(name, { ...controllerOf(own), host: model.host }))
   append('advertised.listeners', showListener(name, controllerOf(own)))
 }
 
+/**
+ * The listener that {@link addControllerListener} has added, if its model has any security.
+ *
+ * @param typed the user's own keys
+ */
+export function findDerivedListener(
+  typed: Properties,
+  { listeners, controllerNames, interBrokerName }: ListenerPlan,
+): { listener: DerivedListener | null; warnings: string[] } {
+  const own = listeners.find(({ name }) => name === controllerNames[0])
+  const model = listeners.find(({ name }) => name === interBrokerName)
+  const none = { listener: null, warnings: [] }
+  if (!typed.get(JOIN_KEY)?.trim() || !own || !model || model.securityProtocol === 'PLAINTEXT')
+    return none
+  const { name, securityProtocol } = own
+  const listed = (typed.get('listeners') ?? typed.get('advertised.listeners') ?? '').split(',')
+  if (listed.some((it) => it.trim().toUpperCase().startsWith(`${name}://`))) return none
+  const mapped = typed.has(MAP_KEY) ? planOf(typed).protocols.get(name) : undefined
+  const warning = `Ignoring ${name}:${mapped} in ${MAP_KEY}: the controller port of ${JOIN_KEY} uses ${securityProtocol}, like listener ${model.name}. Remove that entry on every node`
+  const warnings = mapped === undefined || mapped === securityProtocol ? [] : [warning]
+  return { listener: { name, securityProtocol, model }, warnings }
+}
+
 /** A node that ran alone often has listeners that only its own machine can use. */
-function checkReachable(plan: ListenerPlan, own: Member): void {
+function checkReachable(properties: Properties, own: Member): void {
+  const plan = planOf(properties)
+  const remedyFor = (listener: Listener): string => {
+    if (!isLoopback(listener.host) || isLoopback(own.host)) return 'Give it a fixed port'
+    if (demandsLogin(listener, new BrokerSettings(properties)))
+      return `Give it the host ${own.host} and a fixed port`
+    if (listener.name !== plan.interBrokerName)
+      return `Remove that listener: the node then opens one with the security of ${plan.interBrokerName}`
+    return `It asks for no login, so on the network anybody could read and delete everything. Set inter.broker.listener.name to a listener on ${own.host} with SASL or client certificates, or see ${growPage()}`
+  }
   const isForNodes = ({ name }: Listener): boolean =>
     name === plan.interBrokerName || name === plan.controllerNames[0]
   const lists = { listeners: plan.listeners, 'advertised.listeners': plan.advertised }
@@ -133,7 +177,7 @@ function checkReachable(plan: ListenerPlan, own: Member): void {
     for (const it of listeners.filter(isForNodes)) {
       if (it.port !== 0 && (!isLoopback(it.host) || isLoopback(own.host))) continue
       throw refusal(
-        `${key} has ${showListener(it.name, it)}, which the other machines cannot reach. Remove ${key}, or give that listener the host ${own.host} and a fixed port`,
+        `${key} has ${showListener(it.name, it)}, which the other machines cannot reach. ${remedyFor(it)}`,
       )
     }
   }

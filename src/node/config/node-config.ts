@@ -8,12 +8,13 @@ import { checkBrokerConfigs, nameVariables, planListeners } from '../../metadata
 import type { BrokerSettings, ListenerPlan, Variables } from '../../metadata/index.ts'
 import type { HostPort, Voter, VoterEndpoint, VoterSet } from '../../quorum/index.ts'
 import { authorizerProblem } from '../../security/acls/index.ts'
+import type { DerivedListener } from '../../security/node/index.ts'
 import type { ServerSettings } from '../../server/index.ts'
-import { JOIN_KEY, readMembers } from './join.ts'
+import { findDerivedListener, JOIN_KEY, readMembers } from './join.ts'
 import type { Member } from './join.ts'
 import { absolute, cordonProblem } from './log-dirs.ts'
 import { settingsOfUsers } from './bitnami-users.ts'
-import { allProperties, ConfigError, variablesOf } from './server-properties.ts'
+import { allProperties, ConfigError, mergeProperties, variablesOf } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
 export interface NodeConfig {
@@ -25,6 +26,8 @@ export interface NodeConfig {
   /** By user: the SCRAM passwords in the variables of Bitnami's image. */
   readonly scramPasswords: ReadonlyMap<string, string>
   readonly listeners: ListenerPlan
+  /** The controller listener of `cluster.join`, if it has security to inherit. */
+  readonly derivedListener: DerivedListener | null
   /** `log.dirs`, absolute. */
   readonly logDirs: readonly string[]
   readonly metadataLogDir: string
@@ -136,12 +139,14 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   const bootstrapServers = settings.get('controller.quorum.bootstrap.servers').map(readServer)
   const ownVoter = staticVoters.find(({ id }) => id === nodeId)
   if (!standsAlone) checkQuorum({ nodeId, isController, staticVoters, bootstrapServers, plan })
+  const derived = findDerivedListener(mergeProperties(sources), plan)
   return {
     settings,
     properties,
     javaProperties,
     scramPasswords: users.scramPasswords,
     listeners: plan,
+    derivedListener: derived.listener,
     logDirs,
     metadataLogDir,
     nodeId: nodeId < 0 ? null : nodeId,
@@ -160,6 +165,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     warnings: [
       ...sources.flatMap((source) => source.warnings ?? []),
       ...users.warnings,
+      ...derived.warnings,
       ...warnings.map(({ message }) => message),
     ],
     refusals: [

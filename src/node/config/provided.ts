@@ -1,7 +1,7 @@
 import type { Io } from '../../io/index.ts'
 import { BrokerSettings, planListeners } from '../../metadata/index.ts'
 import { resolveProviders } from '../../security/index.ts'
-import { allProperties, ConfigError } from './server-properties.ts'
+import { allProperties, ConfigError, mergeProperties } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
 /**
@@ -12,17 +12,19 @@ export function withProvidedValues(
   sources: readonly PropertySource[],
   io: Pick<Io, 'disk' | 'environment'>,
 ): readonly PropertySource[] {
-  const given = allProperties(sources)
+  // Without the listener that `cluster.join` adds. It would count as the user's, and lose its security.
+  const given = mergeProperties(sources)
   if (!given.has('config.providers')) return sources
   const { properties, problems } = resolveProviders(given, io)
   const warnings = [...problems.values()]
-  if (warnings.length > 0 && isSecured(new BrokerSettings(properties)))
-    throw new ConfigError(warnings.join('\n'))
-  return sources.map((source, index) => ({
+  const filled = sources.map((source, index) => ({
     ...source,
     properties: new Map([...properties].filter(([key]) => source.properties.has(key))),
     warnings: [...(source.warnings ?? []), ...(index === 0 ? warnings : [])],
   }))
+  if (warnings.length > 0 && isSecured(new BrokerSettings(allProperties(filled))))
+    throw new ConfigError(warnings.join('\n'))
+  return filled
 }
 
 function isSecured(settings: BrokerSettings): boolean {

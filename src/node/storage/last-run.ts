@@ -103,7 +103,7 @@ export class LastRun implements MetadataListener {
 }
 
 /** The quorum reports files that cannot be read, or replaces them. Here they only prove nothing. */
-function imageOnDisk(disk: Disk, metadataLogDir: string): MetadataImage {
+export function imageOnDisk(disk: Disk, metadataLogDir: string): MetadataImage {
   try {
     return readStoredImage(disk, metadataLogDir)
   } catch (error) {

@@ -1,3 +1,5 @@
+export { demandsLogin, hasWeakerProtocol } from './derived-listener.ts'
+export type { DerivedListener } from './derived-listener.ts'
 export { checkController, startAuthorizer } from './node-authorizer.ts'
 export { loggingTlsFailures, NodeSecurity } from './node-security.ts'
 export { listenerKeyWarnings } from './start-checks.ts'

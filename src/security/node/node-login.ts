@@ -3,7 +3,15 @@ import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { ClientSasl } from '../../rpc/index.ts'
 import { SecurityConfigError } from '../index.ts'
-import { jaasKeyOf, jaasOf, readClientSasl, readMechanism, scramMechanism } from '../sasl/index.ts'
+import {
+  isPlainPassword,
+  readJaas,
+  jaasKeyOf,
+  jaasOf,
+  readClientSasl,
+  readMechanism,
+  scramMechanism,
+} from '../sasl/index.ts'
 import type { JaasFile, SaslSettings } from '../sasl/index.ts'
 import type { SecuredNode } from './secured-node.ts'
 
@@ -35,6 +43,32 @@ export function readNodeLogin(
     if (standsAlone && error instanceof SecurityConfigError) return null
     throw error
   }
+}
+
+/** False if the listener would refuse this login. Only PLAIN's passwords can be compared here. */
+export function acceptsLogin({ enabledMechanisms }: SaslSettings, login: ClientSasl): boolean {
+  const { 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaas = '' } = login.settings
+  const offer = enabledMechanisms.find((it) => it.mechanism === mechanism)
+  if (offer?.plainUsers === undefined) return offer !== undefined
+  const password = readJaas('sasl.jaas.config', jaas).get('password') ?? ''
+  return isPlainPassword(offer.plainUsers, login.user ?? '', password)
+}
+
+/**
+ * Uses `first`, and changes to the other login after each failure. Nodes learn of a new password
+ * one by one, and a node that was down meanwhile has it only in its file.
+ */
+export function inTurns(first: ClientSasl, second: ClientSasl): () => ClientSasl {
+  const withFallback = (login: ClientSasl, other: () => ClientSasl): ClientSasl => ({
+    ...login,
+    onFailure(error) {
+      current = other()
+      login.onFailure?.(error)
+    },
+  })
+  const preferred: ClientSasl = withFallback(first, () => withFallback(second, () => preferred))
+  let current = preferred
+  return () => current
 }
 
 function read(

@@ -20,7 +20,8 @@ import {
 } from '../sasl/index.ts'
 import type { Login, EnabledMechanism, SaslSettings } from '../sasl/index.ts'
 import type { FollowedMetadata, SecuredNode } from './secured-node.ts'
-import { readNodeLogin } from './node-login.ts'
+import { withInherited } from './derived-listener.ts'
+import { acceptsLogin, inTurns, readNodeLogin } from './node-login.ts'
 
 const KEEP_FRESH_MS = 1_000
 
@@ -30,11 +31,16 @@ export class NodeSasl {
   readonly #jaasFile: JaasFile
   readonly #listeners = new Map<string, SaslSettings>()
   readonly #clients = new Map<string, ClientSasl | null>()
+  /** With a derived listener: the node's logins that dynamic settings have changed. */
+  readonly #changedClients = new Map<string, () => ClientSasl>()
+  /** What the derived listener uses. Null while it knows only the file. */
+  #derivedFrom: BrokerSettings | null = null
   /** The newest settings, even if they were invalid. */
   #settings: BrokerSettings
   /** Null until the node has caught up with the metadata log. */
   #scramUsers: ScramUsers | null = null
   #scramPasswords: ScramPasswords | null = null
+  #hasPeers = (): boolean => false
   #report: LoginReport | null = null
   #timer: Timer | null = null
   #isClosed = false
@@ -43,7 +49,9 @@ export class NodeSasl {
   constructor(io: Io, config: SecuredNode) {
     this.#io = io
     this.#config = config
-    this.#jaasFile = new JaasFile(io.disk, config.javaProperties)
+    const derived = config.derivedListener
+    const models = new Map(derived && [[derived.name, derived.model.name]])
+    this.#jaasFile = new JaasFile(io.disk, config.javaProperties, models)
     this.#settings = config.settings
     const hasAuthorizer = config.settings.get('authorizer.class.name') !== ''
     for (const [name, protocol] of config.listeners.protocols) {
@@ -89,9 +97,10 @@ export class NodeSasl {
    * if the dynamic values are invalid, because the static ones may admit users that were removed.
    */
   startServing(metadata: FollowedMetadata, clusterId: string): void {
-    const problem = this.#apply(metadata.settings)
+    const problem = this.#apply(metadata.settings) ?? this.updateDerived(metadata.settings)
     if (problem !== null) throw new SecurityConfigError(problem)
     this.#warnOfTokenSettings()
+    this.#hasPeers = () => metadata.image.cluster.brokers.size > 1
     const { scramPasswords } = this.#config
     this.#scramUsers = new ScramUsers(metadata.image.scram, clusterId, scramPasswords)
     metadata.onChange(() => {
@@ -110,8 +119,41 @@ export class NodeSasl {
 
   /** Why the node would refuse these dynamic values (null removes a key), or null. */
   check(changes: ReadonlyMap<string, string | null>): string | null {
-    const changed = this.#readChanged(this.#settings.withChanges(changes))
-    return typeof changed === 'string' ? changed : null
+    const settings = this.#settings.withChanges(changes)
+    const changed = this.#readChanged(settings)
+    if (typeof changed === 'string') return changed
+    const derived = this.#readDerived(settings)
+    if (typeof derived === 'string') return derived
+    for (const { name, listener, login } of derived) {
+      const [before, inFile] = [this.#listeners.get(name), this.#clients.get(name)]
+      if (!before || !inFile) continue
+      const current = withInherited(this.#config.derivedListener, this.#settings)
+      const used = this.#plainLogin(name, current, before) ?? inFile
+      // The other nodes go on with the present login, and need it to get their own change through.
+      const needed = [login ?? inFile, ...(this.#hasPeers() ? [used] : [])]
+      if (acceptsLogin(before, used) && !needed.every((it) => acceptsLogin(listener, it)))
+        return `The nodes could no longer log in to each other on listener ${name}. To replace their login, take each step on all brokers: add a new user, make it the username and password of the JAAS entry, remove the old user`
+    }
+    return null
+  }
+
+  /**
+   * Applies dynamic values to a derived listener, and to the node's own PLAIN logins, because the
+   * quorum must outlive a change of the nodes' password. Returns the reason if they are invalid.
+   */
+  updateDerived(settings: BrokerSettings): string | null {
+    if (settings === this.#derivedFrom) return null
+    const derived = this.#readDerived(settings)
+    if (typeof derived === 'string') return derived
+    this.#derivedFrom = settings
+    for (const { name, listener, login } of derived) {
+      if (this.#isOfController(name)) this.#listeners.set(name, listener)
+      const inFile = this.#clients.get(name)
+      if (login && inFile) this.#changedClients.set(name, inTurns(login, inFile))
+      else this.#changedClients.delete(name)
+    }
+    if (derived.length > 0) this.#keepFresh()
+    return null
   }
 
   /** Null if the listener does not use SASL. */
@@ -123,13 +165,13 @@ export class NodeSasl {
       // Controllers must log in to each other before there is any metadata.
       hasLoadedCredentials: (mechanism) =>
         this.#scramUsers !== null ||
-        (this.#isOfController(name) && scramMechanism(mechanism) === undefined),
+        (this.#servesEarly(name) && scramMechanism(mechanism) === undefined),
     }
   }
 
   /** How this node logs in on other nodes' listeners of this name; null if it does not. */
   client(name: string): ClientSasl | null {
-    return this.#clients.get(name) ?? null
+    return this.#changedClients.get(name)?.() ?? this.#clients.get(name) ?? null
   }
 
   /** Null if the node does not log in there, or if a token names it. */
@@ -196,8 +238,36 @@ export class NodeSasl {
 
   #offers(): EnabledMechanism[] {
     return [...this.#listeners].flatMap(([name, { enabledMechanisms }]) =>
-      this.#scramUsers !== null || this.#isOfController(name) ? enabledMechanisms : [],
+      this.#scramUsers !== null || this.#servesEarly(name) ? enabledMechanisms : [],
     )
+  }
+
+  #servesEarly(name: string): boolean {
+    const isDerived = name === this.#config.derivedListener?.name
+    return isDerived ? this.#derivedFrom !== null : this.#isOfController(name)
+  }
+
+  /** The derived listener and its model, or why the settings are invalid. */
+  #readDerived(given: BrokerSettings) {
+    const derived = this.#config.derivedListener
+    const settings = withInherited(derived, given)
+    const names = derived === null ? [] : [derived.model.name, derived.name]
+    return orReason(() =>
+      names
+        .filter((name) => this.#listeners.has(name))
+        .map((name) => {
+          const listener = this.#read(name, settings)
+          return { name, listener, login: this.#plainLogin(name, settings, listener) }
+        }),
+    )
+  }
+
+  /** The node's PLAIN login in these settings. Null if they have none that the listener accepts. */
+  #plainLogin(name: string, settings: BrokerSettings, listener: SaslSettings): ClientSasl | null {
+    if (this.#clients.get(name)?.settings['sasl.mechanism'] !== 'PLAIN') return null
+    const config = { ...this.#config, settings }
+    const login = orReason(() => readNodeLogin(this.#io, config, this.#jaasFile, name, listener))
+    return login && typeof login !== 'string' && acceptsLogin(listener, login) ? login : null
   }
 
   #isOfController(name: string): boolean {
@@ -235,11 +305,15 @@ export class NodeSasl {
       key.includes('sasl.') && before.textsOf(key)[0]?.text !== settings.textsOf(key)[0]?.text
     if (![...before.names(), ...settings.names()].some(differs)) return new Map()
     const names = [...this.#listeners.keys()].filter((name) => !this.#isOfController(name))
-    try {
-      return new Map(names.map((name) => [name, this.#read(name, settings)]))
-    } catch (error) {
-      if (!(error instanceof SecurityConfigError)) throw error
-      return `Invalid dynamic SASL settings: ${error.message}`
-    }
+    return orReason(() => new Map(names.map((name) => [name, this.#read(name, settings)])))
+  }
+}
+
+function orReason<T>(read: () => T): T | string {
+  try {
+    return read()
+  } catch (error) {
+    if (!(error instanceof SecurityConfigError)) throw error
+    return `Invalid dynamic SASL settings: ${error.message}`
   }
 }

@@ -1,7 +1,7 @@
 /** How a node secures its listeners and its connections to other nodes. */
 import { LogLimiter, NetworkError } from '../../io/index.ts'
 import type { Io, Network, TlsNetwork } from '../../io/index.ts'
-import type { Listener } from '../../metadata/index.ts'
+import type { BrokerSettings, Listener, MetadataImage } from '../../metadata/index.ts'
 import type { ClientSecurity } from '../../rpc/index.ts'
 import type { ListenerSecurity } from '../index.ts'
 import { usesSasl } from '../sasl/index.ts'
@@ -24,11 +24,13 @@ export class NodeSecurity {
   readonly toControllers: ClientSecurity
   readonly #io: Io
   readonly #config: SecuredNode
+  /** Settings from before this offset of the metadata log are older than those in use. */
+  #recalledOffset = -1
 
   constructor(io: Io, config: SecuredNode) {
     this.#io = io
     this.#config = config
-    this.tls = new NodeTls(io, config.settings)
+    this.tls = new NodeTls(io, config.settings, config.derivedListener)
     this.sasl = new NodeSasl(io, config)
     this.toBrokers = this.#towards(config.listeners.interBrokerName)
     this.toControllers = this.#towards(config.listeners.controllerNames[0] ?? '')
@@ -44,13 +46,39 @@ export class NodeSecurity {
     })
   }
 
-  /** From now on the certificates follow the dynamic settings. */
+  /**
+   * A derived listener must serve the quorum before the node has caught up. So it starts with the
+   * dynamic settings of the metadata on this disk; the file may have a password that was replaced.
+   *
+   * @param stored null if the disk cannot tell
+   * @returns false if that listener must wait until the node serves
+   */
+  async recall(stored: MetadataImage | null, nodeId: number): Promise<boolean> {
+    this.#recalledOffset = stored?.provenance.offsetLast ?? Infinity
+    if (stored === null) return false
+    const { configs } = stored
+    const settings = this.#config.settings.withDynamic(
+      configs.ofBroker(nodeId),
+      configs.ofDefaultBroker(),
+    )
+    const problem = this.#update(settings) ?? (await this.tls.whyOutdated())
+    if (problem === null) return true
+    const message = `The controller listener serves nobody until this node has caught up. ${problem}`
+    this.#io.telemetry.log('warn', 'config.ignored', message)
+    return false
+  }
+
+  /** From now on the certificates and a derived listener follow the dynamic settings. */
   follow(metadata: FollowedMetadata): void {
-    metadata.onChange(() => this.tls.update(metadata.settings))
+    metadata.onChange(() => {
+      if (metadata.offsetLast >= this.#recalledOffset) this.#update(metadata.settings)
+    })
   }
 
   /** Call it when the node has caught up with the metadata log, before it serves clients. */
   async startServing(metadata: FollowedMetadata, clusterId: string): Promise<void> {
+    this.#recalledOffset = -1
+    this.#update(metadata.settings)
     if (this.tls.isUsed) await this.tls.startServing()
     this.sasl.startServing(metadata, clusterId)
     warnOfRisks(this.#io, this.#config, metadata, this.tls.certificates())
@@ -68,10 +96,17 @@ export class NodeSecurity {
     this.tls.close()
   }
 
+  #update(settings: BrokerSettings): string | null {
+    this.tls.update(settings)
+    return this.sasl.updateDerived(settings)
+  }
+
   #towards(name: string): ClientSecurity {
-    const certificates = this.tls
+    const { tls: certificates, sasl: logins } = this
     return {
-      sasl: this.sasl.client(name),
+      get sasl() {
+        return logins.client(name)
+      },
       get tls() {
         return certificates.client(name)
       },

@@ -16,6 +16,8 @@ import {
   StoreReader,
 } from '../tls/index.ts'
 import type { PrincipalRules } from '../tls/index.ts'
+import { withInherited } from './derived-listener.ts'
+import type { DerivedListener } from './derived-listener.ts'
 import { checkReplacement, checkUsable, ownCertificate, readSides } from './tls-sides.ts'
 import type { TlsSides, TlsUse } from './tls-sides.ts'
 
@@ -45,14 +47,16 @@ export class NodeTls {
   readonly #io: Io
   readonly #stores: StoreReader
   readonly #entries = new Map<string, Entry>()
+  readonly #derived: DerivedListener | null
   #settings: BrokerSettings
   #reloading = Promise.resolve()
   #timer: Timer | null = null
   #isServing = false
   #isClosed = false
 
-  constructor(io: Io, settings: BrokerSettings) {
+  constructor(io: Io, settings: BrokerSettings, derived: DerivedListener | null) {
     this.#io = io
+    this.#derived = derived
     this.#settings = settings
     this.#stores = new StoreReader(io.disk)
   }
@@ -63,7 +67,7 @@ export class NodeTls {
 
   /** Reads and checks the stores of a listener name. Rejects with SecurityConfigError. */
   async add(use: TlsUse): Promise<void> {
-    const settings = this.#settings
+    const settings = withInherited(this.#derived, this.#settings)
     try {
       const sides = readSides(use, settings, this.#stores)
       const rulesText = settings.getForListener(use.name, 'ssl.principal.mapping.rules')
@@ -134,14 +138,18 @@ export class NodeTls {
    * Rejects with SecurityConfigError if the newest settings do not work: the old ones may admit more.
    */
   async startServing(): Promise<void> {
+    const problem = await this.whyOutdated()
+    if (problem !== null) throw new SecurityConfigError(problem)
+    this.#isServing = true
+  }
+
+  /** Resolves with null when all listeners use the newest settings, or with why one cannot. */
+  async whyOutdated(): Promise<string | null> {
     await this.#reloading
     for (const [name, { refusal }] of this.#entries) {
-      if (refusal === null) continue
-      throw new SecurityConfigError(
-        `TLS of listener ${name}, with its dynamic values: ${refusal.reason}`,
-      )
+      if (refusal) return `TLS of listener ${name}, with its dynamic values: ${refusal.reason}`
     }
-    this.#isServing = true
+    return null
   }
 
   /** Why the node would refuse this change of its dynamic configuration, or null. */
@@ -153,7 +161,10 @@ export class NodeTls {
     if (![...changes.keys()].some((key) => key.includes('ssl.'))) return null
     for (const entry of this.#entries.values()) {
       try {
-        await this.#readNext(entry, this.#settings.withChanges(changes))
+        await this.#readNext(
+          entry,
+          withInherited(this.#derived, this.#settings.withChanges(changes)),
+        )
       } catch (error) {
         return `Cannot change the TLS of listener ${entry.use.name}: ${reasonOf(error)}`
       }
@@ -202,7 +213,8 @@ export class NodeTls {
 
   #reload(): Promise<void> {
     this.#reloading = this.#reloading.then(async () => {
-      for (const entry of this.#entries.values()) await this.#reloadOne(entry, this.#settings)
+      const settings = withInherited(this.#derived, this.#settings)
+      for (const entry of this.#entries.values()) await this.#reloadOne(entry, settings)
     })
     return this.#reloading
   }

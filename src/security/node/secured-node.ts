@@ -1,5 +1,6 @@
 /** What this folder needs to know of the node that it secures. */
 import type { BrokerSettings, ListenerPlan, MetadataImage } from '../../metadata/index.ts'
+import type { DerivedListener } from './derived-listener.ts'
 
 /** The node's configuration, read and checked. */
 export interface SecuredNode {
@@ -11,6 +12,7 @@ export interface SecuredNode {
   /** By user: passwords that count for SCRAM while the metadata has no credential of that user. */
   readonly scramPasswords: ReadonlyMap<string, string>
   readonly listeners: ListenerPlan
+  readonly derivedListener: DerivedListener | null
   /** The node is a cluster of its own, and connects to nobody. */
   readonly standsAlone: boolean
   readonly isBroker: boolean
@@ -22,6 +24,7 @@ export interface SecuredNode {
 /** The committed metadata, as the node follows it. */
 export interface FollowedMetadata {
   readonly image: MetadataImage
+  readonly offsetLast: number
   /** The node's settings with their dynamic values. */
   readonly settings: BrokerSettings
   onChange(handler: () => void): void

@@ -1,7 +1,7 @@
 export { readClientSasl } from './client-settings.ts'
 export { formatJaas } from './jaas.ts'
 export { JAAS_FILE_PROPERTY, JaasFile } from './jaas-file.ts'
-export { readMechanism, refuseCustomClass } from './keys.ts'
+export { readJaas, readMechanism, refuseCustomClass } from './keys.ts'
 export { jaasKeyOf, jaasOf, readSaslSettings, usesSasl } from './listener-settings.ts'
 export type { EnabledMechanism, SaslSettings } from './listener-settings.ts'
 export { LoginReport } from './login-report.ts'

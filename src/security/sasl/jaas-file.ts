@@ -25,9 +25,16 @@ export interface NamedJaas {
 export class JaasFile {
   readonly #disk: Disk
   readonly #javaProperties: ReadonlyMap<string, string>
+  readonly #models: ReadonlyMap<string, string>
   #sections: JaasSections | null = null
 
-  constructor(disk: Disk, javaProperties: ReadonlyMap<string, string>) {
+  /** @param models by listener: the listener whose section it takes if it has none */
+  constructor(
+    disk: Disk,
+    javaProperties: ReadonlyMap<string, string>,
+    models: ReadonlyMap<string, string> = new Map(),
+  ) {
+    this.#models = models
     this.#disk = disk
     this.#javaProperties = javaProperties
   }
@@ -41,7 +48,8 @@ export class JaasFile {
     const path = this.#javaProperties.get(JAAS_FILE_PROPERTY)?.replace(/^=/, '')
     if (path === undefined) return null
     const sections = (this.#sections ??= this.#read(path))
-    for (const section of [`${listenerName.toLowerCase()}.${SERVER}`, SERVER]) {
+    const owners = [listenerName, this.#models.get(listenerName) ?? listenerName]
+    for (const section of [...owners.map((it) => `${it.toLowerCase()}.${SERVER}`), SERVER]) {
       const [first, ...more] = sections.get(section) ?? []
       if (first === undefined) continue
       const name = `section ${section} of the JAAS file ${path}`
