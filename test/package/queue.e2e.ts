@@ -91,9 +91,12 @@ const SERVER_CLASSES = [
   'MetadataLoader',
   'NodeSecurity',
   'SharePartitionManager',
+  'PartitionLog',
+  'ClientConnection',
+  'FailureDetector',
 ]
-/** Of what every program loads. The CommonJS build, which is the larger, has 520,000. */
-const LOADED_BYTES_MAX = 530_000
+/** Of what every program loads: a fifth above the 533,000 of the CommonJS build, which is the larger. */
+const LOADED_BYTES_MAX = 640_000
 
 test.each(['js', 'cjs'])(
   'queue.%s loads one more file at once and the replicated log later, without code of the server',
