@@ -152,6 +152,7 @@ export async function useClient<T>(
   const choice = node === null ? options : { ...options, bootstrap: node.addresses.join() }
   const cluster = await chooseCluster(choice, process.env, files)
   const client = makeClient(options, cluster)
+  client.onWarning = note
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {

@@ -18,10 +18,12 @@ import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
 import { Backoff } from './backoff.ts'
+import { ForeignClusterError } from './cluster-identity.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import {
   checkError,
   isAuthenticationFailure,
+  isTimeout,
   KafkaError,
   AuthenticationError,
   UnreachableError,
@@ -47,12 +49,15 @@ export class ClusterClient {
   readonly timeoutMs: number
   readonly io: ClientIo
   readonly security: ClientSecurity | undefined
+  readonly pool: ConnectionPool
+  /** Is told when an address leads to another cluster. Must not throw. */
+  onWarning: ((message: string) => void) | null = null
+  protected readonly checksClusterId: boolean = true
   readonly #clientId: string
   readonly #bootstrap: Iterable<Address>
   readonly #connections = new ConnectionCache()
-  #pool: ConnectionPool | null
   #nodes: ReadonlyMap<number, Address> = new Map()
-  /** What {@link any} has found behind a silent address, which would cost each request a timeout. */
+  /** What {@link any} has found behind a silent or foreign address, which would delay each request. */
   #detour: NodeConnection | null = null
   /** Set by {@link end}. */
   #ended: UnreachableError | null = null
@@ -64,9 +69,9 @@ export class ClusterClient {
     timeoutMs: number,
     clientId: string,
     security?: ClientSecurity,
-    pool: ConnectionPool | null = null,
+    pool = new ConnectionPool(),
   ) {
-    this.#pool = pool
+    this.pool = pool
     this.security = security
     this.#clientId = clientId
     this.io = io
@@ -74,34 +79,32 @@ export class ClusterClient {
     this.timeoutMs = timeoutMs
   }
 
-  /** Null if it shares no connections. */
-  get pool(): ConnectionPool | null {
-    return this.#pool
-  }
-
   /** Another client that shares this one's connections. Each must be closed, and closes only itself. */
   fork(): ClusterClient {
-    this.#pool ??= new ConnectionPool()
     const { io, timeoutMs, security } = this
-    return new ClusterClient(io, this.#bootstrap, timeoutMs, this.#clientId, security, this.#pool)
+    return new ClusterClient(io, this.#bootstrap, timeoutMs, this.#clientId, security, this.pool)
   }
 
   /** A connection to some node that answers. Throws {@link UnreachableError}. */
   async any(): Promise<NodeConnection> {
     if (this.#detour?.isClosed === false) return this.#detour
+    const { identity } = this.pool
     const failures = new Map<string, Error>()
+    if (identity.id === null && this.#mustCheckCluster) await this.#chooseCluster(failures)
     for (const address of [...this.#bootstrap, ...this.#nodes.values()]) {
       const name = formatAddress(address)
       if (failures.has(name)) continue
       try {
         const node = await this.#connect(address)
         // Otherwise the order of the addresses counts, which their owner may change.
-        if ([...failures.values()].some(isTimeout)) this.#detour = node
+        if ([...failures.values()].some((it) => isTimeout(it) || it instanceof ForeignClusterError))
+          this.#detour = node
         return node
       } catch (error) {
         failures.set(name, error as Error)
       }
     }
+    if (identity.adoptSuccessor([...failures.values()])) return this.any()
     const refusals = [...failures.values()].filter(isAuthenticationFailure)
     if (refusals.length > 0) throw new AuthenticationError(refusals.map(explainRefusal).join('\n'))
     throw new UnreachableError(explain(failures), { cause: new AggregateError(failures.values()) })
@@ -152,6 +155,7 @@ export class ClusterClient {
       allowAutoTopicCreation,
     })
     checkError(answer.errorCode, 'read the metadata of the cluster')
+    this.pool.identity.note(answer)
     this.#nodes = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
     return answer
   }
@@ -253,7 +257,7 @@ export class ClusterClient {
   /** Closes the connections that no other client uses. A later request opens new ones. */
   async close(): Promise<void> {
     this.#detour = null
-    await Promise.all([this.#connections.dropAll(), this.#pool?.leave(this)])
+    await Promise.all([this.#connections.dropAll(), this.pool.leave(this)])
   }
 
   get isEnded(): boolean {
@@ -268,22 +272,40 @@ export class ClusterClient {
 
   #connect(address: Address, purpose = ''): Promise<NodeConnection> {
     if (this.#ended !== null) return Promise.reject(this.#ended)
-    const connections = this.#pool?.cacheFor(this, purpose) ?? this.#connections
-    return connections.get(`${formatAddress(address)} ${purpose}`, () =>
-      NodeConnection.connect({
-        network: this.io.network,
-        clock: this.io.clock,
-        ...address,
-        security: this.security,
-        clientId: this.#clientId,
-        timeoutMs: this.timeoutMs,
-      }),
+    const connections = this.pool.cacheFor(this, purpose) ?? this.#connections
+    return connections.get(`${formatAddress(address)} ${purpose}`, (signal) =>
+      this.#open(address, signal),
     )
   }
-}
 
-function isTimeout(error: Error): boolean {
-  return (error as { code?: unknown }).code === 'TIMED_OUT'
+  async #open(address: Address, signal: AbortSignal): Promise<NodeConnection> {
+    const { network, clock } = this.io
+    const { security, timeoutMs } = this
+    const options = { network, clock, security, timeoutMs, signal, clientId: this.#clientId }
+    const node = await NodeConnection.connect({ ...options, ...address })
+    if (this.#mustCheckCluster) await this.pool.identity.check(node)
+    return node
+  }
+
+  /** The first connection to an only address has nothing to be compared with. */
+  get #mustCheckCluster(): boolean {
+    return (
+      this.checksClusterId && (this.pool.identity.id !== null || [...this.#bootstrap].length > 1)
+    )
+  }
+
+  /** Asks all addresses at once. Adds those that have failed to `failures`, in their order. */
+  async #chooseCluster(failures: Map<string, Error>): Promise<void> {
+    const addresses = [...this.#bootstrap]
+    const errors: Array<Error | undefined> = []
+    const openings = addresses.map((address, index) =>
+      this.#connect(address).catch((error: Error) => Promise.reject((errors[index] = error))),
+    )
+    await this.pool.identity.choose(this.io.clock, openings)
+    for (const [index, address] of addresses.entries()) {
+      if (errors[index] !== undefined) failures.set(formatAddress(address), errors[index])
+    }
+  }
 }
 
 function explainRefusal({ message }: Error): string {
@@ -309,5 +331,7 @@ function explain(failures: ReadonlyMap<string, Error>): string {
 function reasonOf(address: string, error: Error): string {
   if ((error as { code?: unknown }).code === 'REFUSED') return `Nothing listens on ${address}.`
   if (error.name !== 'RpcError') return `${error.message}.`
+  if (isTimeout(error))
+    return `${address} accepts connections, but does not answer: ${error.message}. Its process may be suspended, overloaded or still starting.`
   return `${address} does not answer as a Kafka broker does: ${error.message}. Is it a listener with TLS or SASL, or another service? A secured listener needs --command-config FILE, with its security.protocol and perhaps a client certificate.`
 }

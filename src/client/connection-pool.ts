@@ -1,4 +1,5 @@
 import { ConnectionCache } from '../rpc/index.ts'
+import { ClusterIdentity } from './cluster-identity.ts'
 
 /**
  * A node answers the requests of a connection in order. So clients share only the connections of
@@ -6,9 +7,16 @@ import { ConnectionCache } from '../rpc/index.ts'
  */
 const SHARED_PURPOSES = new Set(['', 'group', 'heartbeat', 'interrupt', 'watch'])
 
+interface User {
+  readonly onWarning: ((message: string) => void) | null
+}
+
 /** Connections that several clients of one cluster and one login share, until the last has left. */
 export class ConnectionPool {
-  readonly #users = new Set<object>()
+  readonly identity = new ClusterIdentity((message) => {
+    for (const user of this.#users) user.onWarning?.(message)
+  })
+  readonly #users = new Set<User>()
   readonly #onUnused: () => void
   #connections = new ConnectionCache()
 
@@ -17,13 +25,13 @@ export class ConnectionPool {
   }
 
   /** Null if each client needs its own connection for this purpose. The user must {@link leave}. */
-  cacheFor(user: object, purpose: string): ConnectionCache | null {
+  cacheFor(user: User, purpose: string): ConnectionCache | null {
     if (!SHARED_PURPOSES.has(purpose)) return null
     this.#users.add(user)
     return this.#connections
   }
 
-  async leave(user: object): Promise<void> {
+  async leave(user: User): Promise<void> {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     const closing = this.#connections
     // The next user may come while these close.

@@ -51,11 +51,15 @@ export function isAuthenticationFailure(error: unknown): boolean {
   return code === 'LOGIN_FAILED' || code === 'TLS' || isAuthenticationFailure(error.cause)
 }
 
+export function isTimeout(error: unknown): boolean {
+  return (error as { code?: unknown }).code === 'TIMED_OUT'
+}
+
 /** True if a broker took the connection and ended it, as one does that expects TLS or a login. */
 export function wasClosedByBroker(error: unknown): boolean {
   return (
     !isAuthenticationFailure(error) &&
-    errorsPerAddress(error).some(({ name }) => name === 'RpcError')
+    errorsPerAddress(error).some((it) => it.name === 'RpcError' && !isTimeout(it))
   )
 }
 

@@ -6,6 +6,8 @@ export interface ListenOptions {
 }
 
 export interface ConnectOptions {
+  /** Says that the caller no longer waits. A network may then give up before the timeout. */
+  readonly signal?: AbortSignal
   readonly host: string
   readonly port: number
   readonly timeoutMs: number

@@ -99,6 +99,8 @@ export class JobQueue<T> implements Queue<T> {
     name: string,
     options: JobQueueOptions<T>,
   ): Promise<JobQueue<T>> {
+    client.onWarning = (message) =>
+      options.report(new QueueError('UNAVAILABLE', `Queue '${name}': ${message}`))
     try {
       const layout = layoutOf(name)
       if (options.topic !== undefined && topicsOf(layout).includes(options.topic)) {

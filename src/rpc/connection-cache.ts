@@ -9,12 +9,21 @@ import type { NodeConnection } from './node-connection.ts'
  */
 export class ConnectionCache {
   readonly #connections = new Map<string, Promise<NodeConnection>>()
+  readonly #drops = new WeakMap<Promise<NodeConnection>, AbortController>()
 
-  /** Returns the key's connection. Calls `connect` unless one is open or being opened. */
-  get(key: string, connect: () => Promise<NodeConnection>): Promise<NodeConnection> {
+  /**
+   * Returns the key's connection. Calls `connect` unless one is open or being opened, with a signal
+   * that fires when the key is dropped.
+   */
+  get(
+    key: string,
+    connect: (signal: AbortSignal) => Promise<NodeConnection>,
+  ): Promise<NodeConnection> {
     const known = this.#connections.get(key)
     if (known !== undefined) return known
-    const opening = connect()
+    const drop = new AbortController()
+    const opening = connect(drop.signal)
+    this.#drops.set(opening, drop)
     this.#connections.set(key, opening)
     const isCurrent = (): boolean => this.#connections.get(key) === opening
     const forget = (): void => {
@@ -33,6 +42,7 @@ export class ConnectionCache {
   async drop(key: string): Promise<void> {
     const opening = this.#connections.get(key)
     this.#connections.delete(key)
+    if (opening !== undefined) this.#drops.get(opening)?.abort()
     await opening?.then(
       (connection) => connection.close(),
       () => {}, // The caller of `get` has the error.

@@ -61,6 +61,8 @@ export interface NodeConnectionOptions {
   readonly security?: ClientSecurity | undefined
   /** Timeout for connecting, and the default timeout of requests. */
   readonly timeoutMs: number
+  /** Ends the connecting, or closes the connection. */
+  readonly signal?: AbortSignal
   /** Largest response that is read. Default 256 MiB. */
   readonly responseBytesMax?: number
   /** The pool for large responses. {@link NodeConnection.sendWithCallback} returns buffers to it. */
@@ -151,6 +153,8 @@ export class NodeConnection {
     const tls = security?.tls
     const connection = await (tls ? tlsOf(network).connect(options, tls) : network.connect(options))
     const node = new NodeConnection(connection, options)
+    if (options.signal?.aborted) node.close()
+    options.signal?.addEventListener('abort', () => node.close())
     try {
       await node.#setUp()
     } catch (error) {

@@ -2,7 +2,7 @@
 import { KafkaError, AuthenticationError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes, SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/index.ts'
-import { RpcError } from '../../rpc/index.ts'
+import { NodeConnection, RpcError } from '../../rpc/index.ts'
 
 /** Returns the error to report for a failed command. */
 export async function withSecurityAdvice(error: unknown, client: ClusterClient): Promise<unknown> {
@@ -30,6 +30,13 @@ export async function missingLogin(error: unknown, client: ClusterClient): Promi
 
 /** A SASL listener lists its mechanisms when a client asks for one that it does not have. */
 async function offeredMechanisms(client: ClusterClient): Promise<readonly string[]> {
-  const answer = await client.send(SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: '' })
+  const { io, security, timeoutMs } = client
+  // The client's own connections may ask for the cluster's id first, which closes them.
+  const { host, port } = await client.any()
+  const to = { host, port, security, timeoutMs, clientId: 'highwater-cli' }
+  const node = await NodeConnection.connect({ ...io, ...to })
+  const answer = await node
+    .send(SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: '' })
+    .finally(() => node.close())
   return answer.errorCode === errorCodes.UNSUPPORTED_SASL_MECHANISM ? answer.mechanisms : []
 }

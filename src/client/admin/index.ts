@@ -85,7 +85,13 @@ export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
 export { topicSizes } from './topic-sizes.ts'
-export { addPartitions, createTopic, createTopics, deleteTopics } from './topics.ts'
+export {
+  addPartitions,
+  checkEnoughBrokers,
+  createTopic,
+  createTopics,
+  deleteTopics,
+} from './topics.ts'
 export type { CreatedTopic, NewTopic } from './topics.ts'
 export { plainSetting, readableSetting, unitOfSetting } from './units.ts'
 export { deletesRecords, explainTrimError, planTrim, trim, trimmedText, whyNoTrim } from './trim.ts'

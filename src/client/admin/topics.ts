@@ -11,6 +11,7 @@ import {
   CreateTopicsResponse,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
+  errorCodes,
 } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -59,6 +60,16 @@ export async function createTopics(
 
 function pairsOf(configs: NewTopic['configs'] = []): Array<readonly [string, string]> {
   return Symbol.iterator in configs ? [...configs] : Object.entries(configs)
+}
+
+/**
+ * For a topic with the default number of replicas, which a cluster refuses until enough of its brokers
+ * have started for the first time. Throws a retriable KafkaError then.
+ */
+export function checkEnoughBrokers(result: CreatedTopic | undefined): void {
+  if (result?.errorCode !== errorCodes.INVALID_REPLICATION_FACTOR) return
+  const detail = `${result.errorMessage} Start the other brokers, or lower default.replication.factor`
+  checkError(errorCodes.BROKER_NOT_AVAILABLE, `create topic '${result.name}'`, detail)
 }
 
 /** Creates one topic. Throws KafkaError if that is refused. */

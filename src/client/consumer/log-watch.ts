@@ -39,7 +39,7 @@ export async function untilLogsChange(
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return
-  const owner = client.pool ?? client
+  const owner = client.pool
   const byLeader = watches.get(owner) ?? new Map<number, LeaderWatch>()
   watches.set(owner, byLeader)
   const { promise: woken, resolve } = Promise.withResolvers<void>()

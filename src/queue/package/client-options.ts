@@ -1,11 +1,7 @@
 /** Builds the Kafka client from the options of `openQueue`, with the real clock and network. */
-import {
-  ClusterClient,
-  ConnectionPool,
-  JOB_QUEUE_CLIENT_ID,
-  parseBootstrap,
-} from '../../client/index.ts'
-import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
+import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { sharedClient, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { nodeClientIo } from '../../io/index.ts'
 import type { QueueOptions } from '../api.ts'
@@ -16,11 +12,6 @@ import { describeFailure } from '../worker/failure.ts'
 const REQUEST_TIMEOUT_MS = 30_000
 
 type ClientOptions = Pick<QueueOptions, 'brokers' | 'tls' | 'sasl' | 'properties' | 'now'>
-
-/**
- * The queues of a process share their connections, if they have the same brokers and credentials.
- */
-const pools = new Map<string, ConnectionPool>()
 
 /** Creates a client, which does not connect until its first request. Throws QueueError. */
 export function clientFor(options: ClientOptions & WithTestClock): ClusterClient {
@@ -36,36 +27,14 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
   // Call `now` once, so that a broken one fails here and not at the first job.
   clock.wallMs()
   try {
-    const addresses = parseBootstrap([brokers].flat().join(','))
-    const security = securityOf('open a queue', options, io)
-    return new ClusterClient(
-      { ...io, clock },
-      addresses,
-      REQUEST_TIMEOUT_MS,
-      JOB_QUEUE_CLIENT_ID,
-      security,
-      poolFor(options),
-    )
+    return sharedClient('open a queue', options, {
+      io: { ...io, clock },
+      clientId: JOB_QUEUE_CLIENT_ID,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    })
   } catch (error) {
     throw invalidArgumentError((error as Error).message, error)
   }
-}
-
-function poolFor(options: ClientOptions & WithTestClock): ConnectionPool {
-  const { brokers, tls, sasl, properties } = options
-  // Build the key from the individual fields. If the objects were stringified whole, a getter or a
-  // `toJSON` could give different credentials the same key.
-  const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls
-  const credentials = [
-    sasl?.mechanism,
-    sasl?.username,
-    sasl?.password,
-    Object.entries(properties ?? {}),
-  ]
-  const key = JSON.stringify([[brokers].flat(), pems, credentials, TEST_CLOCK in options])
-  const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
-  pools.set(key, pool)
-  return pool
 }
 
 /**

@@ -9,6 +9,7 @@
  */
 import {
   alterConfigs,
+  checkEnoughBrokers,
   createTopics,
   describeConfigsAt,
   describeTopicConfigs,
@@ -336,6 +337,7 @@ async function findTopics(
 /** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
 async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<void> {
   const [result] = await createTopics(client, [topic])
+  checkEnoughBrokers(result)
   const { errorCode = -1, errorMessage } = result ?? {}
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
   checkError(errorCode, `create topic '${topic.name}'`, errorMessage)

@@ -2,11 +2,16 @@
  * Creates a log's two topics, and proves that no setting can lose a record. Kafka's defaults would:
  * retention deletes records that no snapshot covers. A log that exists needs no right to create.
  */
-import { createTopics, describeTopicConfigs, listBrokers } from '../../client/admin/index.ts'
+import {
+  checkEnoughBrokers,
+  createTopics,
+  describeTopicConfigs,
+  listBrokers,
+} from '../../client/admin/index.ts'
 import { Backoff, checkError, KafkaError, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { errorCodes, isRetriable } from '../../protocol/index.ts'
 import { shouldRetry } from '../errors.ts'
 import type { Topic } from '../partition/partition.ts'
 
@@ -105,19 +110,36 @@ async function existsAtController(client: ClusterClient, name: string): Promise<
   return result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
 }
 
+/** Fewer than three replicas stay for good, so the cluster's defaults must not ask for more. */
+async function chooseReplicas(client: ClusterClient, name: string) {
+  const brokerCount = (await listBrokers(client)).length
+  if (brokerCount >= REPLICAS_MAX) return { replicationFactor: REPLICAS_MAX, minInsync: 2 }
+  const [trial] = await createTopics(client, [{ name }], { validateOnly: true })
+  checkEnoughBrokers(trial)
+  if (trial !== undefined && isRetriable(trial.errorCode))
+    checkError(trial.errorCode, `create topic '${name}'`, trial.errorMessage)
+  // The controller may know of a broker that has just come.
+  const count = Math.min(REPLICAS_MAX, Math.max(brokerCount, trial?.replicationFactor ?? 1))
+  const wanted = Number(trial?.configs?.find((it) => it.name === 'min.insync.replicas')?.value ?? 1)
+  return {
+    replicationFactor: count,
+    minInsync: count === REPLICAS_MAX ? 2 : Math.min(count, wanted),
+  }
+}
+
 async function create(
   client: ClusterClient,
   name: string,
   partitions: number,
   batchBytesMax: number,
 ): Promise<void> {
-  const replicationFactor = Math.min(REPLICAS_MAX, (await listBrokers(client)).length)
+  const { replicationFactor, minInsync } = await chooseReplicas(client, name)
   const { 'flush.before.ack': _, ...common } = Object.fromEntries(
     NEEDED.map(([key, wanted]) => [key, wanted]),
   )
   const settings = {
     ...common,
-    'min.insync.replicas': replicationFactor === REPLICAS_MAX ? '2' : '1',
+    'min.insync.replicas': String(minInsync),
     'max.message.bytes': String(batchBytesMax),
     // A broker frees the disk by whole segments.
     'segment.bytes': String(Math.max(64 * MIB, batchBytesMax)),

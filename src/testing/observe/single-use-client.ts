@@ -8,6 +8,8 @@ import { closedError } from '../errors.ts'
 
 /** Cannot connect again after `close()`. Otherwise a `seed` that has timed out would write later. */
 export class SingleUseClient extends ClusterClient {
+  /** A test pauses brokers, and its own calls must not wait for them. */
+  protected override readonly checksClusterId = false
   readonly #state: { isClosed: boolean }
 
   constructor(

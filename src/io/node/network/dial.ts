@@ -81,7 +81,7 @@ function withAdvice(error: NetworkError, { authorizationError }: TLSSocket): Net
 function whenOpen(
   socket: Socket,
   event: 'connect' | 'secureConnect',
-  { host, port, timeoutMs }: ConnectOptions,
+  { host, port, timeoutMs, signal }: ConnectOptions,
   open: () => Connection,
 ): Promise<Connection> {
   return new Promise((resolve, reject) => {
@@ -95,9 +95,12 @@ function whenOpen(
       socket.destroy()
       reject(networkError(action, error))
     }
+    const abort = (): void => refuse(new Error('it is no longer needed'))
+    signal?.addEventListener('abort', abort)
     socket.on('error', refuse)
     socket.once(event, () => {
       clearTimeout(timer)
+      signal?.removeEventListener('abort', abort)
       socket.off('error', refuse)
       resolve(open())
     })

@@ -1,0 +1,40 @@
+/** The client of a library, from the options of its user. */
+import type { nodeClientIo } from '../../io/index.ts'
+import { parseBootstrap } from '../address.ts'
+import { ClusterClient } from '../cluster-client.ts'
+import { ConnectionPool } from '../connection-pool.ts'
+import { securityOf } from './security.ts'
+import { TEST_CLOCK } from './test-clock.ts'
+import type { ConnectionOptions } from './types.ts'
+
+const pools = new Map<string, ConnectionPool>()
+
+interface ClientSettings {
+  readonly io: ReturnType<typeof nodeClientIo>
+  readonly clientId: string
+  readonly timeoutMs: number
+}
+
+/**
+ * A client that shares its connections with all others of the process that have the same brokers,
+ * credentials and settings. It connects at its first request. Throws if the options are invalid.
+ *
+ * @param action follows "Cannot"
+ */
+export function sharedClient(
+  action: string,
+  options: ConnectionOptions,
+  { io, clientId, timeoutMs }: ClientSettings,
+): ClusterClient {
+  const { brokers, tls, sasl, properties } = options
+  const addresses = parseBootstrap([brokers].flat().join(','))
+  const security = securityOf(action, options, io)
+  // Build the key from the individual fields. If the objects were stringified whole, a getter or a
+  // `toJSON` could give different credentials the same key.
+  const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls
+  const login = [sasl?.mechanism, sasl?.username, sasl?.password, Object.entries(properties ?? {})]
+  const key = JSON.stringify([addresses, pems, login, clientId, timeoutMs, TEST_CLOCK in options])
+  const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
+  pools.set(key, pool)
+  return new ClusterClient(io, addresses, timeoutMs, clientId, security, pool)
+}
