@@ -136,7 +136,8 @@ export class Program {
   async #commit(log: Log): Promise<void> {
     const prng = this.#prng
     const shadow = this.#shadow
-    let offset = shadow.end
+    const first = shadow.end
+    let offset = first
     const commits = Array.from({ length: prng.pick([1, 3, 20]) }, async (_, index) => {
       const count = prng.pick([1, 1, 3])
       const sizeBytes = prng.pick([30, 90, 400])
@@ -151,6 +152,8 @@ export class Program {
     })
     const results = await Promise.allSettled(commits)
     for (const result of results) if (result.status === 'rejected') throw result.reason
+    // These commits share batches, so most of their boundaries lie inside one.
+    if (commits.length > 1 && prng.chance(0.2)) await this.#truncateFrom(log, first)
   }
 
   async #append(log: Log): Promise<void> {
@@ -190,14 +193,15 @@ export class Program {
     if (start !== offset) fail('undeleted', `truncated before ${offset}, the start is ${start}`)
   }
 
-  async #truncateFrom(log: Log): Promise<void> {
+  async #truncateFrom(log: Log, offsetMin = log.start): Promise<void> {
     const shadow = this.#shadow
     const offset = shadow.boundary((ends) =>
-      this.#prng.pick(ends.filter((end) => end >= log.start)),
+      this.#prng.pick([offsetMin, ...ends.filter((end) => end > offsetMin)]),
     )
     const { end } = shadow
     shadow.cutting = offset
     await log.truncateFrom(offset)
+    if (log.end !== offset) fail('offset', `truncated from ${offset}, the end is ${log.end}`)
     shadow.cut(offset)
     // A truncation flushes the log, but only if it removes something.
     if (offset < end) shadow.durable(offset)

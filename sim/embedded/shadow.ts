@@ -62,6 +62,7 @@ export class LogShadow {
 
   cut(offset: number): void {
     this.#forget(offset)
+    this.#ends.add(offset)
     this.end = offset
     this.durableEnd = Math.min(this.durableEnd, offset)
     this.cutting = null
@@ -103,7 +104,6 @@ export class LogShadow {
     if (end !== start && !this.#ends.has(end)) {
       fail('torn', `the log ends at ${end}, inside of what belongs together`)
     }
-    this.#ends.add(end)
     this.cut(end)
     this.startMin = start
     this.startMax = Math.max(this.startMax, start)

@@ -164,10 +164,10 @@ export interface GroupCommit {
   /** Flushes the log if necessary, and then resolves or rejects the waiter. */
   add(log: LogState, waiter: DurabilityWaiter): void
   /**
-   * Calls `append` at the end of this event loop iteration, just before the group commit of that
-   * iteration.
+   * Calls `append` just before the next group commit: at the end of this event loop iteration, or
+   * after the log's flush in flight.
    */
-  beforeNextFlush(append: () => void): void
+  beforeNextFlush(log: LogState, append: () => void): void
   /** Rejects the log's waiters that need a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void
 }

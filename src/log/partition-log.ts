@@ -369,9 +369,10 @@ export class PartitionLog {
 
   /**
    * Removes all batches that have an offset at or above `offset`. Append nothing until it resolves.
+   * For `lastBatch`, see {@link truncateLogTo}.
    */
-  truncateTo(offset: number): Promise<void> {
-    return this.whenUnpaused((log) => truncateLogTo(log, Math.max(offset, 0)))
+  truncateTo(offset: number, lastBatch?: Buffer): Promise<void> {
+    return this.whenUnpaused((log) => truncateLogTo(log, Math.max(offset, 0), lastBatch))
   }
 
   /** Removes everything and starts the log at `offset`. Append nothing until it resolves. */

@@ -23,8 +23,9 @@ export const snapshotOfAnotherHistory: Exhibit = {
     },
     {
       file: 'src/log/embedded/log.ts',
-      find: 'await this.#partition.truncateTo(offset)',
-      replace: 'await this.#partition.truncateTo(offset)\nawait this.#snapshots.dropAbove(offset)',
+      find: 'await this.#partition.truncateTo(offset, lastBatch)',
+      replace:
+        'await this.#partition.truncateTo(offset, lastBatch)\nawait this.#snapshots.dropAbove(offset)',
     },
   ],
 }

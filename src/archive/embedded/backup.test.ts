@@ -96,6 +96,27 @@ it('follows a truncation, even if the last batch comes back the same or no backu
   expect(readdirSync(at('log'))).not.toContain('backup.truncated')
 })
 
+it('follows cuts of the batch that holds the start, and a restored batch can be cut again', async () => {
+  const { log, backup } = await start('log')
+  await Promise.all(['a', 'b', 'c', 'd'].map((value) => log.commit(value)))
+  await log.saveSnapshot({ offset: 1, data: Buffer.from('a') }, { truncate: true })
+  await backup.archiveNow()
+  await log.truncateFrom(3)
+  await backup.archiveNow()
+  expect(await restored({}, at('copy'))).toEqual(['1 (a)', '1 b', '2 c'])
+  await log.truncateFrom(1)
+  await backup.archiveNow()
+  expect(await restored()).toEqual(['1 (a)'])
+  await log.commit('B')
+  await backup.archiveNow()
+  expect(await restored()).toEqual(['1 (a)', '1 B'])
+  expect(events).toEqual([])
+
+  const copy = await start('copy')
+  await copy.log.truncateFrom(2)
+  expect(await copy.log.read(1)).toMatchObject([{ value: Buffer.from('b') }])
+})
+
 it('follows a log that begins anew, and reports the gap', async () => {
   const { log, backup } = await start('log')
   log.append('a')

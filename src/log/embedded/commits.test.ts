@@ -101,12 +101,12 @@ test('a full disk rejects the commits that do not fit, and keeps the earlier one
     Array.from({ length: 9 }, () => codeOf(() => log.commit('x'.repeat(200)))),
   )
   expect(codes).toEqual([
-    ...Array.from({ length: 3 }, () => 'nothing was thrown'),
-    ...Array.from({ length: 6 }, () => 'NO_SPACE'),
+    ...Array.from({ length: 4 }, () => 'nothing was thrown'),
+    ...Array.from({ length: 5 }, () => 'NO_SPACE'),
   ])
-  expect(await log.commit('more')).toBe(3)
+  expect(await log.commit('more')).toBe(4)
   await afterCrash()
-  expect(await values()).toHaveLength(4)
+  expect(await values()).toHaveLength(5)
 })
 
 test('after a failed flush no commit resolves', async () => {

@@ -1,14 +1,22 @@
 /**
- * Group commit for the embedded log: batches the writes of `commit` calls, and provides the result
- * of `append`.
+ * Group commit for the embedded log: collects `commit` calls in shared batches, and provides the
+ * result of `append`.
  */
+import { SharedBatchBuilder } from '../../records/index.ts'
+import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogErrorCode } from '../errors.ts'
 import type { DurabilityWaiter } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
+import { buildOrThrow, encodeDrafts } from './encoding.ts'
 import type { Truncations } from './truncations.ts'
 
+/**
+ * The limit of a batch that commits share, before compression. One flipped bit makes a whole batch
+ * unreadable, and reading one record decodes its whole batch.
+ */
+const SHARED_BATCH_BYTES_MAX = 16 * 1024
 /**
  * Limit for one combined write. Combining copies the batches, which is worthwhile only for small
  * ones.
@@ -29,7 +37,6 @@ interface LogCallbacks {
  * queue.
  */
 class PendingCommit implements DurabilityWaiter {
-  readonly batch: Buffer
   readonly recordCount: number
   /** The offset after the last record; -1 until the batch is written. */
   offsetEnd = -1
@@ -39,12 +46,10 @@ class PendingCommit implements DurabilityWaiter {
 
   constructor(
     callbacks: LogCallbacks,
-    batch: Buffer,
     recordCount: number,
     resolve: (offset: number) => void,
     reject: (error: unknown) => void,
   ) {
-    this.batch = batch
     this.recordCount = recordCount
     this.#callbacks = callbacks
     this.#resolve = resolve
@@ -62,57 +67,114 @@ class PendingCommit implements DurabilityWaiter {
   }
 }
 
+/** A complete batch that is not written yet. */
+interface PendingBatch {
+  readonly bytes: Buffer
+  readonly commits: readonly PendingCommit[]
+}
+
 /**
- * Buffers the batches of `commit` until just before the log dir's next flush, so that they share
- * one write as well as one fsync. The delay is safe because a commit guarantees nothing until it
- * resolves. For a small record, a separate write system call would cost more than the rest of the
- * commit.
+ * Buffers commits until just before the log's next flush, so that they share a batch and a write as
+ * well as the fsync. The delay is safe because a commit guarantees nothing until it resolves.
  */
 export class BufferedCommits {
   readonly #partition: PartitionLog
+  readonly #codec: Codec
   readonly #callbacks: LogCallbacks
+  readonly #builder: SharedBatchBuilder
+  /** The commits in the builder. They follow those of `#batches`. */
   #commits: PendingCommit[] = []
+  #batches: PendingBatch[] = []
+  #isScheduled = false
 
-  constructor(partition: PartitionLog, callbacks: LogCallbacks) {
+  constructor(partition: PartitionLog, codec: Codec, callbacks: LogCallbacks) {
     this.#partition = partition
+    this.#codec = codec
     this.#callbacks = callbacks
+    const { maxMessageBytes, segmentMs } = partition.config
+    const bytesMax = Math.min(SHARED_BATCH_BYTES_MAX, maxMessageBytes)
+    this.#builder = new SharedBatchBuilder(bytesMax, segmentMs)
   }
 
   /**
-   * Resolves with the offset of the first record, when all of them survive a power cut. Rejects
-   * with LogError.
+   * Copies the records. Resolves with the offset of the first, when all of them survive a power
+   * cut. Throws or rejects with LogError.
    */
-  add(batch: Buffer, recordCount: number): Promise<number> {
-    if (this.#commits.length === 0)
-      this.#partition.state.env.commitQueue.beforeNextFlush(this.write)
+  add(records: readonly RecordDraft[], nowMs: number): Promise<number> {
+    const commits = this.#builder.tryAppend(records, nowMs)
+      ? this.#commits
+      : this.#startBatch(records, nowMs)
+    if (!this.#isScheduled) {
+      this.#isScheduled = true
+      const log = this.#partition.state
+      log.env.commitQueue.beforeNextFlush(log, this.#beforeFlush)
+    }
     return new Promise((resolve, reject) => {
-      this.#commits.push(new PendingCommit(this.#callbacks, batch, recordCount, resolve, reject))
+      commits.push(new PendingCommit(this.#callbacks, records.length, resolve, reject))
     })
   }
 
   /** Writes the commits in order. Call it before any other operation on the log. */
   readonly write = (): void => {
-    const commits = this.#commits
-    if (commits.length === 0) return
-    this.#commits = []
+    this.#finishBatch()
+    const batches = this.#batches
+    if (batches.length === 0) return
+    this.#batches = []
     const log = this.#partition.state
     let nextIndex = 0
     try {
-      while (nextIndex < commits.length) {
+      while (nextIndex < batches.length) {
         let offsetEnd = log.offsets.logEnd
-        for (
-          let count = this.#callbacks.append(takeBatchesForOneWrite(commits, nextIndex));
-          count > 0;
-          count--
-        ) {
-          const commit = commits[nextIndex++] as PendingCommit
-          commit.offsetEnd = offsetEnd += commit.recordCount
-          log.env.commitQueue.add(log, commit)
+        const end = nextIndex + this.#callbacks.append(takeBatchesForOneWrite(batches, nextIndex))
+        while (nextIndex < end) {
+          const { bytes, commits } = batches[nextIndex++] as PendingBatch
+          log.env.writer.buffers.release(bytes)
+          for (const commit of commits) {
+            commit.offsetEnd = offsetEnd += commit.recordCount
+            log.env.commitQueue.add(log, commit)
+          }
         }
       }
     } catch (error) {
       // Reject all later commits too, or they would overtake the one that has failed.
-      for (const commit of commits.slice(nextIndex)) commit.reject(error)
+      for (const { commits } of batches.slice(nextIndex))
+        for (const commit of commits) commit.reject(error)
+    }
+  }
+
+  readonly #beforeFlush = (): void => {
+    this.#isScheduled = false
+    this.write()
+  }
+
+  /**
+   * Puts the records into a new batch, which is theirs alone if they are too large to share one.
+   * Returns the list for its commits.
+   */
+  #startBatch(records: readonly RecordDraft[], nowMs: number): PendingCommit[] {
+    // Full batches do not wait for a flush in flight, so that a slow disk cannot fill the memory.
+    if (this.#batches.length === 0) this.#partition.state.env.clock.soon(this.write)
+    if (this.#commits.length > 0) {
+      this.#finishBatch()
+      if (this.#builder.tryAppend(records, nowMs)) return this.#commits
+    }
+    const bytesMax = this.#partition.config.maxMessageBytes
+    const bytes = encodeDrafts(records, { nowMs, codec: this.#codec, bytesMax })
+    const commits: PendingCommit[] = []
+    this.#batches.push({ bytes, commits })
+    return commits
+  }
+
+  #finishBatch(): void {
+    const commits = this.#commits
+    if (commits.length === 0) return
+    this.#commits = []
+    const { buffers } = this.#partition.state.env.writer
+    try {
+      const bytes = buildOrThrow(() => this.#builder.build(this.#codec, buffers))
+      this.#batches.push({ bytes, commits })
+    } catch (error) {
+      for (const commit of commits) commit.reject(error)
     }
   }
 }
@@ -122,16 +184,16 @@ function isRetriable(error: unknown): error is LogError {
 }
 
 /**
- * The batches of the commits from index `first` on, up to {@link COMBINED_WRITE_BYTES_MAX} in
+ * The batches from index `first` on, up to {@link COMBINED_WRITE_BYTES_MAX} in
  * total, but at least one batch.
  */
-function takeBatchesForOneWrite(commits: readonly PendingCommit[], first: number): Buffer[] {
+function takeBatchesForOneWrite(pending: readonly PendingBatch[], first: number): Buffer[] {
   const batches: Buffer[] = []
-  for (let index = first, sizeBytes = 0; index < commits.length; index++) {
-    const { batch } = commits[index] as PendingCommit
-    sizeBytes += batch.length
+  for (let index = first, sizeBytes = 0; index < pending.length; index++) {
+    const { bytes } = pending[index] as PendingBatch
+    sizeBytes += bytes.length
     if (sizeBytes > COMBINED_WRITE_BYTES_MAX && index > first) break
-    batches.push(batch)
+    batches.push(bytes)
   }
   return batches
 }

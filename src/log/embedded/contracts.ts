@@ -43,11 +43,13 @@ export interface Log extends AsyncDisposable {
   appendAll(records: readonly RecordInput[]): Appended
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
-   * guaranteed before that. Many concurrent commits are faster than {@link append}, because those
-   * of one event loop iteration share a write. Offsets follow the order of the calls, including
-   * calls of {@link append}, and commits resolve in offset order. Rejects with the errors of
-   * {@link append}, and TRUNCATED. Only after FAILED or CLOSED may the record be in the log
-   * nevertheless.
+   * guaranteed before that. Many concurrent commits are faster and smaller than {@link append},
+   * because those of one flush share batches of up to 16 KiB. Any other use of the log, even of
+   * {@link end}, closes the current batch.
+   *
+   * The record is copied synchronously. Offsets follow the order of the calls, including calls of
+   * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
+   * and TRUNCATED. Only after FAILED or CLOSED may the record be in the log nevertheless.
    */
   commit(record: RecordInput): Promise<number>
   /**
@@ -93,6 +95,9 @@ export interface Log extends AsyncDisposable {
    * the start past `offset`. Rejects with INSIDE_BATCH if `offset` would split records that were
    * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED. After these
    * errors, the snapshots beyond `offset` may have been deleted although the records remain.
+   *
+   * Between two commits that share a batch, it copies their segment up to `offset`. That needs up to
+   * `segmentBytes` of free space, and reads wait for it.
    */
   truncateFrom(offset: number): Promise<void>
   /**

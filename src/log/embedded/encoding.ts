@@ -28,10 +28,20 @@ export interface EncodeOptions {
 
 /** Builds one batch with base offset 0. Throws LogError INVALID, TOO_LARGE. */
 export function encodeRecords(records: readonly RecordInput[], options: EncodeOptions): Buffer {
-  const { nowMs, codec, bytesMax } = options
+  return encodeDrafts(toRecordDrafts(records), options)
+}
+
+/** Validates the records of one append. Copies no bytes. Throws LogError INVALID. */
+export function toRecordDrafts(records: readonly RecordInput[]): RecordDraft[] {
   checkArray(records, 'the records')
   if (records.length === 0) throw new LogError('INVALID', 'Cannot append: no record was given')
-  const buffer = buildBatchOrThrow(records.map(toRecordDraft), nowMs, codec)
+  return records.map(toRecordDraft)
+}
+
+/** Like {@link encodeRecords}, for records that are validated. */
+export function encodeDrafts(records: readonly RecordDraft[], options: EncodeOptions): Buffer {
+  const { nowMs, codec, bytesMax } = options
+  const buffer = buildOrThrow(() => buildBatch(records, { timestampMs: nowMs, codec }))
   if (buffer.length > bytesMax) {
     const message = `Cannot append ${buffer.length} bytes at once: batchBytesMax allows ${bytesMax}`
     throw new LogError('TOO_LARGE', message)
@@ -39,13 +49,10 @@ export function encodeRecords(records: readonly RecordInput[], options: EncodeOp
   return buffer
 }
 
-function buildBatchOrThrow(
-  records: readonly RecordDraft[],
-  timestampMs: number,
-  codec: Codec,
-): Buffer {
+/** Throws LogError INVALID if `build` lacks its codec. */
+export function buildOrThrow(build: () => Buffer): Buffer {
   try {
-    return buildBatch(records, { timestampMs, codec })
+    return build()
   } catch (error) {
     if (error instanceof RecordsError) throw new LogError('INVALID', error.message, error)
     throw error

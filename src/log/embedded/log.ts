@@ -4,7 +4,7 @@
  * snapshots must each know which of the others is in flight.
  *
  * A "commit" is an append that resolves once it is durable. Commits are buffered briefly, so that
- * they share one write and one fsync (group commit). `StateAt` is a snapshot: the application's
+ * they share a batch, a write and an fsync (group commit). `StateAt` is a snapshot: the application's
  * serialized state as of an offset.
  */
 import { DiskError, writeDurably } from '../../io/index.ts'
@@ -33,13 +33,13 @@ import type {
   TailOptions,
 } from './contracts.ts'
 import { Truncations } from './truncations.ts'
-import { encodeRecords } from './encoding.ts'
+import { encodeRecords, toRecordDrafts } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
-import { corruptError, outOfRangeError, readChunk, baseOffsetOfValidBatch } from './reading.ts'
+import { corruptError, outOfRangeError, readChunk, lastBatchAfterTruncation } from './reading.ts'
 import type { LogRecord } from './reading.ts'
 import {
   encodeSnapshot,
@@ -96,10 +96,14 @@ export class OpenedLog implements Log {
     this.#options = parts.options
     this.#checkOptions = optionCheckFor(`the log ${parts.path}`, parts.options.onEvent)
     this.#changeWaiters = parts.changeWaiters
-    this.#commits = new BufferedCommits(parts.partition, {
-      append: (batches) => this.#appendBufferedBatches(batches),
-      failLog: (cause) => this.#failLog(cause),
-    })
+    this.#commits = new BufferedCommits(
+      parts.partition,
+      parts.options.compression ?? 'uncompressed',
+      {
+        append: (batches) => this.#appendBufferedBatches(batches),
+        failLog: (cause) => this.#failLog(cause),
+      },
+    )
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
     this.#bytesSinceSnapshot = parts.partition.sizeBytes
     // Retention and `truncateBefore` stop at the high watermark. Without replicas, that is the log
@@ -154,7 +158,8 @@ export class OpenedLog implements Log {
   commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
     try {
       this.#checkOptions('commit', options, COMMIT_OPTIONS)
-      return this.#commits.add(this.#encode(records), records.length)
+      this.#throwIfTruncating('append to')
+      return this.#commits.add(toRecordDrafts(records), this.#clock.wallMs())
     } catch (error) {
       return Promise.reject(error)
     }
@@ -267,14 +272,14 @@ export class OpenedLog implements Log {
       // A snapshot in progress may remove records. No new one can begin now.
       await this.#runningSnapshot
       this.#checkOffset(offset, this.start)
-      await this.#checkBatchBoundary(offset)
+      const lastBatch = await lastBatchAfterTruncation(this.#partition, this.path, offset)
       // Remove the snapshots first, so that no failure or crash leaves a snapshot beyond the end: a
       // replay from it would skip the new records that reuse those offsets.
       await this.#snapshots.dropAbove(offset)
       await this.#writeTruncationMarker()
       const undo = this.#truncations.add(offset)
       try {
-        await this.#partition.truncateTo(offset)
+        await this.#partition.truncateTo(offset, lastBatch)
       } catch (error) {
         if (this.failure !== null) throw error
         // If the records are still there, the truncation had no effect. Otherwise it failed after
@@ -283,6 +288,8 @@ export class OpenedLog implements Log {
         if (this.end > offset) undo()
         throw error
       }
+      // The recovery point went back to the start of that batch, which may lie below a snapshot.
+      if (lastBatch !== undefined) await checkpointRecoveryPoint(this.#partition, this.end)
     } finally {
       this.#truncations.completedCount = this.#truncations.count
       this.#isTruncating = false
@@ -443,17 +450,6 @@ export class OpenedLog implements Log {
       maxBytes,
       onDamage,
     })
-  }
-
-  /** Throws INSIDE_BATCH when the records before and at `offset` were appended together. */
-  async #checkBatchBoundary(offset: number): Promise<void> {
-    if (offset === this.start || offset === this.end) return
-    const baseOffset = await baseOffsetOfValidBatch(this.#partition, offset)
-    if (baseOffset === offset) return
-    const reason =
-      baseOffset === null ? 'the record is damaged' : 'the offset is in the middle of a batch'
-    const message = `Cannot truncate ${this.path} from ${offset}: ${reason}`
-    throw new LogError('INSIDE_BATCH', message)
   }
 
   /** Registers `work` as the running snapshot until it settles, and returns it. */

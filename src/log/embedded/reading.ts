@@ -4,9 +4,12 @@
  */
 import {
   offsetEndOf,
+  READ_LIMIT_BYTES,
   readBatchHeader,
   readRecords,
+  RECORD_SIZE_MIN,
   RecordsError,
+  truncateBatch,
   verifyBatch,
   wholeBatches,
 } from '../../records/index.ts'
@@ -29,6 +32,16 @@ export interface DamagedRange {
   /** The next readable offset, or the end of the log. */
   readonly offsetEnd: number
   readonly reason: string
+}
+
+/** A read ends early once its records, decompressed, exceed `maxBytes` by this factor. */
+export const EXPANSION_MAX = 4
+
+/** A lower bound of a record's size before compression. */
+export function sizeOfRecord({ key, value, headers }: LogRecord): number {
+  let sizeBytes = RECORD_SIZE_MIN + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) sizeBytes += header.key.length + (header.value?.length ?? 0)
+  return sizeBytes
 }
 
 export type ReadChunk =
@@ -60,20 +73,24 @@ export async function readChunk(
   if (result.kind === 'outOfRange') throw outOfRangeError(offset, result.logStart, result.logEnd)
   if (result.kind === 'corrupt') return findDamagedRange(log, offset, -1, result.message)
   const records: LogRecord[] = []
+  const wanted = { first: offset, end: offsetEnd }
   let nextOffset = offset
+  let decodedBytes = 0
   for (const header of wholeBatches(result.buffer)) {
     if (header.baseOffset >= offsetEnd) break
     const problem = verifyBatch(result.buffer, header.position, result.buffer.length)
-    const batch = problem === null ? decodeRecords(result.buffer, header) : problem.message
+    const batch = problem === null ? decodeRecords(result.buffer, header, wanted) : problem.message
     if (typeof batch === 'string') {
       // Return the records before the corrupt batch first. The next call begins at that batch.
       if (nextOffset > offset) break
       return findDamagedRange(log, offset, offsetEndOf(header), batch)
     }
     for (const record of batch) {
-      if (record.offset >= offset && record.offset < offsetEnd) records.push(record)
+      records.push(record)
+      decodedBytes += sizeOfRecord(record)
     }
     nextOffset = Math.min(offsetEndOf(header), offsetEnd)
+    if (decodedBytes > EXPANSION_MAX * maxBytes) break
   }
   return { kind: 'records', records, offsetEnd: nextOffset }
 }
@@ -90,13 +107,18 @@ export function corruptError(path: string, { offset, offsetEnd, reason }: Damage
   return new LogError('CORRUPT', message)
 }
 
-/** Decodes the records of a batch. Returns a message instead if the batch is malformed. */
+/** Decodes the wanted offsets of a batch. Returns a message instead if the batch is malformed. */
 export function decodeRecords(
   buffer: Buffer,
   header: ReturnType<typeof readBatchHeader>,
+  wanted: { readonly first: number; readonly end: number },
 ): LogRecord[] | string {
+  return messageIfMalformed(() => readRecords(buffer, header, READ_LIMIT_BYTES, wanted))
+}
+
+function messageIfMalformed<T>(decode: () => T): T | string {
   try {
-    return readRecords(buffer, header)
+    return decode()
   } catch (error) {
     if (!(error instanceof RecordsError)) throw error
     // A codec that this machine lacks does not mean that the batch is corrupt.
@@ -142,13 +164,39 @@ async function findDamagedRange(
  * The base offset of the batch that a read at `offset` returns; null if that batch is corrupt or
  * there is none.
  */
-export async function baseOffsetOfValidBatch(
-  log: PartitionLog,
-  offset: number,
-): Promise<number | null> {
+async function baseOffsetOfValidBatch(log: PartitionLog, offset: number): Promise<number | null> {
+  const batch = await readValidBatch(log, offset)
+  return batch && readBatchHeader(batch, 0).baseOffset
+}
+
+async function readValidBatch(log: PartitionLog, offset: number): Promise<Buffer | null> {
   const options = { maxBytes: 0, offsetEndMax: log.logEnd, minOneBatch: true }
   const result = await log.read(offset, options)
   if (result.kind !== 'batches' || result.buffer.length === 0) return null
-  if (verifyBatch(result.buffer, 0, result.buffer.length) !== null) return null
-  return readBatchHeader(result.buffer, 0).baseOffset
+  return verifyBatch(result.buffer, 0, result.buffer.length) === null ? result.buffer : null
+}
+
+/**
+ * Returns what a truncation from `offset` must keep of the batch that holds it; undefined if
+ * nothing. Rejects with LogError INSIDE_BATCH if it would split records that were appended together.
+ */
+export async function lastBatchAfterTruncation(
+  log: PartitionLog,
+  path: string,
+  offset: number,
+): Promise<Buffer | undefined> {
+  if (offset === log.logEnd) return undefined
+  // Even records below the log start stay, and with them the first segment. Without it, later
+  // segments that a power cut brings back would look like the start of the log.
+  const isAtStart = offset === log.logStart
+  const batch = await readValidBatch(log, offset)
+  if (batch !== null && readBatchHeader(batch, 0).baseOffset === offset) return undefined
+  const kept =
+    batch === null
+      ? 'the record is damaged'
+      : messageIfMalformed(() => truncateBatch(batch, offset, { maySplitAppend: isAtStart }))
+  if (Buffer.isBuffer(kept)) return kept
+  if (isAtStart) return undefined
+  const reason = kept ?? 'the offset is in the middle of a batch'
+  throw new LogError('INSIDE_BATCH', `Cannot truncate ${path} from ${offset}: ${reason}`)
 }

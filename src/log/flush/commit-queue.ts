@@ -48,9 +48,10 @@ export class GroupCommitQueue implements GroupCommit {
   }
 
   /** Runs `append` at the start of the next round, so that its records share that flush. */
-  beforeNextFlush(append: () => void): void {
+  beforeNextFlush(log: LogState, append: () => void): void {
     this.#beforeRoundCallbacks.push(append)
-    this.#scheduleRoundIf(true)
+    // If the log has waiters, their flush is yet to begin, or its end schedules the round.
+    this.#scheduleRoundIf(!this.#waiters.has(log))
   }
 
   /** Rejects the log's waiters that wait for a record at or above `offset`. */
@@ -128,6 +129,7 @@ export class GroupCommitQueue implements GroupCommit {
     )
     if (this.#waiters.get(log)?.length === 0) this.#waiters.delete(log)
     else this.#enqueueLog(log)
+    this.#scheduleRoundIf(this.#beforeRoundCallbacks.length > 0)
     for (const waiter of completedWaiters) {
       if (failure === null) waiter.resolve()
       else waiter.reject(failure)

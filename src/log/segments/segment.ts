@@ -223,6 +223,19 @@ export class Segment {
   }
 
   /**
+   * Renames the file at `path` over the `.log` file. Both must be equal up to `sizeBytes`. Needs
+   * `synchronousWrites`.
+   */
+  replaceLogFile(path: string): void {
+    const old = this.log
+    old.close()
+    this.#log = null
+    this.#writer.files.disk.rename(path, old.path)
+    this.durability.onTruncated(this.sizeBytes)
+    this.#recentBytes = null
+  }
+
+  /**
    * Overwrites corrupt bytes with repaired ones. This extends a sealed segment that had lost its
    * tail.
    */

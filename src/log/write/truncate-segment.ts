@@ -5,6 +5,7 @@
  * (disk/read-steps.ts). The `true` or `false` passed to them is `inPageCache`: whether the bytes
  * are known to be in the page cache, and so may be read synchronously.
  */
+import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { corruptRangeAt } from '../damage/damage.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
@@ -16,6 +17,8 @@ import { locateBatch } from '../read/locate.ts'
 import type { BatchLocation } from '../read/locate.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
+import { damagedSegmentError } from './segment-copy.ts'
+import type { SegmentCopy } from './segment-copy.ts'
 
 const HEADERS_ONLY_BLOCKING = { verify: false, inPageCache: true }
 
@@ -62,12 +65,13 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
 /**
  * Plans the removal of all batches that contain `offset` or higher offsets. The indexes are
  * truncated to their last entry below `offset`, so the batches from that entry to the truncation
- * point are indexed again.
+ * point are indexed again. If `copy` is given, it replaces the `.log` file, and its last batch stays.
  */
 export function* planSegmentTruncation(
   log: LogState,
   segment: Segment,
   offset: number,
+  copy?: SegmentCopy,
 ): ReadSteps<SegmentTruncation> {
   const { log: file, baseOffset, indexes } = segment
   if (!segment.onDisk) return { offsetEnd: baseOffset, apply: () => {} }
@@ -90,15 +94,21 @@ export function* planSegmentTruncation(
     from = Math.max(from, positionEnd)
   }
   const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS_ONLY_BLOCKING, collect)
+  if (copy !== undefined && copy.lastBatch.position !== scan.position)
+    throw damagedSegmentError(segment)
+  const keptEnd = copy === undefined ? scan.offsetEnd : offsetEndOf(copy.lastBatch)
 
   return {
-    offsetEnd: Math.max(scan.offsetEnd, damage.at(-1)?.offsetEnd ?? 0),
+    offsetEnd: Math.max(keptEnd, damage.at(-1)?.offsetEnd ?? 0),
     apply() {
       indexes.applyTruncation(indexTruncation)
       for (const { header, position } of batches) segment.indexBatch(header, position, log.config)
       segment.sizeBytes = scan.position
       segment.damage = damage
-      segment.truncateLogFile()
+      if (copy === undefined) return segment.truncateLogFile()
+      log.directorySync.markDirty()
+      segment.replaceLogFile(copy.path)
+      segment.indexBatch(copy.lastBatch, scan.position, log.config)
     },
   }
 }

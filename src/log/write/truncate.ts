@@ -12,8 +12,11 @@ import { checkpointLogStart } from './log-start.ts'
 import { corruptRangeAt } from '../damage/damage.ts'
 import { LogError } from '../errors.ts'
 import { lowerCleanerCheckpoint, saveEpochs } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
+import { activeSegment, checkUsable, segmentAt, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { CLEANED_SUFFIX } from '../names.ts'
+import { writeSegmentCopy } from './segment-copy.ts'
+import type { SegmentCopy } from './segment-copy.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -35,8 +38,15 @@ interface TruncationPlan {
 /**
  * Removes all batches that contain `offset` or higher offsets, and the leader epochs that then have
  * no batch.
+ *
+ * @param lastBatch if `offset` lies inside a batch: that batch, shortened to the records below
+ *   `offset`, which then stay. Only for a log dir with `synchronousWrites`.
  */
-export async function truncateLogTo(log: LogState, offset: number): Promise<void> {
+export async function truncateLogTo(
+  log: LogState,
+  offset: number,
+  lastBatch?: Buffer,
+): Promise<void> {
   if (offset >= log.offsets.logEnd && !log.flushState.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
@@ -50,8 +60,46 @@ export async function truncateLogTo(log: LogState, offset: number): Promise<void
   }
   await runExclusively(log, async () => {
     const end = await runReadsAsync(findLogEndAfterTruncation(log, offset))
+    if (lastBatch !== undefined && offset >= log.offsets.logStart)
+      return truncateInsideBatch(log, offset, lastBatch)
     await runTruncation(log, () => planTruncation(log, offset, end))
   })
+}
+
+async function truncateInsideBatch(
+  log: LogState,
+  offset: number,
+  lastBatch: Buffer,
+): Promise<void> {
+  const segment = present(segmentAt(log, offset), 'a segment holds each offset of the log')
+  const path = segment.log.path + CLEANED_SUFFIX
+  // This pauses retention, and also reads, because Windows cannot replace a file that is open.
+  const { promise: done, resolve } = Promise.withResolvers<void>()
+  log.compaction.runningSwap = { offsetEnd: Infinity, done }
+  try {
+    const copy = await writeSegmentCopy(log, segment, lastBatch, path)
+    await runTruncation(log, () => planReplacement(log, segment, offset, copy))
+  } catch (error) {
+    const failure = log.env.health.handleError(error)
+    await log.env.disk.removeAsync(path)
+    throw failure
+  } finally {
+    log.compaction.runningSwap = null
+    resolve()
+  }
+}
+
+function planReplacement(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+  copy: SegmentCopy,
+): TruncationPlan {
+  const removed = log.segments.filter(({ baseOffset }) => baseOffset > segment.baseOffset)
+  const plan = runReadsSync(planSegmentTruncation(log, segment, offset, copy))
+  // A crash may leave either file, and only the start of the last batch is a boundary in both.
+  const recoveryPointMax = copy.lastBatch.baseOffset
+  return { recoveryPointMax, apply: () => applyTruncation(log, removed, plan) }
 }
 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */

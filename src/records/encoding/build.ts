@@ -12,6 +12,7 @@ import {
   MAGIC,
   TRANSACTIONAL_BIT,
 } from '../batch/header.ts'
+import type { BatchHeader } from '../batch/header.ts'
 import { sealBatch } from '../batch/stamp.ts'
 
 /** A key-value header of one record. Headers keep their order, and keys may repeat. */
@@ -56,6 +57,12 @@ export interface BatchOptions {
   readonly lastOffsetDelta?: number
 }
 
+/** The fields of a header that follow from the records. */
+export type BatchContent = Pick<
+  BatchHeader,
+  'recordCount' | 'lastOffsetDelta' | 'baseTimestamp' | 'maxTimestamp'
+>
+
 const NO_HEADERS: readonly RecordHeader[] = []
 /** Each header is put together here and then copied, because a DataView writes a field at once. */
 const HEADER_BYTES = new Uint8Array(BATCH_HEADER_SIZE)
@@ -78,26 +85,33 @@ export function buildBatch(records: readonly RecordDraft[], options: BatchOption
     body.copy(batch, BATCH_HEADER_SIZE)
   }
   const maxTimestamp = options.logAppendTimeMs ?? maxTimestampOf(records, timestampMs)
+  const lastOffsetDelta = options.lastOffsetDelta ?? lastDeltaOf(records)
+  const recordCount = records.length
+  writeHeader(batch, { recordCount, lastOffsetDelta, baseTimestamp, maxTimestamp }, options)
+  return batch
+}
+
+/** Writes the header and the CRC into a batch that has its records. */
+export function writeHeader(batch: Buffer, content: BatchContent, options: BatchOptions): void {
   setInt64(HEADER, AT.baseOffset, options.baseOffset ?? 0)
   HEADER.setInt32(AT.batchLength, batch.length - BATCH_PREFIX_SIZE)
   HEADER.setInt32(AT.leaderEpoch, options.leaderEpoch ?? -1)
   HEADER.setInt8(AT.magic, MAGIC)
-  HEADER.setInt16(AT.attributes, attributesOf(codec, options))
-  HEADER.setInt32(AT.lastOffsetDelta, options.lastOffsetDelta ?? lastDeltaOf(records))
-  setInt64(HEADER, AT.baseTimestamp, baseTimestamp)
-  setInt64(HEADER, AT.maxTimestamp, maxTimestamp)
+  HEADER.setInt16(AT.attributes, attributesOf(options))
+  HEADER.setInt32(AT.lastOffsetDelta, content.lastOffsetDelta)
+  setInt64(HEADER, AT.baseTimestamp, content.baseTimestamp)
+  setInt64(HEADER, AT.maxTimestamp, content.maxTimestamp)
   setInt64(HEADER, AT.producerId, options.producerId ?? -1)
   HEADER.setInt16(AT.producerEpoch, options.producerEpoch ?? -1)
   HEADER.setInt32(AT.baseSequence, options.baseSequence ?? -1)
-  HEADER.setInt32(AT.recordCount, records.length)
+  HEADER.setInt32(AT.recordCount, content.recordCount)
   batch.set(HEADER_BYTES)
   sealBatch(batch)
-  return batch
 }
 
-function attributesOf(codec: Codec, options: BatchOptions): number {
+function attributesOf(options: BatchOptions): number {
   return (
-    idOfCodec(codec) |
+    idOfCodec(options.codec ?? 'uncompressed') |
     (options.logAppendTimeMs === undefined ? 0 : LOG_APPEND_TIME_BIT) |
     (options.transactional === true ? TRANSACTIONAL_BIT : 0) |
     (options.control === true ? CONTROL_BIT : 0)
@@ -124,34 +138,40 @@ function encodeRecords(
 ): Buffer {
   let size = BATCH_HEADER_SIZE
   for (let index = 0; index < records.length; index++) {
-    const length = bodySizeOf(records[index] as RecordDraft, index, baseTimestamp, timestampMs)
+    const record = records[index] as RecordDraft
+    const length = bodySizeOf(record, index, (record.timestampMs ?? timestampMs) - baseTimestamp)
     size += varint.varintSize(length) + length
   }
   const bytes = Buffer.allocUnsafe(size)
   let position = BATCH_HEADER_SIZE
   for (let index = 0; index < records.length; index++) {
     const record = records[index] as RecordDraft
-    const length = bodySizeOf(record, index, baseTimestamp, timestampMs)
-    position = varint.writeVarint(bytes, length, position)
-    bytes[position++] = 0 // attributes
     const delta = (record.timestampMs ?? timestampMs) - baseTimestamp
-    position = varint.writeVarint(bytes, delta, position)
-    position = varint.writeVarint(bytes, record.offsetDelta ?? index, position)
-    position = writeBytes(bytes, record.key, position)
-    position = writeBytes(bytes, record.value, position)
-    position = writeHeaders(bytes, record.headers ?? NO_HEADERS, position)
+    position = varint.writeVarint(bytes, bodySizeOf(record, index, delta), position)
+    bytes[position] = 0 // attributes
+    position = writeRecord(bytes, position + 1, record, index, delta)
   }
   assert(position === size, 'the records fill their batch exactly')
   return bytes
 }
 
-function bodySizeOf(
+/** Writes the fields after a record's length and attributes. Returns the position after them. */
+export function writeRecord(
+  bytes: Buffer,
+  position: number,
   record: RecordDraft,
   index: number,
-  baseTimestamp: number,
-  timestampMs: number,
+  timestampDelta: number,
 ): number {
-  const timestampDelta = (record.timestampMs ?? timestampMs) - baseTimestamp
+  position = varint.writeVarint(bytes, timestampDelta, position)
+  position = varint.writeVarint(bytes, record.offsetDelta ?? index, position)
+  position = writeBytes(bytes, record.key, position)
+  position = writeBytes(bytes, record.value, position)
+  return writeHeaders(bytes, record.headers ?? NO_HEADERS, position)
+}
+
+/** The size of a record without its length field. */
+export function bodySizeOf(record: RecordDraft, index: number, timestampDelta: number): number {
   let size = 1 + varint.varintSize(timestampDelta) + varint.varintSize(record.offsetDelta ?? index)
   size += sizeOf(record.key) + sizeOf(record.value)
   const headers = record.headers ?? NO_HEADERS

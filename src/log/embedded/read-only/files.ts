@@ -47,6 +47,8 @@ export interface BatchCursor {
 }
 
 export interface BatchesRead {
+  /** Where the buffer begins. */
+  readonly from: BatchCursor
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
   readonly next: BatchCursor
@@ -114,19 +116,15 @@ export class ReadOnlyLogFiles {
       offset = offsetEndOf(header)
     }
     const last = headers.at(-1)
-    if (last !== undefined) {
-      const lastPosition = position + last.position
-      const header = Buffer.from(buffer.subarray(last.position, last.position + BATCH_HEADER_SIZE))
-      const next = { offset, segment, position: lastPosition + last.sizeBytes }
-      return { buffer, headers, next: { ...next, previous: { position: lastPosition, header } } }
-    }
+    const read = { from: cursor, buffer, headers }
+    if (last !== undefined) return { ...read, next: cursorAfter(read, last) }
     const nextSegmentBatches =
       offset > segment && (await this.read(cursorAtSegmentStart(offset), maxBytes, offsetEnd))
     // If the next segment is empty, keep the old cursor: its `previous` batch is needed to detect a
     // truncation.
     return nextSegmentBatches && nextSegmentBatches.headers.length > 0
       ? nextSegmentBatches
-      : { buffer, headers, next: cursor }
+      : { ...read, next: cursor }
   }
 
   /** The offsets of the snapshot files, in descending order. */
@@ -218,6 +216,20 @@ export class ReadOnlyLogFiles {
     } finally {
       file.close()
     }
+  }
+}
+
+export function cursorAfter(
+  { from, buffer }: Pick<BatchesRead, 'from' | 'buffer'>,
+  batch: BatchHeader,
+): BatchCursor {
+  const position = from.position + batch.position
+  const header = Buffer.from(buffer.subarray(batch.position, batch.position + BATCH_HEADER_SIZE))
+  return {
+    offset: offsetEndOf(batch),
+    segment: from.segment,
+    position: position + batch.sizeBytes,
+    previous: { position, header },
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { DiskError, withProcessKeptAlive, sleep } from '../../../io/index.ts'
 import { offsetEndOf } from '../../../records/index.ts'
+import type { BatchHeader } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
@@ -13,13 +14,19 @@ import type { ReadOptions } from '../contracts.ts'
 import { hasEmbeddedLog } from '../internals.ts'
 import { throwIfMoveMarkerExists } from '../move-marker.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
-import { corruptError, outOfRangeError, decodeRecords } from '../reading.ts'
+import {
+  corruptError,
+  outOfRangeError,
+  decodeRecords,
+  EXPANSION_MAX,
+  sizeOfRecord,
+} from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
 import { optionCheckFor } from '../warnings.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { ReadOnlyLog } from './contracts.ts'
-import { ReadOnlyLogFiles } from './files.ts'
-import type { BatchCursor } from './files.ts'
+import { cursorAfter, ReadOnlyLogFiles } from './files.ts'
+import type { BatchCursor, BatchesRead } from './files.ts'
 
 const READ_BYTES = 1024 * 1024
 const POLL_MS = 50
@@ -231,17 +238,35 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         this.#checkOffset(offset)
         if (batches === null) throw this.#failAsTruncated()
         if (batches.headers.length === 0) throw this.#corruptError(cursor.offset)
+        if (batches.next.offset > offset)
+          return this.#decode(batches, { first: offset, end: offsetEnd }, maxBytes)
         this.#lastReadEnd = cursor = batches.next
-        if (cursor.offset <= offset) continue
-        const headersInRange = batches.headers.filter((header) => offsetEndOf(header) > offset)
-        const records = headersInRange.flatMap((header) => {
-          const decoded = decodeRecords(batches.buffer, header)
-          if (typeof decoded === 'string') throw this.#corruptError(header.baseOffset)
-          return decoded
-        })
-        return records.filter((record) => record.offset >= offset && record.offset < offsetEnd)
       }
     })
+  }
+
+  /** Leaves `#lastReadEnd` after the last batch that has no records left to return. */
+  #decode(
+    batches: BatchesRead,
+    wanted: { first: number; end: number },
+    maxBytes: number,
+  ): LogRecord[] {
+    const records: LogRecord[] = []
+    let decodedBytes = 0
+    let lastFinished: BatchHeader | null = null
+    for (const header of batches.headers) {
+      if (offsetEndOf(header) <= wanted.end) lastFinished = header
+      if (offsetEndOf(header) <= wanted.first) continue
+      const decoded = decodeRecords(batches.buffer, header, wanted)
+      if (typeof decoded === 'string') throw this.#corruptError(header.baseOffset)
+      for (const record of decoded) {
+        records.push(record)
+        decodedBytes += sizeOfRecord(record)
+      }
+      if (decodedBytes > EXPANSION_MAX * maxBytes) break
+    }
+    if (lastFinished !== null) this.#lastReadEnd = cursorAfter(batches, lastFinished)
+    return records
   }
 
   async #withErrorHandling<T>(work: () => Promise<T>): Promise<T> {
