@@ -13,7 +13,7 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
   readonly topic?: string | undefined
   /**
    * Set to true to accept that retention or compaction of `topic` may delete records before they
-   * have run.
+   * have run. `onError` still gets `RECORDS_DELETED`, except for compaction.
    */
   readonly allowRetention?: boolean | undefined
   /** How many partitions a new queue gets. Default: 1. */
@@ -106,6 +106,8 @@ export interface Queue<T = unknown> {
    * Starts no more jobs, lets the running ones finish, gives the cluster 30 s to answer the
    * requests in flight, and disconnects. No handler may await it.
    */
+  close(): Promise<void>
+  /** The same, with a deadline. As a listener, `close` ignores an argument such as an event. */
   close(options?: CloseOptions): Promise<void>
 }
 

@@ -2,6 +2,7 @@
  * Validates the application's arguments. An unknown option is rejected, because a misspelt one
  * could lose or repeat jobs.
  */
+import { types } from 'node:util'
 import { CONNECTION_OPTIONS, isText, ofType, integerBetween } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
 import type { AddOptions, CloseOptions, QueueOptions, Timing, WorkOptions } from './api.ts'
@@ -72,7 +73,29 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   },
 }
 
-export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: integerBetween(0, YEAR_MS) }
+const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: integerBetween(0, YEAR_MS) }
+
+/**
+ * As a listener, `close` gets a foreign argument, such as an event, an error or a server, and must
+ * still close. So only a wrong `timeoutMs` throws QueueError, and a misspelt one causes a warning.
+ */
+export function closeOptionsOf(
+  action: string,
+  argument: unknown,
+  warn: (code: string, message: string) => void,
+): CloseOptions {
+  if (typeof argument !== 'object' || argument === null || types.isNativeError(argument)) return {}
+  const options: Required<CloseOptions> = { timeoutMs: (argument as CloseOptions).timeoutMs }
+  checkOptions(action, options, CLOSE_OPTIONS)
+  const unknown = Object.keys(argument).find((key) => !Object.hasOwn(options, key))
+  if (unknown !== undefined && argument.constructor?.name === 'Object') {
+    warn(
+      'UNKNOWN_OPTION',
+      `The option '${unknown}' has no effect on the call to ${action}: it takes timeoutMs`,
+    )
+  }
+  return options
+}
 
 /**
  * Throws QueueError for an unknown or invalid option. The message begins with "Cannot <action>",

@@ -4,26 +4,25 @@ import type { Codec } from './api.ts'
 
 /** Tells {@link stringify} how to report values that do not survive a JSON round trip. */
 interface StringifyOptions {
-  /** Called for each object that has a `toJSON`. */
-  readonly onConverted: (value: object) => void
+  /** Decides about a type that JSON converts into another, with its data. */
+  readonly allowsConversion: (type: string) => boolean
   /** Appended to the error message when a value is rejected. */
   readonly advice: string
 }
 
 /**
  * The default codec: JSON, but it throws on a value that would lose data, such as a Map.
- * Applications rely on the JSON forms of a Date and a Buffer, so those are allowed, and `warn` is
- * called once for each of the two types.
+ * Applications rely on the JSON forms of a Date, a Buffer, a typed array and an Error with fields of
+ * its own, so those are allowed, and `warn` is called once for each type.
  */
-export function plainJson(warn: (type: 'Date' | 'Buffer') => void): Codec<unknown> {
+export function plainJson(warn: (type: string) => void): Codec<unknown> {
   const warned = new Set<string>()
   const options: StringifyOptions = {
     advice: '. Convert it, or open the queue with the codec richJson',
-    onConverted(value) {
-      const type = types.isDate(value) ? 'Date' : Buffer.isBuffer(value) ? 'Buffer' : null
-      if (type === null || warned.has(type)) return
+    allowsConversion(type) {
+      if (!warned.has(type)) warn(type)
       warned.add(type)
-      warn(type)
+      return true
     },
   }
   return {
@@ -48,11 +47,10 @@ function stringify(value: unknown, options: StringifyOptions): string {
 function findLossyValue(value: unknown, options: StringifyOptions): string[] | null {
   if (typeof value === 'number') return Number.isFinite(value) ? null : [`number ${value}`]
   if (typeof value !== 'object' || value === null) return null
-  if (hasToJson(value)) {
-    if (types.isDate(value) && Number.isNaN(value.getTime())) return ['invalid Date']
-    options.onConverted(value)
-    return null
-  }
+  if (types.isDate(value) && Number.isNaN(value.getTime())) return ['invalid Date']
+  const converted = convertedTypeOf(value)
+  if (converted !== null && !options.allowsConversion(converted)) return [converted]
+  if (hasToJson(value)) return null
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length; index++) {
       const lossy = findLossyValue(value[index], options)
@@ -60,7 +58,7 @@ function findLossyValue(value: unknown, options: StringifyOptions): string[] | n
     }
     return null
   }
-  if (hasInternalData(value)) return [builtinTypeOf(value)]
+  if (converted === null && hasInternalData(value)) return [builtinTypeOf(value)]
   for (const key of Object.keys(value)) {
     const lossy = findLossyValue((value as Record<string, unknown>)[key], options)
     if (lossy !== null) return [...lossy, key]
@@ -68,7 +66,16 @@ function findLossyValue(value: unknown, options: StringifyOptions): string[] | n
   return null
 }
 
-function hasToJson(value: object): boolean {
+/** The name of a built-in type whose data JSON keeps in another form; null for any other value. */
+function convertedTypeOf(value: object): string | null {
+  if (Object.getPrototypeOf(value) === Object.prototype) return null
+  if (hasToJson(value))
+    return types.isDate(value) ? 'Date' : Buffer.isBuffer(value) ? 'Buffer' : null
+  if (types.isTypedArray(value)) return builtinTypeOf(value)
+  return types.isNativeError(value) && Object.keys(value).length > 0 ? 'Error' : null
+}
+
+function hasToJson(value: object): value is { toJSON(key: string): unknown } {
   return typeof (value as { toJSON?: unknown }).toJSON === 'function'
 }
 
@@ -95,18 +102,48 @@ function builtinTypeOf(value: object): string {
 /** `richJson` encodes a type that JSON lacks as a tagged object: `{ "$hw": [type, contents] }`. */
 const TAG_KEY = '$hw'
 
-const REVIVERS: Readonly<Record<string, (contents: never) => unknown>> = {
-  Date: (text: string | null) => new Date(text ?? NaN),
-  Buffer: (base64: string) => Buffer.from(base64, 'base64'),
-  Uint8Array: (base64: string) => new Uint8Array(Buffer.from(base64, 'base64')),
-  Map: (entries: Array<[unknown, unknown]>) => new Map(entries),
-  Set: (items: unknown[]) => new Set(items),
-  BigInt: (digits: string) => BigInt(digits),
-  Number: (text: string) => Number(text),
-  Object: (entries: Array<[string, unknown]>) => Object.fromEntries(entries),
+/** Returns undefined for contents that the encoder cannot have written. */
+type Reviver = (contents: unknown) => unknown
+
+const fromText =
+  (make: (text: string) => unknown, pattern = /^/): Reviver =>
+  (contents) =>
+    typeof contents === 'string' && pattern.test(contents) ? make(contents) : undefined
+
+const fromList =
+  (make: (items: never[]) => unknown, isItem: (item: unknown) => boolean): Reviver =>
+  (contents) =>
+    Array.isArray(contents) && contents.every(isItem) ? make(contents as never[]) : undefined
+
+const isPair = (item: unknown): item is [unknown, unknown] =>
+  Array.isArray(item) && item.length === 2
+const isNamed = (item: unknown): item is [string, unknown] =>
+  isPair(item) && typeof item[0] === 'string'
+const BASE64 = /^[A-Za-z\d+/]*={0,2}$/
+
+const REVIVERS: Readonly<Record<string, Reviver>> = {
+  // A subclass may have written a number.
+  Date: (time) =>
+    time === null || typeof time === 'string' || typeof time === 'number'
+      ? new Date(time ?? NaN)
+      : undefined,
+  Buffer: fromText((text) => Buffer.from(text, 'base64'), BASE64),
+  Uint8Array: fromText((text) => new Uint8Array(Buffer.from(text, 'base64')), BASE64),
+  Map: fromList((entries) => new Map(entries), isPair),
+  Set: fromList(
+    (items) => new Set(items),
+    () => true,
+  ),
+  BigInt: fromText(BigInt, /^-?\d+$/),
+  Number: fromText(Number, /^(NaN|-?Infinity)$/),
+  Object: fromList((entries) => Object.fromEntries(entries), isNamed),
 }
 
-const RICH_OPTIONS: StringifyOptions = { advice: '. Convert it', onConverted: () => {} }
+export function isKeptByRichJson(type: string): boolean {
+  return Object.hasOwn(REVIVERS, type)
+}
+
+const RICH_OPTIONS: StringifyOptions = { advice: '. Convert it', allowsConversion: () => false }
 
 /**
  * A codec that preserves Date, Buffer, Uint8Array, Map, Set, BigInt, NaN and Infinity. All else is
@@ -114,7 +151,7 @@ const RICH_OPTIONS: StringifyOptions = { advice: '. Convert it', onConverted: ()
  */
 // oxlint-disable-next-line no-explicit-any -- so that it fits a queue of any type
 export const richJson: Codec<any> = {
-  encode: (value) => stringify(toTagged(value, []), RICH_OPTIONS),
+  encode: (value) => stringify(toTagged(value, '', []), RICH_OPTIONS),
   decode(bytes) {
     const text = bytes.toString()
     return JSON.parse(text, text.includes(`"${TAG_KEY}"`) ? revive : undefined) as unknown
@@ -124,32 +161,41 @@ export const richJson: Codec<any> = {
 /**
  * Replaces the types that JSON lacks with tagged objects.
  *
+ * @param key for the value's `toJSON`; null for a result of `toJSON`, which is not asked again
  * @param parents the ancestors of `value`, to detect a cycle
  */
-function toTagged(value: unknown, parents: object[]): unknown {
+function toTagged(value: unknown, key: string | null, parents: object[]): unknown {
   if (typeof value === 'bigint') return tagged('BigInt', String(value))
   if (typeof value === 'number')
     return Number.isFinite(value) ? value : tagged('Number', `${value}`)
   if (typeof value !== 'object' || value === null) return value
-  if (parents.includes(value)) throw new TypeError('JSON cannot hold a value that contains itself')
-  parents.push(value)
-  const result = objectToTagged(value, (child) => toTagged(child, parents))
-  parents.pop()
-  return result
-}
-
-function objectToTagged(value: object, convertChild: (child: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(convertChild)
   if (types.isDate(value)) return tagged('Date', value.toJSON())
   if (types.isUint8Array(value)) {
     const base64 = Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
     return tagged(Buffer.isBuffer(value) ? 'Buffer' : 'Uint8Array', base64)
   }
+  if (key !== null && !types.isMap(value) && !types.isSet(value) && hasToJson(value)) {
+    const result = toTagged(value.toJSON(key), null, parents)
+    // As with the default codec, nothing that a `toJSON` returns is refused.
+    return { toJSON: () => result }
+  }
+  if (parents.includes(value)) throw new TypeError('JSON cannot hold a value that contains itself')
+  parents.push(value)
+  const result = objectToTagged(value, (child, name) => toTagged(child, String(name), parents))
+  parents.pop()
+  return result
+}
+
+function objectToTagged(
+  value: object,
+  convertChild: (child: unknown, key: string | number) => unknown,
+): unknown {
+  if (Array.isArray(value)) return Array.from(value, convertChild)
   if (types.isMap(value) || types.isSet(value)) {
     return tagged(types.isMap(value) ? 'Map' : 'Set', [...value].map(convertChild))
   }
-  if (hasToJson(value) || hasInternalData(value) || types.isBoxedPrimitive(value)) return value
-  const entries = Object.entries(value).map(([key, child]) => [key, convertChild(child)])
+  if (hasInternalData(value) || types.isBoxedPrimitive(value)) return value
+  const entries = Object.entries(value).map(([key, child]) => [key, convertChild(child, key)])
   // Escape an object that has its own `$hw` property, so that it is not decoded as a tag.
   return Object.hasOwn(value, TAG_KEY) ? tagged('Object', entries) : Object.fromEntries(entries)
 }
@@ -158,9 +204,10 @@ function tagged(type: string, contents: unknown): object {
   return { [TAG_KEY]: [type, contents] }
 }
 
+/** Another codec may have written the job, from untrusted data. What is no exact tag stays data. */
 function revive(_key: string, value: unknown): unknown {
   const tag = (value as Record<string, unknown> | null)?.[TAG_KEY]
-  if (!Array.isArray(tag)) return value
-  const [type, contents] = tag as [string, never]
-  return Object.hasOwn(REVIVERS, type) ? REVIVERS[type]?.(contents) : value
+  if (!isNamed(tag) || Object.keys(value as object).length > 1) return value
+  const [type, contents] = tag
+  return (isKeptByRichJson(type) ? REVIVERS[type]?.(contents) : undefined) ?? value
 }

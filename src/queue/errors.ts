@@ -10,6 +10,7 @@
  *   become a dead letter, respectively.
  * - `HELD_UP`: head-of-line blocking; only for `onError`. On Apache Kafka, one long job holds up
  *   the delivery of later jobs, because of `share.partition.max.record.locks`.
+ * - `RECORDS_DELETED`: only for `onError`. Records of the option `topic` were deleted before they ran.
  * - `TIMED_OUT`, `LOCK_LOST`: the abort reasons of a job's signal, as is `CLOSED`.
  */
 export type QueueErrorCode =
@@ -23,6 +24,7 @@ export type QueueErrorCode =
   | 'JOB_FAILED'
   | 'JOB_DEAD'
   | 'HELD_UP'
+  | 'RECORDS_DELETED'
   | 'TIMED_OUT'
   | 'LOCK_LOST'
 

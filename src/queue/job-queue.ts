@@ -23,14 +23,14 @@ import {
   ADD_OPTIONS,
   checkArgument,
   checkOptions,
-  CLOSE_OPTIONS,
+  closeOptionsOf,
   invalidArgumentError,
   JOB_ID,
   JOB_STATE,
   SCHEDULE_NAME,
   WORK_OPTIONS,
 } from './arguments.ts'
-import { plainJson } from './codecs.ts'
+import { isKeptByRichJson, plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
 import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
@@ -108,7 +108,7 @@ export class JobQueue<T> implements Queue<T> {
           `Cannot use the topic '${options.topic}' for queue '${name}': the queue needs that name for an internal topic. Give the queue another name`,
         )
       }
-      const limits = await setUpQueue(client, layout, options, CONNECT_MS)
+      const limits = await setUpQueue(client, layout, options, CONNECT_MS, warn)
       return new JobQueue(new JobStore(client, layout, limits), options)
     } catch (error) {
       await client.end()
@@ -246,9 +246,7 @@ export class JobQueue<T> implements Queue<T> {
   }
 
   async close(options?: CloseOptions): Promise<void> {
-    // Ignore a non-object: as a listener for SIGTERM, this method gets the name of the signal.
-    const closeOptions = typeof options === 'object' && options !== null ? options : {}
-    checkOptions(`close queue '${this.name}'`, closeOptions, CLOSE_OPTIONS)
+    const closeOptions = closeOptionsOf(`close queue '${this.name}'`, options, warn)
     if (!this.#isClosing)
       this.#closed.resolve(Promise.race([this.#close(), this.#closeTimedOut.promise]))
     if (closeOptions.timeoutMs !== undefined) void this.#closeWithin(closeOptions.timeoutMs)
@@ -366,7 +364,12 @@ function closedError(action: string): QueueError {
 }
 
 /** Uses a process warning, because an application may treat a call of `onError` as a failure. */
+function warn(code: string, message: string): void {
+  process.emitWarning(message, { type: 'QueueWarning', code })
+}
+
 function warnOfJsonConversion(type: string, name: string): void {
-  const message = `A job of queue '${name}' holds a ${type}, which its handler receives converted by JSON.stringify. To keep the type, open the queue with the codec richJson`
-  process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })
+  const codec = isKeptByRichJson(type) ? 'the codec richJson' : 'a codec of your own'
+  const message = `A job of queue '${name}' holds ${/^[EI]/.test(type) ? 'an' : 'a'} ${type}, which its handler receives converted by JSON.stringify. To keep the type, open the queue with ${codec}`
+  warn('VALUE_CHANGED', message)
 }

@@ -483,6 +483,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A share group cannot write to its dead-letter topic, and tries again. The partition stops once its window of record locks is full.',
     "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
   ],
+  'share.records_deleted': [
+    'Records of a topic that a job queue reads were deleted before they had run.',
+    'Keep the records for longer, or run more workers.',
+  ],
   'share.start_beyond_end': [
     'The state of a share group reaches beyond the end of a partition: the offsets were reset that far, or the partition has lost records under a share coordinator of Apache Kafka.',
     "Unless that is wanted, stop the members, and reset the offsets to where the log was cut, or to the group's start if that is lower.",

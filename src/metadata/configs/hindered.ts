@@ -111,7 +111,12 @@ function factsOf(own: Values, broker: BrokerSettings, replicaCount: number): Fac
   return { get: (key) => resolveTopicConfig(key, own, broker), broker, replicaCount }
 }
 
-/** Tools repeat the defaults of all keys, and -1 asks for no limit. Neither deserves a warning. */
+/**
+ * Tools repeat the defaults of all keys, and -1 or a huge number asks for no limit. Neither deserves
+ * a warning.
+ */
 function asksForMore(key: TopicConfigName, { get }: Facts): boolean {
-  return get(key) !== -1 && get(key) !== topicConfigs[key].defaultValue
+  const value = get(key)
+  const isUnlimited = value === -1 || Number(value) >= Number.MAX_SAFE_INTEGER
+  return !isUnlimited && value !== topicConfigs[key].defaultValue
 }

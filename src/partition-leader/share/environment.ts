@@ -1,5 +1,5 @@
 /** What the parts of a share-partition have in common. */
-import { partitionName } from '../../base/index.ts'
+import { partitionName, topicsOfQueue } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
 import type { LogLimiter } from '../../io/index.ts'
@@ -35,6 +35,15 @@ export interface LedShare {
 /** False for good once the leader epoch is over, or the log is. */
 export function isLed({ partition, leader }: LedShare): boolean {
   return partition.leader === leader && partition.isUsable
+}
+
+/**
+ * True if the group is a job queue, and the topic is not its own. Its start offset then passes
+ * deleted records only in a fetch, whose response names them, so that no restart hides them.
+ */
+export function isSourceOfJobQueue({ node }: ShareEnv, { key, partition }: LedShare): boolean {
+  const exists = (topic: string): boolean => node.image().topics.byName(topic) !== undefined
+  return partition.topic !== key.groupId && topicsOfQueue(key.groupId).every(exists)
 }
 
 export function nameOf({ key, partition }: Pick<LedShare, 'key' | 'partition'>): string {

@@ -74,6 +74,8 @@ export class Fetching {
   readonly #results = new Map<string, Fetched>()
   /** By key, because a partition that fails to load is replaced again and again. */
   readonly #watched = new Map<string, SharePartition>()
+  /** Describes records that were deleted unfinished. Any entry ends the fetch. */
+  readonly #deleted = new Map<SessionPartition, string[]>()
   #recordCount = 0
   #sizeBytes = 0
   /** Something that was asked for will soon be known. */
@@ -133,6 +135,11 @@ export class Fetching {
       for (const { watchers } of this.#watched.values()) watchers.delete(this.#wakeup.wake)
     }
     if (this.#blocking !== null) this.#sendToBack(this.#blocking)
+    for (const [place, details] of this.#deleted) {
+      // A message without an error code. The next fetch would meet an error that this one replaces.
+      const fetchError = { errorCode: 0, errorMessage: details.join('. ') }
+      this.#results.set(place.key, { ...place, ...this.#results.get(place.key), fetchError })
+    }
     return this.#results
   }
 
@@ -176,6 +183,11 @@ export class Fetching {
       if (!driver.isCurrent(place.addedMs)) {
         this.#isPreparing = true
         continue
+      }
+      const deleted = driver.takeDeleted()
+      if (deleted !== null) {
+        this.#deleted.set(place, [...(this.#deleted.get(place) ?? []), deleted])
+        this.#isUrgent = true
       }
       const { backlog } = driver
       if (backlog === 0) continue

@@ -4,7 +4,7 @@ import { groupSettings, shareOffsetReset } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
 import type { Refusal } from './acknowledgements.ts'
-import { isLed, nameOf, NOT_LEADER } from './environment.ts'
+import { isLed, isSourceOfJobQueue, nameOf, NOT_LEADER } from './environment.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
 import type { StoredState } from './window.ts'
 
@@ -56,13 +56,12 @@ function warnIfBeyondEnd(env: ShareEnv, led: LedShare, stored: StoredState): voi
 }
 
 /** Applies `share.auto.offset.reset`. Resolves with null if this leader cannot tell now. */
-async function chooseStart(
-  { node }: ShareEnv,
-  { key, partition }: LedShare,
-): Promise<number | null> {
+async function chooseStart(env: ShareEnv, led: LedShare): Promise<number | null> {
+  const { node } = env
+  const { key, partition } = led
   const reset = shareOffsetReset(groupSettings(node.image(), node.brokerSettings(), key.groupId))
   const { log, highWatermark } = partition
-  if (reset.to === 'earliest') return log.logStart
+  if (reset.to === 'earliest') return isSourceOfJobQueue(env, led) ? 0 : log.logStart
   if (partition.isHighWatermarkUnconfirmed) return null
   if (reset.to !== 'by_duration') return highWatermark
   try {

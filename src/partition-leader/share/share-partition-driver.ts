@@ -11,7 +11,7 @@ import type { Acknowledgement, Refusal } from './acknowledgements.ts'
 import type { SharePartitionStats, ShareCounts } from './census.ts'
 import { DeadLetters } from './dead-letters.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
-import { isLed, nameOf, NOT_LEADER } from './environment.ts'
+import { isLed, isSourceOfJobQueue, nameOf, NOT_LEADER } from './environment.ts'
 import type { LoadedState } from './loading.ts'
 import { LogReader } from './log-reader.ts'
 import { StalenessCheck } from './staleness-check.ts'
@@ -220,6 +220,21 @@ export class SharePartitionDriver {
     else if (isWatched) this.#wakeFetches()
   }
 
+  /** Passes over the records that a job queue has missed, and describes them. Null if there are none. */
+  takeDeleted(): string | null {
+    if (!this.#isLive || !this.#mustReportDeleted) return null
+    const { logStart } = this.#led.partition.log
+    const ranges = this.#window.availableBelow(logStart)
+    const [lowest, highest] = [ranges[0], ranges.at(-1)]
+    if (lowest === undefined || highest === undefined) return null
+    this.#window.followLogStart(logStart)
+    this.#changed()
+    const count = ranges.reduce((sum, range) => sum + lengthOf(range), 0)
+    const details = `Offsets ${lowest.first} to ${highest.end - 1} were deleted, with ${count} unfinished`
+    this.#env.log.log('warn', 'share.records_deleted', `${details}, from ${nameOf(this.#led)}`)
+    return details
+  }
+
   close(): void {
     this.#isClosed = true
     this.#expiry?.timer.cancel()
@@ -257,6 +272,11 @@ export class SharePartitionDriver {
     return !this.#isClosed && isLed(this.#led)
   }
 
+  get #mustReportDeleted(): boolean {
+    const led = this.#led
+    return led.partition.log.logStart > this.#window.start && isSourceOfJobQueue(this.#env, led)
+  }
+
   get #visibleEnd(): number {
     const { partition } = this.#led
     return this.rules.isReadCommitted ? partition.lastStableOffset : partition.highWatermark
@@ -270,7 +290,7 @@ export class SharePartitionDriver {
   /** Does all that a change of the window may call for. */
   #changed(): void {
     if (!this.#isLive) return
-    this.#window.followLogStart(this.#led.partition.log.logStart)
+    if (!this.#mustReportDeleted) this.#window.followLogStart(this.#led.partition.log.logStart)
     this.#writer.follow()
     this.#deadLetters.follow()
     this.#watchLocks()

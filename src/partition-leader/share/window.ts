@@ -212,6 +212,14 @@ export class ShareWindow {
     this.#runs.normalize()
   }
 
+  /** The offsets that {@link followLogStart} would archive. */
+  availableBelow(logStart: number): OffsetRange[] {
+    const { all, end } = this.#runs
+    return [...all.filter(({ state }) => state === AVAILABLE), { first: end, end: logStart }]
+      .filter(({ first }) => first < logStart)
+      .map((range) => ({ first: range.first, end: Math.min(range.end, logStart) }))
+  }
+
   /** Archives what the log has deleted. A member may still acknowledge what it holds of that. */
   followLogStart(logStart: number): void {
     if (logStart <= this.start) return

@@ -9,6 +9,21 @@ const inBerlin = (cron: string): Timing => ({ cron, timeZone: 'Europe/Berlin', e
 it.each([
   ['that summer time skips is due at the change', '30 2 * * *', '03-27T12', '28T01:00 29T00:30'],
   ['that comes twice is due once', '30 2 * * *', '10-30T12', '31T00:30 01T01:30'],
+  [
+    'of a list that is skipped is due at the change',
+    '30 2,14 * * *',
+    '03-27T20',
+    '28T01:00 28T12:30',
+  ],
+  ['of a list that comes twice is due once', '30 2,14 * * *', '10-30T20', '31T00:30 31T13:30'],
+  ['of a list is not due again in the repeated hour', '30 2,14 * * *', '10-31T01', '31T13:30'],
+  ['of a range that comes twice is due once', '30 2-3 * * *', '10-30T20', '31T00:30 31T02:30'],
+  [
+    'with several minutes that comes twice is due once',
+    '0,30 2 * * *',
+    '10-30T20',
+    '31T00:00 31T00:30 01T01:00',
+  ],
   ['of every hour is due in both hours', '0 * * * *', '10-30T23', '31T00:00 31T01:00 31T02:00'],
 ])('a time %s', (_, cron, from, expected) => {
   let dueMs = Date.parse(`2027-${from}:00Z`)

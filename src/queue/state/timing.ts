@@ -14,7 +14,8 @@ export function dueTimeAfter(timing: Timing, afterMs: number): number | null {
   if (timing.cron === null) return (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
   const { Cron } = loadPackage('croner') as typeof Croner
   // Without a callback, Cron only calculates dates and starts no timer.
-  const cron = new Cron(timing.cron, { timezone: timing.timeZone })
+  // By default it treats a list of hours like `*` when the clocks change, and skips or repeats a time.
+  const cron = new Cron(timing.cron, { timezone: timing.timeZone, fixedTimeRule: 'no-wildcard' })
   return cron.nextRun(new Date(afterMs))?.getTime() ?? null
 }
 

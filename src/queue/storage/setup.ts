@@ -97,12 +97,14 @@ const WRITE = 1 << 4
  * Throws QueueError.
  *
  * @param connectTimeoutMs how long to retry while no broker answers
+ * @param warn is told of hazards that are no errors, because released programs run with them
  */
 export async function setUpQueue(
   client: ClusterClient,
   layout: QueueLayout,
   options: SetupOptions,
   connectTimeoutMs = 0,
+  warn?: (code: string, message: string) => void,
 ): Promise<QueueLimits> {
   try {
     await waitForCluster(client, connectTimeoutMs)
@@ -116,7 +118,19 @@ export async function setUpQueue(
         // before the queue was deleted would start the group at the latest offset.
         const groupConfigs = await setUpGroup(client, layout)
         const limits = await setUpTopics(client, layout, options, topics)
-        await tryOptional(() => enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion))
+        const remedy = await enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion)
+        if (options.topic !== undefined && warn && (await isReplicatedLog(client, options.topic))) {
+          warn(
+            'TOPIC_IS_LOG',
+            `Queue '${layout.name}' reads the replicated log '${options.topic}', whose snapshots can delete records before they have run. onError then gets RECORDS_DELETED`,
+          )
+        }
+        if (remedy !== null) {
+          warn?.(
+            'JOBS_CAN_BE_DROPPED',
+            `The broker drops a job of queue '${layout.name}' that reaches its delivery limit, as when workers keep crashing, because ${remedy}`,
+          )
+        }
         const sessionTimeoutMs = Math.min(
           ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(groupConfigs, key))),
         )
@@ -158,6 +172,11 @@ async function checkVersions(client: ClusterClient, layout: QueueLayout): Promis
     )
   }
   return featureLevels.get('share.version') ?? 0
+}
+
+/** Also false if the user may not describe the topic that marks a log. */
+async function isReplicatedLog(client: ClusterClient, topic: string): Promise<boolean> {
+  return (await tryOptional(() => findTopics(client, [`${topic}.meta`])))?.size === 1
 }
 
 function topicNames({ name, delayed, dead }: QueueLayout, { topic }: SetupOptions): string[] {
@@ -397,25 +416,33 @@ async function setUpGroup(client: ClusterClient, layout: QueueLayout): Promise<C
 /**
  * Lets the broker write a dead letter for a record that has used up its deliveries, which it would
  * otherwise drop. That needs `share.version` 2, which every cluster that can run a queue supports.
+ * Returns null, or why it could not and what to do.
  */
 async function enableBrokerDeadLetters(
   client: ClusterClient,
   { name, dead }: QueueLayout,
   groupConfigs: readonly ConfigValue[],
   shareVersion: number,
-): Promise<void> {
-  if (shareVersion < 2) {
-    await updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
+): Promise<string | null> {
+  const advice = `Run 'highwater queue create ${name}' as an administrator`
+  const upgrade = () =>
+    updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
+  if (shareVersion < 2 && (await tryOptional(upgrade)) === null) {
+    return `share.version is 1, and raising it was refused. ${advice}`
   }
   const settings = {
     'errors.deadletterqueue.topic.name': dead,
     'errors.deadletterqueue.copy.record.enable': 'true',
   }
   const changes = defaultsToOverride(settings, groupConfigs)
-  if (changes.length === 0) return
+  if (changes.length === 0) return null
   const enable = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
-  await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
-  await alterConfigs(client, { kind: 'group', name }, changes, false)
+  const configure = async (): Promise<void> => {
+    await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
+    await alterConfigs(client, { kind: 'group', name }, changes, false)
+  }
+  if ((await tryOptional(configure)) !== null) return null
+  return `its group has no dead-letter topic, and setting one was refused. ${advice}`
 }
 
 /**

@@ -91,6 +91,8 @@ export interface WorkerShareSessionOptions {
    * changed.
    */
   readonly onPartitionFailed: (error: Error) => void
+  /** Called when Highwater says that it has passed over deleted records. */
+  readonly onRecordsDeleted: (partition: AssignedPartition, details: string) => void
 }
 
 /** The records of one partition that this session has acquired. */
@@ -332,6 +334,9 @@ export class WorkerShareSession implements JobFetcher {
   #checkFetched(fetched: ShareFetchPartition): void {
     const { errorCode, errorMessage, acknowledgeErrorCode, acknowledgeErrorMessage } = fetched
     const name = partitionName(fetched)
+    if (errorCode === 0 && errorMessage && this.#connection?.isHighwater) {
+      this.#options.onRecordsDeleted(fetched, errorMessage)
+    }
     if (acknowledgeErrorCode !== 0) {
       const action = `acknowledge records of ${name}`
       const error = new KafkaError(acknowledgeErrorCode, action, acknowledgeErrorMessage)

@@ -10,6 +10,7 @@ import { findLeaders, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
+import { reportDeletedRecords } from './deleted-records.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
 import { RetryTracker } from './retries.ts'
@@ -136,6 +137,8 @@ export class Subscription {
       groupId: layout.name,
       memberId: this.#member.memberId,
       leaderId,
+      onRecordsDeleted: (partition, details) =>
+        reportDeletedRecords(this.#context, partition, details),
       onPartitionFailed: this.#recordFailure,
     })
     const ended = session

@@ -24,6 +24,7 @@ import type { SetupOptions } from '../storage/setup.ts'
 import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
+import { findDeletedRecords } from './deleted-records.ts'
 import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import type { DeliveredJob } from './finished-jobs.ts'
@@ -123,9 +124,11 @@ export class Worker<T> {
     const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
     this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
-        runWithRestarts(context, `fetch jobs from topic '${topic}'`, () =>
-          new Subscription(context, topic, callbacks).run(),
-        ),
+        runWithRestarts(context, `fetch jobs from topic '${topic}'`, async () => {
+          // A failure must not hold up the jobs. The subscription reports it if it lasts.
+          if (topic === externalTopic) await findDeletedRecords(context, topic).catch(() => {})
+          if (!context.stopping.aborted) await new Subscription(context, topic, callbacks).run()
+        }),
       ),
       runWithRestarts(context, `move the delayed jobs of queue '${layout.name}'`, () =>
         moveDelayedJobs(context, hasCustomClock),

@@ -11,6 +11,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { printErr } from '../../output.ts'
 import { withQueue } from './arguments.ts'
 
 interface CreateOptions extends CommonOptions {
@@ -35,7 +36,9 @@ async function create(
   { partitions, format }: CreateOptions,
 ): Promise<void> {
   const { name, delayed, dead } = layout
-  await setUpQueue(client, layout, { partitions })
+  await setUpQueue(client, layout, { partitions }, 0, (_, message) =>
+    printErr(`warning: ${message}`),
+  )
   if (format === 'json') printJson({ queue: name, topics: [name, delayed, dead] })
   else printText(`Queue '${name}' is ready, with the topics '${name}', '${delayed}' and '${dead}'`)
 }

@@ -1,0 +1,37 @@
+/**
+ * Reports the records of the option `topic` that were deleted before they ran. Highwater's partition
+ * leader names them in its response to a fetch. Apache Kafka skips them in silence.
+ */
+import { partitionName } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { groupOffsets } from '../../client/admin/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
+import { QueueError } from '../errors.ts'
+import type { WorkerContext } from './retries.ts'
+
+export function reportDeletedRecords(
+  { store, report }: WorkerContext,
+  partition: TopicPartition,
+  details: string,
+): void {
+  const message = `Queue '${store.layout.name}' cannot run some records of ${partitionName(partition)}. ${details}. Retention, trimming and a state machine's snapshots delete records`
+  report(new QueueError('RECORDS_DELETED', message))
+}
+
+/** On Apache Kafka, finds those that were deleted while no worker ran. Throws the client's errors. */
+export async function findDeletedRecords(context: WorkerContext, topic: string): Promise<void> {
+  const { client, layout } = context.store
+  if ((await client.any()).isHighwater) return
+  const partitions = await partitionsOf(client, [topic], null)
+  // In this order, because other workers may finish records meanwhile.
+  const ends = await listStartAndEndOffsets(client, partitions)
+  const offsets = await groupOffsets(client, { group: layout.name, kind: 'share' })
+  const groupStarts = new Map(offsets.map((it) => [partitionName(it), it.offset]))
+  for (const partition of partitions) {
+    const first = groupStarts.get(partitionName(partition)) ?? 0
+    const end = ends.get(partitionName(partition))?.start ?? 0
+    if (first >= end) continue
+    const details = `Offsets ${first} to ${end - 1} were deleted before all of them were finished`
+    reportDeletedRecords(context, partition, details)
+  }
+}

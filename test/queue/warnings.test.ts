@@ -1,0 +1,178 @@
+/** What a queue tells its program and its operator, and when it stays silent. */
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { createTopic, deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
+import { patternTypes } from '../../src/metadata/index.ts'
+import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { ReplicatedLog } from '../../src/replicated/log.ts'
+import { NodeConnection } from '../../src/rpc/index.ts'
+import { ask, grant } from '../harness/rights/requests.ts'
+
+function processWarnings(): string[] {
+  const warnings: string[] = []
+  const spy = vi
+    .spyOn(process, 'emitWarning')
+    .mockImplementation((text) => void warnings.push(String(text)))
+  onTestFinished(() => spy.mockRestore())
+  return warnings
+}
+
+it(
+  'a new queue causes no warning, in the program or in the node',
+  inWorld(async (world) => {
+    const warnings = processWarnings()
+    await createTopic(world.client(), { name: 'orders', configs: { 'retention.ms': '-1' } })
+    await world.sleep(100)
+    await world.open('q', { topic: 'orders' })
+    expect([...warnings, ...world.log.filter((line) => line.includes('config.ignored'))]).toEqual(
+      [],
+    )
+  }),
+)
+
+it(
+  'opening warns of a topic that is a replicated log',
+  inWorld(async (world) => {
+    const warnings = processWarnings()
+    await ReplicatedLog.open(world.client(), 'shop')
+    await world.open('q', { topic: 'shop' })
+    expect(warnings).toEqual([expect.stringContaining("replicated log 'shop'")])
+  }),
+)
+
+it.each([
+  [1, 'share.version is 1'],
+  [2, 'no dead-letter topic'],
+])('opening at share.version %i warns while the broker would drop jobs', (level, reason) =>
+  inWorld(async (world) => {
+    const warnings = processWarnings()
+    await updateFeatures(
+      world.client(),
+      [{ name: 'share.version', level }],
+      level === 1 ? 'safe downgrade' : 'upgrade',
+      false,
+    )
+    const creations = [
+      'CREATE TOPIC',
+      'DESCRIBE TOPIC',
+      'DESCRIBE_CONFIGS TOPIC',
+      'ALTER_CONFIGS GROUP',
+    ].map((right) =>
+      grant('alice', right, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
+    )
+    await ask(await world.admin(), 'CreateAcls', { creations })
+    for (const user of ['alice', undefined, 'alice']) {
+      await world.sleep(100)
+      await world.open('q', {}, world.client(user))
+      expect(warnings).toEqual([expect.stringContaining(reason)])
+    }
+  })(),
+)
+
+it(
+  'close works as a listener, and warns only of what looks like a misspelt option',
+  inWorld(async (world) => {
+    const warnings = processWarnings()
+    const error = Object.assign(new Error('late'), { code: 'E', timeoutMs: -1 })
+    for (const argument of [
+      'SIGTERM',
+      null,
+      error,
+      new Event('abort'),
+      process,
+      [1],
+      { timeout: 5 },
+    ]) {
+      const queue = await world.open('q')
+      await queue.close(argument as never)
+      expect(await failureOf(queue.add(1))).toMatchObject({ code: 'CLOSED' })
+      expect(await failureOf(queue.close({ timeoutMs: -1 }))).toMatchObject({
+        code: 'INVALID_ARGUMENT',
+      })
+    }
+    expect(warnings).toEqual([expect.stringContaining("'timeout'")])
+  }),
+)
+
+describe("records of a queue's topic that are deleted", () => {
+  async function sceneOf(world: QueueWorld) {
+    const topic = 'orders'
+    const ran: number[] = []
+    let end = 0
+    await createTopic(world.client(), { name: topic })
+    await world.sleep(100)
+    return {
+      async produce(count: number) {
+        for (let left = count; left > 0; left--) await world.produce(topic, String(end++))
+      },
+      trim: (newStart: number) =>
+        deleteRecords(world.client(), [{ topic, partition: 0, newStart }]),
+      async work(until?: Promise<void>) {
+        const queue = await world.open<number>('q', { topic, allowRetention: true })
+        queue.work(({ value }) => ran.push(value) && until)
+        return queue
+      },
+      async expectEnd(values: number[], ...reports: string[]) {
+        await world.until(() => ran.length === values.length)
+        await world.sleep(2_000)
+        expect(ran).toEqual(values)
+        expect(world.reports).toMatchObject(
+          reports.map((text) => ({
+            code: 'RECORDS_DELETED',
+            message: expect.stringContaining(text),
+          })),
+        )
+      },
+    }
+  }
+
+  it(
+    'before the first worker are reported',
+    inWorld(async (world) => {
+      const scene = await sceneOf(world)
+      await scene.produce(3)
+      await scene.trim(2)
+      await scene.work()
+      await scene.expectEnd([2], 'Offsets 0 to 1 were deleted, with 2 unfinished')
+    }),
+  )
+
+  it(
+    'while two workers are busy are reported once, without those that run',
+    inWorld(async (world) => {
+      const scene = await sceneOf(world)
+      const busy = Promise.withResolvers<void>()
+      await scene.produce(5)
+      for (const _ of [1, 2]) await scene.work(busy.promise)
+      await scene.expectEnd([0, 1])
+      await scene.trim(5)
+      busy.resolve()
+      await scene.expectEnd([0, 1], 'Offsets 2 to 4 were deleted, with 3 unfinished')
+    }),
+  )
+
+  it.each(['Highwater', 'another broker'])(
+    'are reported after a restart of %s, unless they have run',
+    (broker) =>
+      inWorld(async (world) => {
+        const brand = vi
+          .spyOn(NodeConnection.prototype, 'isHighwater', 'get')
+          .mockReturnValue(broker === 'Highwater')
+        onTestFinished(() => brand.mockRestore())
+        const scene = await sceneOf(world)
+        await scene.produce(2)
+        const first = await scene.work()
+        await scene.expectEnd([0, 1])
+        await scene.trim(2)
+        await scene.expectEnd([0, 1])
+        await first.close()
+        await scene.produce(3)
+        await scene.trim(4)
+        await world.sleep(1_000)
+        world.node(1).kill()
+        await world.start(1)
+        await scene.work()
+        await scene.expectEnd([0, 1, 4], 'Offsets 2 to 3 were deleted')
+      })(),
+  )
+})
