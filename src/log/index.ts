@@ -8,6 +8,7 @@ export {
   BACKUP_STATE_FILE,
   LOG_INTERNALS,
   BACKUP_TRUNCATION_MARKER_FILE,
+  READERS_FILE,
 } from './embedded/internals.ts'
 export type { LogInternals } from './embedded/internals.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'

@@ -1,12 +1,11 @@
 /** Implements {@link Backup}, where the members are documented. */
 import type { ObjectStore, Timer } from '../../io/index.ts'
 import type { Log } from '../../log/embedded/index.ts'
-import { BACKUP_STATE_FILE, LOG_INTERNALS } from '../../log/index.ts'
+import { BACKUP_STATE_FILE, LOG_INTERNALS, snapshotOffsetOf } from '../../log/index.ts'
 import type { LogInternals } from '../../log/index.ts'
 import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
 import { ArchiveError } from '../errors.ts'
-import { isStampFile } from '../format/stamps.ts'
 import type { Ancestry } from '../source.ts'
 import { backupPointOf, call, keyOf, openStore, tell } from './calls.ts'
 import type { Backup, BackupOptions, BackupPoint, BackupStatus } from './contracts.ts'
@@ -232,7 +231,7 @@ class RunningBackup implements Backup {
       const message = `${path} removed the offsets ${offset} to ${offsetEnd - 1} before they were archived`
       // A program that truncates behind its snapshots does this all the time, and loses no state.
       const files = [...(this.#archiver.status.point?.files.keys() ?? [])]
-      const isCovered = files.some((name) => !isStampFile(name))
+      const isCovered = files.some((name) => snapshotOffsetOf(name) !== null)
       this.#tell(isCovered ? 'info' : 'warn', 'backup.gap', message)
     }
     if (event.kind === 'failure') {

@@ -1,7 +1,8 @@
-/** An open embedded log as the archiver's source: its durable records, and its snapshots as files. */
+/** An open embedded log as the archiver's source: its durable records, and its snapshots and readers as files. */
 import type { Disk } from '../../io/index.ts'
 import {
   decodeSnapshot,
+  READERS_FILE,
   SNAPSHOT_HEADER_BYTES,
   snapshotOffsetOf,
   BACKUP_TRUNCATION_MARKER_FILE,
@@ -49,12 +50,20 @@ export class LogSource implements Source {
       else files.set(name, { version, read: () => this.#readSnapshot(name, offset, version) })
     }
     const isUncovered = damagedName !== null && start > 0 && files.size === 0
+    const doubts = isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : []
+    if (io.disk.exists(`${this.#path}/${READERS_FILE}`)) {
+      // It is small, and often replaced, so read it now.
+      const bytes = io.disk.readFile(`${this.#path}/${READERS_FILE}`)
+      const version = bytes.toString('hex', 0, SNAPSHOT_HEADER_BYTES)
+      if (decodeSnapshot(bytes, 0) === null) doubts.push(`The file ${READERS_FILE} is damaged.`)
+      else files.set(READERS_FILE, { version, read: async () => bytes })
+    }
     this.#readCutCount = cuts.count
     const bounds = { start, end, version: cuts.count, tombstoneMs: null }
     const mayBeCut = io.disk.exists(`${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`)
     return {
       version: [start, end, cuts.count, ...Array.from(files.values(), (it) => it.version)].join(),
-      doubts: isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : [],
+      doubts,
       logs: new Map([[LOG_NAME, { ...bounds, mayBeCut }]]),
       files,
     }

@@ -12,6 +12,7 @@ import {
   LOG_CONFIG_DEFAULTS,
   LogBuilder,
   META_PROPERTIES,
+  READERS_FILE,
   RESTORING_MARKER_FILE,
   snapshotOffsetOf,
   syncAncestors,
@@ -36,12 +37,12 @@ const NO_DATA = new Set(['lost+found', LOCK_FILE, `${RESTORING_MARKER_FILE}.tmp`
 interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
   readonly point: Point
   readonly salvage: Salvage
-  /** By the names of their files. */
-  readonly snapshots: ReadonlyMap<string, readonly Block[]>
+  /** The snapshots and the file of readers, by name. */
+  readonly files: ReadonlyMap<string, readonly Block[]>
 }
 
 /**
- * Restores a log, with its offsets and snapshots, into the directory `path`, which must be missing or
+ * Restores a log, with its offsets, snapshots and readers, into the directory `path`, which must be missing or
  * empty. After an interruption `openLog` refuses the directory, and this can be called again. With
  * the same point it goes on where it was.
  *
@@ -105,7 +106,7 @@ function markerIn(disk: Disk, path: string): string {
 
 function isRestored(name: string): boolean {
   const names = [RESTORING_MARKER_FILE, LOG_NAME, META_PROPERTIES, ...RESTORED_LOG_DIR_FILES]
-  return names.includes(name) || snapshotOffsetOf(name) !== null
+  return names.includes(name) || name === READERS_FILE || snapshotOffsetOf(name) !== null
 }
 
 /** With `skipDamaged` it reads the whole point, and tells what is left out. */
@@ -131,18 +132,20 @@ async function contentOf(
       `The offsets ${offset} to ${offsetEnd - 1} are damaged in the backup, and left out`,
     )
   }
-  const snapshots = new Map<string, readonly Block[]>()
+  const files = new Map<string, readonly Block[]>()
   const missingSnapshots: number[] = []
   for (const [name, blocks] of point.files) {
     const offset = snapshotOffsetOf(name)
-    if (offset === null) continue
-    if ((await lostOf(blocks)).length === 0) snapshots.set(name, blocks)
-    else {
+    if (offset === null && name !== READERS_FILE) continue
+    if ((await lostOf(blocks)).length === 0) files.set(name, blocks)
+    else if (offset === null) {
+      warn(options, 'The named readers and keepChangesMs are damaged in the backup, and left out')
+    } else {
       missingSnapshots.push(offset)
       warn(options, `The snapshot at offset ${offset} is damaged in the backup, and left out`)
     }
   }
-  return { point, salvage, snapshots, missing, missingSnapshots }
+  return { point, salvage, files, missing, missingSnapshots }
 }
 
 /**
@@ -154,7 +157,7 @@ async function begin(disk: Disk, path: string, archive: string, content: Content
   const marker = isWhole ? `${MARKER}${archive} ${content.point.id}\n` : MARKER
   const isSame = isWhole && markerIn(disk, path) === marker
   for (const name of leftoversIn(disk, path)) {
-    const stays = isSame && (name === LOG_NAME || content.snapshots.has(name))
+    const stays = isSame && (name === LOG_NAME || content.files.has(name))
     if (!stays) await disk.removeAsync(`${path}/${name}`)
   }
   // A marker must never vouch for the records of another point.
@@ -165,12 +168,12 @@ async function begin(disk: Disk, path: string, archive: string, content: Content
 async function writeLog(
   { disk, entropy, path }: { disk: Disk; entropy: Entropy; path: string },
   reader: ArchiveReader,
-  { point, salvage, snapshots }: Content,
+  { point, salvage, files }: Content,
   onProgress: RestoreOptions['onProgress'],
 ): Promise<void> {
   const newId = () => randomUuid((size) => entropy.randomBytes(size))
   const { start = 0, end = 0, extents = [] } = point.logs.get(LOG_NAME) ?? {}
-  const totalBytes = sizeOf([...extents, ...[...snapshots.values()].flat()])
+  const totalBytes = sizeOf([...extents, ...[...files.values()].flat()])
 
   const { segmentBytes } = EMBEDDED_DEFAULTS
   const config = { ...LOG_CONFIG_DEFAULTS, segmentBytes, segmentMs: Infinity }
@@ -184,8 +187,8 @@ async function writeLog(
     doneBytes += block.sizeBytes
     onProgress?.(doneBytes, totalBytes)
   }
-  for (const [name, blocks] of snapshots) {
-    // A snapshot gets its name only when it is whole and durable.
+  for (const [name, blocks] of files) {
+    // A file gets its name only when it is whole and durable.
     if (!disk.exists(`${path}/${name}`)) {
       await writeDurably(disk, path, name, (await reader.readFile(point, name)) ?? '')
     }

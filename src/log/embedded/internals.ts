@@ -22,6 +22,9 @@ export function hasEmbeddedLog(disk: Disk, path: string): boolean {
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
+/** The log's named readers and the settings of its history, if it has any (history/file.ts). */
+export const READERS_FILE = 'readers'
+
 /**
  * The backup library's state file. It exists in the directory of a log that has, or has had, a
  * backup.

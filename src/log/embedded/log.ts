@@ -35,6 +35,7 @@ import type {
 import { Truncations } from './truncations.ts'
 import { encodeRecords, toRecordDrafts } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
+import type { Retention } from './history/retention.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
@@ -56,6 +57,7 @@ export interface LogParts {
   readonly manager: LogManager
   readonly partition: PartitionLog
   readonly snapshots: SnapshotStore
+  readonly retention: Retention
   readonly recovery: Recovery
   readonly io: LogIo
   readonly options: OpenLogOptions
@@ -67,6 +69,8 @@ const DEFAULT_READ_BYTES = 1024 * 1024
 export class OpenedLog implements Log {
   readonly path: string
   readonly recovery: Recovery
+  /** No part of {@link Log}. */
+  readonly retention: Retention
   readonly #manager: LogManager
   readonly #partition: PartitionLog
   readonly #snapshots: SnapshotStore
@@ -88,6 +92,7 @@ export class OpenedLog implements Log {
   constructor(parts: LogParts) {
     this.path = parts.path
     this.recovery = parts.recovery
+    this.retention = parts.retention
     this.#manager = parts.manager
     this.#partition = parts.partition
     this.#snapshots = parts.snapshots
@@ -290,6 +295,7 @@ export class OpenedLog implements Log {
       }
       // The recovery point went back to the start of that batch, which may lie below a snapshot.
       if (lastBatch !== undefined) await checkpointRecoveryPoint(this.#partition, this.end)
+      if (this.retention.hasReaders) await this.retention.rewindToEnd()
     } finally {
       this.#truncations.completedCount = this.#truncations.count
       this.#isTruncating = false
@@ -472,10 +478,10 @@ export class OpenedLog implements Log {
     await checkpointRecoveryPoint(this.#partition, offset)
     await this.#snapshots.write(offset, bytes)
     this.#bytesSinceSnapshot = 0
-    if (truncate === true) await this.#partition.deleteRecordsBefore(offset)
+    if (truncate === true) await this.retention.trim(offset)
     if (truncate === 'toPrevious') {
       const previous = this.#snapshots.read(this.start, offset - 1)?.offset
-      if (previous !== undefined) await this.#partition.deleteRecordsBefore(previous)
+      if (previous !== undefined) await this.retention.trim(previous)
     }
     this.#snapshots.prune(this.#partition.logStart)
   }

@@ -10,6 +10,8 @@ import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
+import { retentionFile } from './history/file.ts'
+import { Retention } from './history/retention.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './internals.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
@@ -90,7 +92,7 @@ export function openForReading(path: string, options: ReadOnlyOptions): Promise<
   return OpenedReadOnlyLog.open(path, options.io ?? machineIo, options.onEvent)
 }
 
-export async function openForWriting(path: string, options: OpenLogOptions): Promise<Log> {
+export async function openForWriting(path: string, options: OpenLogOptions): Promise<OpenedLog> {
   const log = await openIgnoringMoveMarker(path, options)
   try {
     // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
@@ -107,7 +109,10 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
  * Opens the log even if it is being moved to or from a cluster. `highwater log move` calls this
  * directly.
  */
-export async function openIgnoringMoveMarker(path: string, options: OpenLogOptions): Promise<Log> {
+export async function openIgnoringMoveMarker(
+  path: string,
+  options: OpenLogOptions,
+): Promise<OpenedLog> {
   const io = options.io ?? machineIo
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)
@@ -141,7 +146,9 @@ export async function openIgnoringMoveMarker(path: string, options: OpenLogOptio
   }
 }
 
-async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<Log> {
+async function openPartition(
+  parts: Omit<LogParts, 'partition' | 'recovery' | 'retention'>,
+): Promise<OpenedLog> {
   const { manager, io, options, snapshots } = parts
   // List the snapshots first, because recovery may need them.
   snapshots.open()
@@ -170,7 +177,18 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   // and would look valid once the log has grown past their offsets.
   const dropped = await snapshots.dropAbove(partition.logEnd)
   for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the log end`)
-  return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
+  // What the listener throws must not interrupt a trim.
+  const storage = retentionFile(parts.path, io, partition, (event) =>
+    queueMicrotask(() => emitOrWarn(event, options.onEvent)),
+  )
+  const retention = new Retention(storage)
+  if (retention.hasReaders) await retention.rewindToEnd()
+  return new OpenedLog({
+    ...parts,
+    partition,
+    retention,
+    recovery: { clean, verifiedBytes, cut, notes },
+  })
 }
 
 /** Warns if the runtime's flush is too weak for the guarantee of `commit`. */

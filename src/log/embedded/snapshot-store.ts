@@ -250,7 +250,8 @@ function withLogErrors(work: () => void): void {
   }
 }
 
-function asLogError(error: unknown): unknown {
+/** For a failure to write a file beside the log, which leaves the log itself usable. */
+export function asLogError(error: unknown): unknown {
   if (!(error instanceof DiskError)) return error
   const { code, message } = error
   const isRetriable = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'

@@ -1,7 +1,12 @@
-/** Copies the records and snapshots of one log to another, whichever of them is on a cluster. */
+/** Copies the records, snapshots and readers of one log to another, whichever of them is on a cluster. */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError } from '../../log/embedded/machine/index.ts'
-import type { LogRecord, RecordInput, StateAt } from '../../log/embedded/machine/index.ts'
+import type {
+  LogRecord,
+  RecordInput,
+  Retention,
+  StateAt,
+} from '../../log/embedded/machine/index.ts'
 
 /** Records are written in groups of about this size, which fit the default batch size of both logs. */
 const GROUP_BYTES = 512 * 1024
@@ -16,6 +21,7 @@ export interface Side {
     iterate(offset: number): AsyncGenerator<LogRecord, void, undefined>
     saveSnapshot(state: StateAt): Promise<void>
   }
+  readonly retention: Retention
   /** Commits the records, of which the first must get this offset. */
   append(records: readonly RecordInput[], offset: number): Promise<unknown>
   /** The newest undamaged snapshot up to that offset. */
@@ -46,6 +52,7 @@ export async function copyLog(source: Side, target: Side): Promise<Copied> {
     max = snapshot.offset - 1
   }
   for (const snapshot of snapshots) await target.log.saveSnapshot(snapshot)
+  await target.retention.copyFrom(source.retention)
   await compare(source, target)
   const { start, end } = target.log
   const [newest = null] = snapshots.slice(-1)

@@ -14,6 +14,7 @@ import type { Side } from './copy.ts'
 export function directorySide(log: EmbeddedLog, io: LogIo): Side {
   return {
     log,
+    retention: log.retention,
     // One by one, so that `truncateFrom` can split them. They still share a write and a flush.
     append: (records) => Promise.all(records.map((record) => log.commit(record))),
     snapshotUpTo: async (offsetMax) => snapshotsOf(log, io).read(log.start, offsetMax),
@@ -40,6 +41,7 @@ export function clusterSide(store: Store): Side {
   const log = new ReplicatedLog({ ...store, writer: new Writer(store.records) })
   return {
     log,
+    retention: store.retention,
     // With the condition, a delayed request of an interrupted run cannot store a group again.
     append: (records, ifEnd) =>
       log.commitAll(records, { ifEnd }).catch(onApacheKafka(() => log.commitAll(records))),

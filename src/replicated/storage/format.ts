@@ -1,5 +1,5 @@
 /** The records of `NAME.meta`. They are a public promise: see the README. */
-import type { LogRecord } from '../../log/embedded/machine/index.ts'
+import type { Entry, LogRecord } from '../../log/embedded/machine/index.ts'
 
 /** A program refuses a log with a higher number. It ignores fields that it does not know. */
 export const FORMAT = 1
@@ -62,6 +62,11 @@ export function decodeManifest(record: LogRecord): Manifest | null {
     'chunksStart',
     'chunksEnd',
   ])
+}
+
+/** Of readers and settings. `RetentionTable` checks the fields. */
+export function decodeEntry(record: LogRecord): Entry | null {
+  return withIntegers<Entry>(record, [])
 }
 
 /** Null unless the value is a JSON object with these fields. */

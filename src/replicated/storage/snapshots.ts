@@ -5,7 +5,7 @@
 import { constants } from 'node:buffer'
 import { crc32c, randomUuid } from '../../base/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
-import type { LogEvent, LogRecord } from '../../log/embedded/machine/index.ts'
+import type { LogEvent, LogRecord, Retention } from '../../log/embedded/machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { Reader, recordsOf } from '../partition/reader.ts'
@@ -43,16 +43,22 @@ export class Snapshots {
   readonly #chunks: Partition
   readonly #manifestWriter: Writer
   readonly #chunkWriter: Writer
+  readonly #retention: Retention
   readonly #report: (event: LogEvent) => void
   /** The last damaged manifest that was met. Its chunks lie below `chunksEnd`. */
   #damaged = { listedAt: -1, chunksEnd: 0 }
 
-  constructor(partitions: SnapshotPartitions, report: (event: LogEvent) => void) {
+  constructor(
+    partitions: SnapshotPartitions,
+    retention: Retention,
+    report: (event: LogEvent) => void,
+  ) {
     this.#records = partitions.records
     this.#manifests = partitions.manifests
     this.#chunks = partitions.chunks
     this.#manifestWriter = new Writer(partitions.manifests)
     this.#chunkWriter = new Writer(partitions.chunks)
+    this.#retention = retention
     this.#report = report
   }
 
@@ -64,11 +70,11 @@ export class Snapshots {
     for (;;) {
       const { listed, listedEnd } = await this.#list()
       const found = await this.#newestOf(listed.filter(({ offset }) => offset <= offsetMax))
-      if (found !== null || this.#records.start === 0) return found
+      if (found !== null || (this.#records.start === 0 && listed.length === 0)) return found
       // Another copy may have replaced them all meanwhile.
-      await sync(this.#manifests)
-      if (this.#manifests.end > listedEnd) continue
       const { topic, start } = this.#records
+      if ((await this.#list()).listed.some(({ listedAt }) => listedAt >= listedEnd)) continue
+      if (start === 0) return null
       const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before`
       throw new LogError('CORRUPT', message)
     }
@@ -113,16 +119,17 @@ export class Snapshots {
   }
 
   /**
-   * Removes the snapshots before the newest undamaged one up to `offsetMax`, and perhaps the records.
-   * Does nothing if there is none. Rejects with LogError.
+   * Removes the snapshots before the newest undamaged one up to `offsetMax`, and perhaps the records
+   * that nobody needs. Does nothing if there is none. Rejects with LogError.
    */
   async trimTo(offsetMax: number, what: 'snapshots' | 'records too'): Promise<void> {
     const { listed } = await this.#list()
     const kept = await this.#newestOf(listed.filter((it) => it.isCertain && it.offset <= offsetMax))
     if (kept === null) return
-    if (what === 'records too') await this.#records.trim(kept.offset)
+    if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
     const first = listed.find(({ offset }) => offset >= kept.offset)
     if (first === undefined) return
+    await this.#retention.repeatProgress()
     await this.#manifests.trim(first.listedAt)
     await sync(this.#chunks)
     // A restored backup may have a manifest without its chunks.
@@ -220,7 +227,7 @@ export class Snapshots {
   }
 
   /** Null if it is damaged, or has just been trimmed. */
-  async #dataOf(manifest: Manifest): Promise<Buffer | null> {
+  async #dataOf(manifest: Listed): Promise<Buffer | null> {
     const { id, sizeBytes, chunksStart, chunksEnd } = manifest
     await sync(this.#chunks)
     const offsetEnd = Math.min(chunksEnd, this.#chunks.end)
@@ -240,7 +247,8 @@ export class Snapshots {
     }
     if (position === sizeBytes && crc32c(data) === manifest.crc32c) return data
     await sync(this.#records)
-    if (manifest.offset >= this.#records.start) {
+    await sync(this.#manifests)
+    if (manifest.offset >= this.#records.start && manifest.listedAt >= this.#manifests.start) {
       const message = `Cannot use the snapshot of '${this.#records.topic.name}' at offset ${manifest.offset}: it is damaged or missing`
       this.#report({ level: 'warn', event: 'log.snapshot.damaged', message })
     }

@@ -1,7 +1,12 @@
 /** Opens what a log has in the cluster. */
 import { CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { DEFAULTS, emitOrWarn, optionCheckFor } from '../../log/embedded/machine/index.ts'
+import {
+  DEFAULTS,
+  emitOrWarn,
+  optionCheckFor,
+  Retention,
+} from '../../log/embedded/machine/index.ts'
 import type { LogEvent, OptionCheck } from '../../log/embedded/machine/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
@@ -13,6 +18,7 @@ import { Writer } from '../partition/writer.ts'
 import { FORMAT } from './format.ts'
 import type { Header } from './format.ts'
 import { describeState, StoredHeader } from './header.ts'
+import { ClusterRetention } from './retention.ts'
 import { Snapshots } from './snapshots.ts'
 import { META, setUpTopics, unsuitable } from './topics.ts'
 
@@ -23,6 +29,7 @@ export interface Store {
   readonly records: Partition
   readonly writer: Writer
   readonly snapshots: Snapshots
+  readonly retention: Retention
   readonly report: (event: LogEvent) => void
   readonly checkOptions: OptionCheck
   /** What the option `exclusive` does. */
@@ -67,7 +74,8 @@ async function open(
   const topics = await setUpTopics(client, name, { timeoutMs, connectMs, batchBytesMax, wasOpened })
   const { meta } = topics
   const proposed = { format: FORMAT, base: 0, ...forMove }
-  const header = await StoredHeader.open(name, part(meta, 'header'), proposed)
+  const headerPartition = part(meta, 'header')
+  const header = await StoredHeader.open(name, headerPartition, proposed)
   const { base, move } = header
   if (forMove === undefined && move !== null && move.state !== 'here') {
     throw unsuitable(name, describeState(name, move))
@@ -83,7 +91,11 @@ async function open(
   // What the program's function throws is an uncaught exception, as in any callback.
   const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
-  const snapshots = new Snapshots(partitions, report)
+  const storage = new ClusterRetention({ ...partitions, header: headerPartition }, report)
+  const retention = new Retention(storage)
+  await storage.readHeader()
+  if (retention.hasReaders) await retention.rewindToEnd()
+  const snapshots = new Snapshots(partitions, retention, report)
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
-  return { header, records, writer, snapshots, report, checkOptions, fenceOthers }
+  return { header, records, writer, snapshots, retention, report, checkOptions, fenceOthers }
 }

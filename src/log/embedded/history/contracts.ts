@@ -1,0 +1,96 @@
+/** The public API of a state machine's past changes, on the embedded and the replicated log. */
+
+/** The log stores both options. A program that leaves one out goes by the stored value. */
+export interface HistoryOptions {
+  /**
+   * Keeps each change for at least this long, although snapshots cover it. Infinity keeps all. A
+   * new log has 0.
+   */
+  readonly keepChangesMs?: number | undefined
+  /**
+   * How many changes a named reader may keep from being trimmed. Beyond that it loses them. May be
+   * Infinity. A new log has 10,000,000.
+   */
+  readonly readerLagMax?: number | undefined
+}
+
+/** A change that was given to `apply`, whatever the result was. */
+export interface StoredChange<Change> {
+  readonly offset: number
+  /** When it was committed, by the clock of the program that committed it. */
+  readonly timestampMs: number
+  /** The version whose rules have applied it. `change` has that version's shape. */
+  readonly version: number
+  readonly change: Change
+}
+
+export interface FollowOptions {
+  /** Also yields each new change, until the signal fires or the machine closes. Default false. */
+  readonly follow?: boolean | undefined
+  /** Ends an iteration with `follow`. Any other throws LogError ABORTED, as it is incomplete. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ChangesOptions extends FollowOptions {
+  /**
+   * An offset, or a time: the first kept change that is not older. Default: the oldest kept change.
+   */
+  readonly from?: number | Date | undefined
+}
+
+export interface OpenReaderOptions {
+  /** Where a new reader begins, as for `changes`. A reader that exists keeps its position. */
+  readonly from?: number | Date | undefined
+  /**
+   * For a program that stores its last change together with its own data: moves the reader to right
+   * after that change. Null moves it to offset 0. With `timestampMs`, opening notices if a restored
+   * log has another change at that offset.
+   */
+  readonly after?: { readonly offset: number; readonly timestampMs?: number } | null | undefined
+}
+
+/** A position in the log that outlasts restarts, and that trimming waits for. */
+export interface ChangeReader<Change> extends AsyncDisposable {
+  readonly name: string
+  /** All changes below this offset are acknowledged. */
+  readonly offset: number
+  /** The changes from {@link offset} on. Throws as `changes` of the machine. */
+  changes(options?: FollowOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
+  /**
+   * Acknowledges the change at `offset` and all before it. The position is stored about a second
+   * later, so the last changes come again after a crash. Throws LogError INVALID for an offset that
+   * this reader has not yielded yet.
+   */
+  ack(offset: number): void
+  /** Stores the position, and ends iterations. Trimming still waits. The machine's `close` calls it. */
+  close(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+export interface ReaderStatus {
+  readonly name: string
+  /** The stored position. */
+  readonly offset: number
+  /** How many records the log has from there on. */
+  readonly lag: number
+  /** Changes that it has not acknowledged are deleted. */
+  readonly isLost: boolean
+}
+
+export interface MachineHistory<Change> {
+  /**
+   * The kept changes in order, decoded, with all that were confirmed before the iteration begins.
+   * The state includes each change when it is yielded. Throws LogError OUT_OF_RANGE if the next
+   * change is deleted, FAILED if it cannot be decoded, and the errors of `log.read`.
+   */
+  changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
+  /**
+   * Opens a named reader, and creates it if it is new. Rejects with LogError INVALID, BUSY (this
+   * machine has it open), and OUT_OF_RANGE if the log lacks its position.
+   */
+  openReader(name: string, options?: OpenReaderOptions): Promise<ChangeReader<Change>>
+  /** All named readers of the log, sorted by name. */
+  readers(): Promise<ReaderStatus[]>
+  /** Trimming no longer waits for this reader. Resolves with false if there is none. */
+  removeReader(name: string): Promise<boolean>
+}

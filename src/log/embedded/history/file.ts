@@ -1,0 +1,65 @@
+/**
+ * Stores an embedded log's {@link RetentionTable} in the file `readers`, which each change replaces.
+ * It has the format of a snapshot at offset 0, whose data is a JSON array of entries.
+ */
+import { DiskError, writeDurably } from '../../../io/index.ts'
+import type { Disk } from '../../../io/index.ts'
+import { LogError } from '../../errors.ts'
+import type { PartitionLog } from '../../partition-log.ts'
+import { READERS_FILE } from '../internals.ts'
+import type { LogEvent, LogIo } from '../options.ts'
+import { asLogError, decodeSnapshot, encodeSnapshot } from '../snapshot-store.ts'
+import type { RetentionStorage } from './retention.ts'
+import { RetentionTable } from './table.ts'
+import type { Entry } from './table.ts'
+
+/** Throws LogError CORRUPT, FAILED. */
+export function retentionFile(
+  path: string,
+  io: LogIo,
+  partition: PartitionLog,
+  report: (event: LogEvent) => void,
+): RetentionStorage {
+  let table = readTable(io.disk, path)
+  /** After a failed write, the file may hold either table. */
+  let isInDoubt = false
+  const append = async (entries: readonly Entry[]): Promise<void> => {
+    const next = new RetentionTable([...table.entries, ...entries])
+    const bytes = encodeSnapshot({ offset: 0, data: Buffer.from(JSON.stringify(next.entries)) })
+    isInDoubt = true
+    await writeDurably(io.disk, path, READERS_FILE, bytes).catch((error: unknown) => {
+      throw asLogError(error)
+    })
+    isInDoubt = false
+    table = next
+  }
+  return {
+    label: path,
+    io,
+    report,
+    append,
+    get table() {
+      return table
+    },
+    refresh: async () => (isInDoubt ? append([]) : undefined),
+    bounds: async () => ({ start: partition.logStart, end: partition.durableEnd }),
+    async offsetAt(timeMs) {
+      const { durableEnd } = partition
+      return Math.min(durableEnd, (await partition.offsetForTimestamp(timeMs))?.offset ?? Infinity)
+    },
+    trim: (offset) => partition.deleteRecordsBefore(offset),
+  }
+}
+
+function readTable(disk: Disk, path: string): RetentionTable {
+  const file = `${path}/${READERS_FILE}`
+  try {
+    if (disk.stat(file) === null) return new RetentionTable()
+    const data = decodeSnapshot(disk.readFile(file), 0)?.data
+    if (data) return new RetentionTable(JSON.parse(Buffer.from(data).toString()) as Entry[])
+  } catch (error) {
+    throw error instanceof DiskError ? new LogError('FAILED', error.message, error) : error
+  }
+  const message = `Cannot read ${file}: it is damaged. If you remove it, the log forgets its named readers, keepChangesMs and readerLagMax`
+  throw new LogError('CORRUPT', message)
+}

@@ -1,0 +1,236 @@
+/**
+ * Decides how far a log is trimmed after a snapshot: not into the time that it keeps, and not past a
+ * named reader. The embedded and the replicated log differ only in their {@link RetentionStorage}.
+ */
+import { randomUuid } from '../../../base/index.ts'
+import { LogError } from '../../errors.ts'
+import { KeyedQueue } from '../../tasks/keyed-queue.ts'
+import type { LogEvent, LogIo } from '../options.ts'
+import type { HistoryOptions, ReaderStatus } from './contracts.ts'
+import { SETTING_NAMES } from './table.ts'
+import type { Entry, ReaderPosition, RetentionTable, Settings } from './table.ts'
+
+/** While a reader of this name exists, no record and no snapshot is deleted. */
+const DISPUTE = 'highwater.diverged'
+const READERS_MAX = 1_000
+
+/** Its calls reject with LogError. */
+export interface RetentionStorage {
+  /** The log's path or quoted name, for messages. */
+  readonly label: string
+  readonly io: Pick<LogIo, 'clock' | 'entropy'>
+  /** As of the opening, or the last {@link refresh} or {@link append}. */
+  readonly table: RetentionTable
+  /** Reads what other programs have stored. */
+  refresh(): Promise<void>
+  /** Resolves when the entries are durable. The table may lack new progress until a refresh. */
+  append(entries: readonly Entry[]): Promise<void>
+  bounds(): Promise<{ readonly start: number; readonly end: number }>
+  /** The offset of the first record that is not older, or else the log's end. */
+  offsetAt(timeMs: number): Promise<number>
+  trim(offset: number): Promise<unknown>
+  report(event: LogEvent): void
+}
+
+/** Its calls run one at a time, and reject with LogError. */
+export class Retention {
+  readonly storage: RetentionStorage
+  readonly #queue = new KeyedQueue()
+  /** The last event about each reader that lags, by its id, so that each is reported once. */
+  #reported = new Map<string, string>()
+
+  constructor(storage: RetentionStorage) {
+    this.storage = storage
+  }
+
+  /** As far as this program knows. */
+  get hasReaders(): boolean {
+    return this.storage.table.readers.size > 0
+  }
+
+  /** Stores the options that are given, and that differ from the stored ones. */
+  async configure(options: HistoryOptions, { onlyHigher = false } = {}): Promise<void> {
+    const changes = SETTING_NAMES.flatMap((name) => {
+      const stored = this.storage.table.settings[name]
+      // JSON has no Infinity.
+      const value = Math.min(options[name] ?? stored, Number.MAX_SAFE_INTEGER)
+      return value > stored || (value < stored && !onlyHigher) ? [[name, value]] : []
+    })
+    if (changes.length === 0) return
+    const settings = Object.fromEntries(changes) as Partial<Settings>
+    await this.#inTurn(() => this.storage.append([{ type: 'settings', ...settings }]))
+  }
+
+  /**
+   * Deletes the records below `offsetMax` that nobody needs. Resolves with false if the old
+   * snapshots must stay too.
+   */
+  trim(offsetMax: number): Promise<boolean> {
+    const { storage } = this
+    return this.#withTable(async ({ settings, readers }) => {
+      let offset = offsetMax
+      if (settings.keepChangesMs > 0) {
+        const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
+        offset = timeMs <= 0 ? 0 : Math.min(offset, await storage.offsetAt(timeMs))
+      }
+      // The lag counts up to the snapshot, which is older than the positions. The log's end may be
+      // much newer, if this program was paused.
+      for (const reader of readers.values()) {
+        const isAwaited = offsetMax - reader.offset <= settings.readerLagMax
+        if (isAwaited) offset = Math.min(offset, reader.offset)
+      }
+      const isDisputed = readers.has(DISPUTE)
+      // Report first, so that a crash cannot hide the loss.
+      this.#reportLag(offsetMax, isDisputed ? 0 : offset)
+      if (!isDisputed && offset > 0) await storage.trim(offset)
+      return !isDisputed
+    })
+  }
+
+  /** Stops all trimming, after two copies of a state machine have differed. */
+  async holdForDispute(): Promise<void> {
+    await this.register(DISPUTE, (stored, { start }) => stored ?? start)
+  }
+
+  /**
+   * Creates or moves a reader, and resolves with its position.
+   *
+   * @param choose gets the stored offset, if any, and returns the new one. It may throw.
+   */
+  register(
+    name: string,
+    choose: (stored: number | undefined, bounds: { start: number; end: number }) => number,
+  ): Promise<ReaderPosition> {
+    const { storage } = this
+    return this.#inTurn(async () => {
+      // Each repetition means that another program has changed the reader meanwhile.
+      for (;;) {
+        // The start is older than the position, and the end newer, so both hold a sound reader.
+        const { start } = await storage.bounds()
+        await storage.refresh()
+        const { end } = await storage.bounds()
+        const known = storage.table.readers.get(name)
+        const offset = choose(known?.offset, { start, end })
+        if (known !== undefined && offset >= known.offset) {
+          if (offset > known.offset) await storage.append([{ type: 'progress', ...known, offset }])
+          return { ...known, offset }
+        }
+        if (known === undefined && storage.table.readers.size >= READERS_MAX && name !== DISPUTE) {
+          const message = `Cannot create the reader '${name}': ${storage.label} has ${READERS_MAX} already, which is the limit. See removeReader`
+          throw new LogError('INVALID', message)
+        }
+        const entry = this.#readerEntry(name, offset, known)
+        await storage.append([entry])
+        if (storage.table.readers.get(name)?.id === entry.id) return { name, id: entry.id, offset }
+      }
+    })
+  }
+
+  /** Resolves with false if the reader was removed or moved back meanwhile. */
+  advance(position: ReaderPosition): Promise<boolean> {
+    return this.#withTable(async ({ readers }) => {
+      const known = readers.get(position.name)
+      if (known?.id !== position.id) return false
+      if (position.offset > known.offset) {
+        await this.storage.append([{ type: 'progress', ...position }])
+      }
+      return true
+    })
+  }
+
+  remove(name: string): Promise<boolean> {
+    return this.#withTable(async ({ readers }) => {
+      const replaces = readers.get(name)?.id
+      if (replaces !== undefined) await this.storage.append([{ type: 'removal', name, replaces }])
+      return replaces !== undefined
+    })
+  }
+
+  async list(): Promise<ReaderStatus[]> {
+    const { start, end } = await this.storage.bounds()
+    return this.#withTable(async ({ readers }) =>
+      Array.from(readers.values(), ({ name, offset }) => {
+        return { name, offset, lag: Math.max(0, end - offset), isLost: offset < start }
+      }).sort((a, b) => (a.name < b.name ? -1 : 1)),
+    )
+  }
+
+  /**
+   * Moves back the readers that are beyond the log's end, as after a restore. Call it before the
+   * first append, because they would pass over the new records at those offsets.
+   */
+  rewindToEnd(): Promise<void> {
+    const { storage } = this
+    return this.#withTable(async ({ readers }) => {
+      const { end } = await storage.bounds()
+      for (const reader of [...readers.values()].filter((it) => it.offset > end)) {
+        const { name, offset } = reader
+        await storage.append([this.#readerEntry(name, end, reader)])
+        const message = `The reader '${name}' had reached offset ${offset}, but ${storage.label} now ends at ${end}, so it goes on there. It has seen changes that the log no longer has`
+        storage.report({ level: 'warn', event: 'log.reader.rewound', message })
+      }
+    })
+  }
+
+  /** Takes over the settings and readers of the log that is moving here. */
+  async copyFrom(source: Retention): Promise<void> {
+    const { settings, readers } = await source.#withTable(async (table) => table)
+    await this.configure(settings)
+    for (const { name } of await this.list()) if (!readers.has(name)) await this.remove(name)
+    for (const { name, offset } of readers.values()) await this.register(name, () => offset)
+  }
+
+  /** Stores all positions again, so that their earlier entries can be deleted. */
+  repeatProgress(): Promise<void> {
+    return this.#inTurn(async () => {
+      const readers = [...this.storage.table.readers.values()]
+      if (readers.length === 0) return
+      await this.storage.append(readers.map((reader) => ({ type: 'progress', ...reader })))
+    })
+  }
+
+  /** Resolves when no call is running. */
+  idle(): Promise<void> {
+    return this.#queue.idle()
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    return this.#queue.run('', work)
+  }
+
+  #withTable<T>(work: (table: RetentionTable) => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      await this.storage.refresh()
+      return work(this.storage.table)
+    })
+  }
+
+  #readerEntry(name: string, offset: number, replaced: ReaderPosition | undefined) {
+    const id = randomUuid((size) => this.storage.io.entropy.randomBytes(size))
+    return { type: 'reader', name, id, offset, replaces: replaced?.id ?? null } as const
+  }
+
+  #reportLag(offsetMax: number, newStart: number): void {
+    const { label, table } = this.storage
+    const { readerLagMax } = table.settings
+    const reported = new Map<string, string>()
+    for (const { name, id, offset } of table.readers.values()) {
+      const report = (event: LogEvent): void => {
+        if (this.#reported.get(id) !== event.event) this.storage.report(event)
+        reported.set(id, event.event)
+      }
+      const lag = `The reader '${name}' of ${label} is ${offsetMax - offset} changes behind the snapshots, and readerLagMax is ${readerLagMax}`
+      if (name === DISPUTE) {
+        const message = `The log ${label} is not trimmed, because its copies have diverged. When you have settled that, call removeReader('${DISPUTE}')`
+        report({ level: 'warn', event: 'log.trim.disputed', message })
+      } else if (offset < newStart) {
+        const message = `${lag}. It loses the changes at offsets ${offset} to ${newStart - 1}`
+        report({ level: 'error', event: 'log.reader.lost', message })
+      } else if (offsetMax - offset > readerLagMax / 2) {
+        const message = `${lag}. Beyond that it can lose changes. Run it, or call removeReader`
+        report({ level: 'warn', event: 'log.reader.lagging', message })
+      }
+    }
+    this.#reported = reported
+  }
+}

@@ -1,0 +1,68 @@
+/** A log's named readers and the settings of its history, as a fold over stored entries. */
+
+export interface Settings {
+  readonly keepChangesMs: number
+  readonly readerLagMax: number
+}
+
+export interface ReaderPosition {
+  readonly name: string
+  /** Random, and new whenever the reader is created or moved back. */
+  readonly id: string
+  readonly offset: number
+}
+
+/**
+ * Stored as JSON, so this is a public promise. A `reader` or `removal` counts only while the reader
+ * has the id in `replaces`, so a delayed request cannot undo a later one. The highest `progress` of
+ * an id counts, so these entries may be repeated, and come in any order.
+ */
+export type Entry =
+  | ({ readonly type: 'settings' } & Partial<Settings>)
+  | ({ readonly type: 'reader'; readonly replaces: string | null } & ReaderPosition)
+  | ({ readonly type: 'progress' } & ReaderPosition)
+  | { readonly type: 'removal'; readonly name: string; readonly replaces: string }
+
+export const SETTING_NAMES = ['keepChangesMs', 'readerLagMax'] as const
+
+export class RetentionTable {
+  readonly settings = { keepChangesMs: 0, readerLagMax: 10_000_000 }
+  readonly readers = new Map<string, ReaderPosition>()
+
+  constructor(entries: readonly Entry[] = []) {
+    for (const entry of entries) this.apply(entry)
+  }
+
+  /** The fewest entries that give this table. */
+  get entries(): Entry[] {
+    const readers = Array.from(this.readers.values(), (reader): Entry => ({
+      type: 'reader',
+      replaces: null,
+      ...reader,
+    }))
+    return [{ type: 'settings', ...this.settings }, ...readers]
+  }
+
+  /** Ignores an object that is no entry. */
+  apply(entry: Entry): void {
+    if (entry.type === 'settings') {
+      for (const name of SETTING_NAMES) {
+        const value = entry[name]
+        if (typeof value === 'number' && value >= 0) this.settings[name] = value
+      }
+      return
+    }
+    const known = this.readers.get(entry.name)
+    if (entry.type === 'removal') {
+      if (known?.id === entry.replaces) this.readers.delete(entry.name)
+      return
+    }
+    const { name, id, offset } = entry
+    if (typeof name !== 'string' || typeof id !== 'string' || !Number.isSafeInteger(offset)) return
+    const counts =
+      entry.type === 'reader'
+        ? entry.replaces === (known?.id ?? null)
+        : entry.type === 'progress' && known?.id === id && offset > known.offset
+    if (counts) this.readers.set(name, { name, id, offset })
+  }
+}
