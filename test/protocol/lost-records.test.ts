@@ -256,9 +256,11 @@ async function join(queue: Queue, protocol: 'classic' | 'consumer') {
       await to.send(kafka.SyncGroupRequest, kafka.SyncGroupResponse, sync, { version: 3 })
     })
   }
-  const commit = (committedOffset: number) =>
+  const commit = (committedOffset: number, committedLeaderEpoch = -1) =>
     queue.send(1, async (to) => {
-      const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }]
+      const partitions = [
+        { partitionIndex: 0, committedOffset, committedLeaderEpoch, committedMetadata: '' },
+      ]
       const topics = [{ name: 'jobs', partitions }]
       const request = { ...ids, generationIdOrMemberEpoch: ids.epoch, topics }
       const api = [kafka.OffsetCommitRequest, kafka.OffsetCommitResponse] as const
@@ -364,6 +366,27 @@ describe('while a leader does not answer', () => {
 })
 
 describe('after a failover', () => {
+  it.each([900, 3_000, 20_000])(
+    'a stale leader epoch rewinds nobody, though the leader stalls for %i ms',
+    (stallMs) =>
+      Queue.play(async (queue) => {
+        await queue.produce(4)
+        const member = await join(queue, 'classic')
+        await member.commit(4, 0)
+        await stop(queue, 2)
+        await restart(queue, 2)
+        await queue.produce(6)
+        const { process } = queue.node(3)
+        process.freeze()
+        const thawed = queue.sleep(stallMs).then(() => process.thaw())
+        expect(await member.commit(10, 0)).toBe(0)
+        await thawed
+        expect(await committed(queue, 'g')).toBe('10/0')
+        expect([await member.heartbeat(), await member.commit(10, 0)]).toEqual([0, 0])
+        expect(queue.log.join()).not.toContain('offset_rewound')
+      }, LAYOUT),
+  )
+
   it('tools that list offsets cost the new leader one question', () =>
     Queue.play(async (queue) => {
       await queue.produce(4)

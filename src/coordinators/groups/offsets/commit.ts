@@ -104,21 +104,24 @@ function prepare(
   const known = groups.options.topics()
   const topics = call.topics.map((topic) => lookUp(known, topic, isById))
   const checking = isConsumer ? checkReplacedPositions(groups, call.groupId, topics) : null
-  const vouchers = vouchForAll(groups, topics)
+  const vouchers = vouchForAll(groups, call.groupId, topics)
   return checking === null ? vouchers : Promise.all([vouchers, checking]).then(([all]) => all)
 }
 
 function vouchForAll(
-  { options }: GroupCoordinator,
+  groups: GroupCoordinator,
+  groupId: string,
   topics: readonly CommittingTopic[],
 ): Vouchers | Promise<Vouchers> {
   const vouchers = new Map<string, Vouched>()
   const questions: Array<Promise<unknown>> = []
-  for (const { topicId, partitions } of topics) {
+  const state = groups.shardStateIfConfirmedLeader(groupId)
+  for (const { name, topicId, partitions } of topics) {
     for (const one of partitions) {
       if (one.refusal !== 0) continue
       const id = { topicId, partition: one.partitionIndex }
-      const vouched = vouchFor(options.histories, id, positionOf(one))
+      const before = state && state.offsets.committed.get(groupId)?.get(name)?.get(id.partition)
+      const vouched = vouchFor(groups.options.histories, id, positionOf(one), before)
       const note = (known: Vouched) => vouchers.set(keyOf(topicId, one), known)
       if (vouched instanceof Promise) questions.push(vouched.then(note))
       else note(vouched)

@@ -18,6 +18,13 @@ import type { StoredOffset } from './stored.ts'
  */
 const LEADER_WAIT_MS = 20_000
 
+/**
+ * How long a commit waits for a silent leader if only that can tell its epoch: enough for a stall to
+ * end, or to cause an election. Each question takes half a second, and none if there is no leader.
+ */
+const DOUBT_WAIT_MS = 4_000
+const DOUBT_QUESTIONS_MAX = 8
+
 /** Who has been given the cut in place of a stored offset. A consumer outranks a tool. */
 const rewoundFor = new WeakMap<StoredOffset, 'consumer' | 'tool'>()
 
@@ -40,12 +47,18 @@ export interface Vouched {
   readonly clientEpochEnd?: number
 }
 
-/** Returns a promise only if a leader must be asked. */
+/**
+ * Returns a promise only if a leader must be asked.
+ *
+ * @param before the offset that the commit will replace; null if that is not known yet
+ */
 export function vouchFor(
   histories: Histories,
   id: PartitionId,
-  { offset, leaderEpoch }: Position,
+  position: Position,
+  before: StoredOffset | undefined | null,
 ): Vouched | Promise<Vouched> {
+  const { offset, leaderEpoch } = position
   const of = (epoch: number | null): Vouched | Promise<Vouched> => {
     if (epoch === null) return { epoch: histories.epochOf(id), isReached: null }
     if (epoch === NO_HISTORY) return { epoch: histories.epochOf(id), isReached: false }
@@ -59,8 +72,42 @@ export function vouchFor(
     if (known !== undefined) return withEnd(known)
     return histories.isSilent(id) ? vouched : histories.endOf(id, leaderEpoch).then(withEnd)
   }
+  const orAskAgain = (epoch: number | null): Vouched | Promise<Vouched> =>
+    epoch === null && isEpochInDoubt(position, before, histories.epochOf(id))
+      ? waitForLeader(histories, id, offset).then(of)
+      : of(epoch)
   const told = histories.vouchFor(id, offset)
-  return told instanceof Promise ? told.then(of) : of(told)
+  return told instanceof Promise ? told.then(orAskAgain) : orAskAgain(told)
+}
+
+/**
+ * A new offset with an earlier epoch may have been read before a cut, or its client may repeat a stale
+ * epoch, as @platformatic/kafka does. One with a later epoch shows that this node's metadata is behind.
+ * To guess would rewind a group that has lost nothing.
+ */
+function isEpochInDoubt(
+  { offset, leaderEpoch }: Position,
+  before: StoredOffset | undefined | null,
+  currentEpoch: number,
+): boolean {
+  if (leaderEpoch < 0 || offset === before?.offset) return false
+  const epochBefore = before === null ? NO_HISTORY : before?.historyEpoch
+  return epochBefore !== undefined && Math.max(leaderEpoch, epochBefore) !== currentEpoch
+}
+
+/** As `Histories.vouchFor`, for a leader that has been silent. */
+async function waitForLeader(
+  histories: Histories,
+  id: PartitionId,
+  offset: number,
+): Promise<number | null> {
+  for (let count = 0; count < DOUBT_QUESTIONS_MAX; count++) {
+    if (histories.isSilent(id) && histories.silenceMsOf(id) >= DOUBT_WAIT_MS) break
+    const hasAnswered = (await histories.endOf(id, histories.epochOf(id))) !== null
+    const epoch = hasAnswered ? await histories.vouchFor(id, offset) : null
+    if (epoch !== null) return epoch
+  }
+  return null
 }
 
 /**
