@@ -1,28 +1,96 @@
 /** Lets the nodes back up while workers delete the jobs that are done. The store has no faults. */
-import type { Telemetry } from '../../src/io/index.ts'
+import { parsePointKey, summaryOf } from '../../src/archive/format/names.ts'
+import type { Prng } from '../../src/base/index.ts'
+import type { Io, Network, Telemetry } from '../../src/io/index.ts'
 import { SimStore } from '../index.ts'
+import type { SimProcess, StoreRequest } from '../index.ts'
 import { Violation } from '../violation.ts'
+import type { Ledger } from './ledger.ts'
+import { LAYOUT } from './scene.ts'
 import type { Scene } from './scene.ts'
 
-/** Call it before the nodes start. They lose no record, so every error of the backup is false. */
-export function watchBackup(scene: Scene): void {
-  const { world, cluster, profile } = scene
-  const { clock } = world.machine('store').process('store').io
-  const store = new SimStore(clock, { seed: profile.seed, faults: { delayMsMax: 10 } })
-  for (const node of cluster.nodes) {
-    node.ioOf = (process) => {
-      const { io, name } = process
-      const log: Telemetry['log'] = (level, event, message, fields) => {
-        io.telemetry.log(level, event, message, fields)
-        if (process.isDead || !event.startsWith('backup.')) return
-        if (event === 'backup.working') scene.count('working backups')
-        if (level === 'error') world.fail(new Violation('false alarm', `${event}: ${message}`))
-      }
-      return {
-        ...io,
-        telemetry: { metrics: io.telemetry.metrics, log },
-        openStore: () => Promise.resolve(store.handle(io.clock, name)),
-      }
+const LIST_OFFSETS = 2
+/** Where a request's frame has its API key. */
+const API_KEY_AT = 4
+const LATE_MS = [100, 900] as const
+
+interface Reading {
+  /** When the archiver asked for the ends of the jobs. It had read the groups' state before. */
+  settledIds: ReadonlySet<string>
+  /** How many own ids were first used while its question about the shared state was late. */
+  newIdCount: number
+}
+
+export class Backup {
+  readonly store: SimStore
+  /** By the id of the point. */
+  readonly readings = new Map<string, Reading>()
+  readonly #scene: Scene
+  readonly #ledger: Ledger
+  readonly #prng: Prng
+  readonly #lastReading: Reading = { settledIds: new Set(), newIdCount: 0 }
+
+  /** Call it before the nodes start. They lose no record, so every error of the backup is false. */
+  constructor(scene: Scene, ledger: Ledger) {
+    const { world, cluster, profile } = scene
+    const { clock } = world.machine('store').process('store').io
+    this.#scene = scene
+    this.#ledger = ledger
+    this.#prng = world.prng('readings')
+    this.store = new SimStore(clock, { seed: profile.seed, faults: { delayMsMax: 10 } })
+    this.store.intercept = (request) => this.#notePoint(request)
+    for (const node of cluster.nodes) node.ioOf = (process) => this.#ioOf(process)
+  }
+
+  #ioOf(process: SimProcess): Io {
+    const scene = this.#scene
+    const { io, name } = process
+    const log: Telemetry['log'] = (level, event, message, fields) => {
+      io.telemetry.log(level, event, message, fields)
+      if (process.isDead || !event.startsWith('backup.')) return
+      if (event === 'backup.working') scene.count('working backups')
+      if (level === 'error') scene.world.fail(new Violation('false alarm', `${event}: ${message}`))
     }
+    return {
+      ...io,
+      network: scene.profile.queue.restores ? this.#withLateReadings(io) : io.network,
+      telemetry: { metrics: io.telemetry.metrics, log },
+      openStore: () => Promise.resolve(this.store.handle(io.clock, name)),
+    }
+  }
+
+  /** Delays some of the archiver's ListOffsets requests, and most of those about the shared state. */
+  #withLateReadings({ network, clock }: Io): Network {
+    const [reading, ledger] = [this.#lastReading, this.#ledger]
+    return {
+      listen: (options, accept) => network.listen(options, accept),
+      ownName: () => network.ownName(),
+      connect: async (options) => {
+        const connection = await network.connect(options)
+        const write = connection.write.bind(connection)
+        connection.write = (buffers, onSent) => {
+          const isListing = buffers[0]?.readInt16BE(API_KEY_AT) === LIST_OFFSETS
+          const frame = isListing ? Buffer.concat(buffers) : null
+          if (!frame?.includes('-backup')) return write(buffers, onSent)
+          if (frame.includes(LAYOUT.delayed)) reading.settledIds = ledger.settledIds
+          const isOfState = /queue-state[^.]/.test(frame.toString('latin1'))
+          if (isOfState) reading.newIdCount = 0
+          if (!this.#prng.chance(isOfState ? 0.7 : 0.1)) return write(buffers, onSent)
+          const idCount = ledger.ownIds.size
+          clock.after(this.#prng.int(...LATE_MS), () => {
+            if (isOfState) reading.newIdCount = ledger.ownIds.size - idCount
+            write([frame], onSent)
+          })
+          return true
+        }
+        return connection
+      },
+    }
+  }
+
+  /** With two archivers the last reading may be later than the point's, which only excuses more. */
+  #notePoint({ operation, key }: StoreRequest): void {
+    const point = operation === 'put' ? parsePointKey(key.slice(key.indexOf('/') + 1)) : null
+    if (point !== null) this.readings.set(summaryOf(point).id, { ...this.#lastReading })
   }
 }

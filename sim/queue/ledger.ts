@@ -75,6 +75,26 @@ export class Ledger {
     return 2 * skewMs + driftMs
   }
 
+  /** The own ids so far. */
+  get ownIds(): Set<string> {
+    return new Set(this.#entries.filter((it) => it.hasOwnId).map(({ id }) => String(id)))
+  }
+
+  /** The ids of the jobs that need not run any more, because they are done or may be cancelled. */
+  get settledIds(): Set<string> {
+    const settled = this.#entries.filter(
+      (it) => it.isDone || this.#cancellations.mayBeCancelled(it),
+    )
+    return new Set(settled.map(({ id }) => String(id)))
+  }
+
+  /** A cancellation frees an id, and a dead letter is retried under another deduplication key. */
+  mayHaveTwoJobs(id: string): boolean {
+    return this.#entries.some(
+      (it) => it.id === id && (it.retries > 0 || this.#cancellations.mayBeCancelled(it)),
+    )
+  }
+
   /** Makes up a job, which the caller adds at once with its delay and its own id. */
   drawJob(): Entry {
     const { delayMsMax, ownIdChance } = this.#scene.profile.queue

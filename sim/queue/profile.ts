@@ -69,6 +69,8 @@ export interface QueuePlan {
   readonly hasBackup: boolean
   /** The faults include that of `unwritable.ts`. */
   readonly hasUnwritableTopics: boolean
+  /** The nodes back up often, and in the end a point is restored (`restored.ts`). */
+  readonly restores: boolean
 }
 
 export interface QueueProfile extends ClusterProfile {
@@ -81,7 +83,10 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
   const cluster = drawOfSize(seed, prng.chance(0.6) ? 1 : 3)
   const isCalm = prng.chance(0.2)
   const mayLoseReplica = cluster.replicationFactor === 3 && cluster.minInsyncReplicas < 3
-  const queue = drawPlan(prng, mayLoseReplica && !isCalm && bounds.faultsMax !== 0)
+  const plan = drawPlan(prng, mayLoseReplica && !isCalm && bounds.faultsMax !== 0)
+  // Only with several leaders can the requests of one step of a reading be far apart.
+  const restores = plan.ownIdChance > 0 && seed % (cluster.nodes.length > 1 ? 2 : 5) === 0
+  const queue = { ...plan, restores, hasBackup: plan.hasBackup || restores }
   // A queue's first cancel or pause takes up to five seconds.
   const ticks = prng.int(30, 70) + (queue.cancels || queue.pauses ? 50 : 0)
   const faults = isCalm ? 0 : prng.int(1, 8)
@@ -120,7 +125,7 @@ export function mayJumpNodeClocks({ faults, faultKinds }: QueueProfile): boolean
   return faults > 0 && faultKinds.includes('clockJump')
 }
 
-function drawPlan(prng: Prng, mayBeUnwritable: boolean): QueuePlan {
+function drawPlan(prng: Prng, mayBeUnwritable: boolean): Omit<QueuePlan, 'restores'> {
   const lockMs = prng.pick([1_000, 1_500])
   return {
     shareVersion: prng.pick([1, 2]),
@@ -149,7 +154,7 @@ function drawPlan(prng: Prng, mayBeUnwritable: boolean): QueuePlan {
   }
 }
 
-function propertiesOf({ lockMs, hasBackup }: QueuePlan): [string, string][] {
+export function propertiesOf({ lockMs, hasBackup, restores }: QueuePlan): [string, string][] {
   const timing = (kind: string) => ({
     [`group.${kind}.min.session.timeout.ms`]: SESSION_MS,
     [`group.${kind}.session.timeout.ms`]: SESSION_MS,
@@ -162,6 +167,6 @@ function propertiesOf({ lockMs, hasBackup }: QueuePlan): [string, string][] {
     'group.share.min.record.lock.duration.ms': lockMs,
     'group.share.record.lock.duration.ms': lockMs,
     'log.flush.before.ack': true,
-    ...(hasBackup && { 'backup.url': STORE_URL, 'backup.interval.ms': 4_000 }),
+    ...(hasBackup && { 'backup.url': STORE_URL, 'backup.interval.ms': restores ? 1_000 : 4_000 }),
   }).map(([key, value]) => [key, String(value)])
 }

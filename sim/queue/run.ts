@@ -9,7 +9,7 @@ import { Scenario } from '../cluster/scenario.ts'
 import { clientOf } from '../cluster/workload.ts'
 import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
-import { watchBackup } from './backup.ts'
+import { Backup } from './backup.ts'
 import { endsOf, lettersOf, whatWaits } from './inspector.ts'
 import { Ledger } from './ledger.ts'
 import { Mishaps } from './mishaps.ts'
@@ -17,6 +17,7 @@ import { Operator } from './operator.ts'
 import { TICK_MS } from './profile.ts'
 import type { QueueProfile } from './profile.ts'
 import { Program } from './program.ts'
+import { checkRestored } from './restored.ts'
 import { LAYOUT, ORDERS, Scene } from './scene.ts'
 import { restartWhileUnwritable } from './unwritable.ts'
 
@@ -30,6 +31,7 @@ export class QueueScenario extends Scenario<Scene> {
   /** The first one runs no jobs. */
   readonly #programs: Program[] = []
   readonly #operator: Operator
+  #backup: Backup | null = null
 
   constructor(profile: QueueProfile, trace: Trace) {
     const scene = new Scene(profile, trace)
@@ -44,7 +46,7 @@ export class QueueScenario extends Scenario<Scene> {
     const { cluster, scene } = this
     const { shareVersion, hasBackup, hasTopic, nodeSkewMs } = this.profile.queue
     await cluster.format(featureRecords({ [GROUP_VERSION]: 1, [SHARE_VERSION]: shareVersion }))
-    if (hasBackup) watchBackup(scene)
+    if (hasBackup) this.#backup = new Backup(scene, this.#ledger)
     for (const node of cluster.nodes) node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
     this.spawn(this.keepNodesRunning())
     await scene.until(() => (cluster.isUp ? null : 'a node is down'))
@@ -87,6 +89,9 @@ export class QueueScenario extends Scenario<Scene> {
     }
     await this.#judge()
     this.cluster.kill()
+    if (this.#backup === null || !this.profile.queue.restores) return
+    this.stopRestarts()
+    await checkRestored(this.scene, this.#ledger, this.#backup)
   }
 
   async #createTopic(): Promise<void> {

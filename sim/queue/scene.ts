@@ -40,8 +40,13 @@ export class Scene extends ClusterScene<QueueProfile> {
     return (2 * world.nowMs * driftPpm) / 1e6
   }
 
-  clientOn({ io }: SimProcess, clock: Clock = io.clock, timeoutMs = TIMEOUT_MS): ClusterClient {
-    const addresses = this.profile.nodes.map(({ host }) => ({ host, port: KAFKA_PORT }))
+  clientOn(
+    { io }: SimProcess,
+    clock: Clock = io.clock,
+    timeoutMs = TIMEOUT_MS,
+    nodes = this.profile.nodes,
+  ): ClusterClient {
+    const addresses = nodes.map(({ host }) => ({ host, port: KAFKA_PORT }))
     const fetchJson = () => Promise.reject(new Error('There is no HTTP'))
     return new ClusterClient({ ...io, clock, fetchJson }, addresses, timeoutMs, 'queue')
   }

@@ -15,7 +15,13 @@ export {
   setInt64,
   writeInt64,
 } from './int64.ts'
-export { DELAYED_SUFFIX, queueOfDeadLetterTopic, topicsOfQueue } from './job-queues.ts'
+export {
+  DELAYED_SUFFIX,
+  queueOfDeadLetterTopic,
+  queueOfTopic,
+  stateTopicOfQueue,
+  topicsOfQueue,
+} from './job-queues.ts'
 export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, shrinkToFit } from './lists.ts'
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'

@@ -49,7 +49,11 @@ export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/grou
 export { GroupSettings, groupSettings, shareOffsetReset } from './configs/group/group-settings.ts'
 export type { OffsetReset } from './configs/group/group-configs.ts'
 export { checkTopicConfigs } from './configs/checks/topic-check.ts'
-export { asksForFlush, followsFlushedTopics } from './configs/transaction-flush.ts'
+export {
+  asksForFlush,
+  flushedTopicOfQueue,
+  followsFlushedTopics,
+} from './configs/transaction-flush.ts'
 export type { FlushFacts } from './configs/transaction-flush.ts'
 export { flushesBeforeAck, resolveTopicConfig, topicSettings } from './configs/topic-settings.ts'
 export type { TopicCompressionType, TopicSettings } from './configs/topic-settings.ts'

@@ -3,7 +3,7 @@
  * image (ReplicaManager in Apache Kafka). A leader change arrives in {@link Partitions.applyDelta},
  * and `#assignRole` starts the new role.
  */
-import { ZERO_UUID } from '../base/index.ts'
+import { queueOfTopic, topicsOfQueue, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { TimeSlice, TimeSliceScheduler } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
@@ -480,8 +480,11 @@ export class Partitions {
     if (type === configResourceTypes.BROKER) {
       return name === '' || name === String(this.#options.nodeId) ? topics : []
     }
-    const topic = type === configResourceTypes.TOPIC ? topics.byName(name) : undefined
-    return topic === undefined ? [] : [topic]
+    if (type !== configResourceTypes.TOPIC) return []
+    // A job queue's topics flush together.
+    const queue = queueOfTopic(name, (it) => topics.byName(it) !== undefined)
+    const names = new Set([name, ...(queue === null ? [] : topicsOfQueue(queue))])
+    return [...names].flatMap((it) => topics.byName(it) ?? [])
   }
 
   #reconfigureTopic(topic: TopicImage): void {

@@ -108,6 +108,7 @@ import { acceptedBeforeItsCopy } from './accepted-before-its-copy.ts'
 import { moverCommitsFirst } from './mover-commits-first.ts'
 import { trimmerTakesWaitingJobs } from './trimmer-takes-waiting-jobs.ts'
 import { redeliveredJobRunsInPlace } from './redelivered-job-runs-in-place.ts'
+import { idBackedUpWithoutItsJob } from './id-backed-up-without-its-job.ts'
 import { idClaimedOnlyByItsWriter } from './id-claimed-only-by-its-writer.ts'
 import { deletedJobsTakenForAGap } from './deleted-jobs-taken-for-a-gap.ts'
 
@@ -204,6 +205,7 @@ export const exhibits: readonly Exhibit[] = [
   trimmerTakesWaitingJobs,
   redeliveredJobRunsInPlace,
   idClaimedOnlyByItsWriter,
+  idBackedUpWithoutItsJob,
   deletedJobsTakenForAGap,
   registryForgetsHighestId,
   registryMissesTombstone,

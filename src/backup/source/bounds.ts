@@ -3,7 +3,7 @@
  * README.md has the argument.
  */
 import type { LogBounds } from '../../archive/index.ts'
-import { partitionName } from '../../base/index.ts'
+import { partitionName, queueOfTopic, stateTopicOfQueue } from '../../base/index.ts'
 import {
   OFFSETS_TOPIC,
   SCHEMAS_TOPIC,
@@ -16,8 +16,10 @@ import type { LedPartition } from './view.ts'
 
 /** No topic has this name. It stands for all that {@link STEPS} does not name. */
 const OTHERS = ''
+/** Nor this. It stands for the shared states of all job queues. */
+const QUEUE_STATES = '*'
 /** A record may refer to records of later steps, which were committed before it. */
-const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, OTHERS, SCHEMAS_TOPIC]
+const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, SCHEMAS_TOPIC]
 const HOLD_MS = 250
 const REASONS_MAX = 5
 
@@ -54,9 +56,8 @@ async function readEnds(
   partitions: readonly LedPartition[],
   holdMs: number,
 ): Promise<Ends> {
-  const steps = Map.groupBy(partitions, ({ topic }) =>
-    topic === TRANSACTIONS_TOPIC || STEPS.includes(topic) ? topic : OTHERS,
-  )
+  const topics = new Set(partitions.map(({ topic }) => topic))
+  const steps = Map.groupBy(partitions, ({ topic }) => stepOf(topic, topics))
   const transactions = steps.get(TRANSACTIONS_TOPIC) ?? []
   const ends = await reader.holdTransactions(transactions, holdMs)
   for (const step of STEPS) {
@@ -68,6 +69,12 @@ async function readEnds(
     if (typeof end === 'string') ends.set(one, end)
   }
   return { ends, isStill }
+}
+
+function stepOf(topic: string, topics: ReadonlySet<string>): string {
+  if (topic === TRANSACTIONS_TOPIC || STEPS.includes(topic)) return topic
+  const queue = queueOfTopic(topic, (it) => topics.has(it))
+  return queue !== null && topic === stateTopicOfQueue(queue) ? QUEUE_STATES : OTHERS
 }
 
 function isComplete(offsets: Offsets): boolean {

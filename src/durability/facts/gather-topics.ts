@@ -1,5 +1,5 @@
 /** Reads the replicas and the durability settings of topics, from any Kafka cluster. */
-import { slices } from '../../base/index.ts'
+import { queueOfTopic, slices } from '../../base/index.ts'
 import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -7,6 +7,7 @@ import type { TopicLayout } from '../../http/index.ts'
 import {
   asksForFlush,
   COORDINATOR_TOPICS,
+  flushedTopicOfQueue,
   followsFlushedTopics,
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
@@ -48,14 +49,26 @@ export async function gatherTopics(
   { skipsDenied = false } = {},
 ): Promise<TopicFacts[]> {
   const topics = await readTopics(client, names, skipsDenied)
-  const dependsOnOthers = topics.some(
+  if (names === null) return withDerivedFlush(topics, topics)
+  const dependsOnAll = topics.some(
     ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
   )
-  if (!dependsOnOthers) return topics
-  return withTransactionFlush(
-    topics,
-    names === null ? topics : await readTopics(client, null, true),
-  )
+  const others = dependsOnAll ? null : await findTopicsOfSameQueues(client, topics)
+  if (others?.length === 0) return topics
+  return withDerivedFlush(topics, await readTopics(client, others, true))
+}
+
+/** Asks nothing about a topic with retention, which no job queue has. */
+async function findTopicsOfSameQueues(
+  client: ClusterClient,
+  topics: readonly TopicFacts[],
+): Promise<string[]> {
+  const kept = topics.filter((it) => it.retentionMs.value === '-1' && it.flushBeforeAck !== null)
+  if (kept.length === 0) return []
+  const names = new Set((await client.metadata(null)).topics.map(({ name }) => name ?? ''))
+  const queueOf = (topic: string) => queueOfTopic(topic, (it) => names.has(it))
+  const queues = new Set(kept.flatMap(({ topic }) => queueOf(topic) ?? []))
+  return [...names].filter((name) => queues.has(queueOf(name) ?? ''))
 }
 
 /** Like {@link gatherTopics} for all topics, from a node's own list. Throws KafkaError. */
@@ -65,7 +78,7 @@ export async function completeTopics(
 ): Promise<TopicFacts[]> {
   const sorted = all.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
   const topics = await withSettings(client, sorted, true)
-  return withTransactionFlush(topics, topics)
+  return withDerivedFlush(topics, topics)
 }
 
 /** The topics that decide about queues. None before the first queue, or if the caller may not see them. */
@@ -76,13 +89,10 @@ export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFac
 }
 
 /**
- * DescribeConfigs does not show that a coordinator's topic flushes for transactions or queues, so this derives
+ * DescribeConfigs does not show that a topic flushes because another does, so this derives
  * it from `all` topics. Topics that the caller may not see can only make the result too cautious.
  */
-function withTransactionFlush(
-  topics: readonly TopicFacts[],
-  all: readonly TopicFacts[],
-): TopicFacts[] {
+function withDerivedFlush(topics: readonly TopicFacts[], all: readonly TopicFacts[]): TopicFacts[] {
   const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
   const facts: FlushFacts = {
     exists: (topic) => settings.has(topic),
@@ -94,9 +104,11 @@ function withTransactionFlush(
   const cause = all.find(({ topic }) => asksForFlush(topic, facts))?.topic
   return topics.map((it) => {
     if (cause === undefined || it.flushBeforeAck === null) return it
-    if (!followsFlushedTopics(it.topic, facts)) return it
+    const sibling = flushedTopicOfQueue(it.topic, facts)
+    if (sibling === undefined && !followsFlushedTopics(it.topic, facts)) return it
     const isShared = it.topic === SHARE_STATE_TOPIC || !facts.exists(TRANSACTIONS_TOPIC)
-    const origin = `for ${isShared ? 'share groups' : 'transactions'}, because topic ${cause} sets it`
+    const purpose = sibling ? 'its job queue' : isShared ? 'share groups' : 'transactions'
+    const origin = `for ${purpose}, because topic ${sibling ?? cause} sets it`
     return { ...it, flushBeforeAck: { key: FLUSH_BEFORE_ACK, value: 'true', origin } }
   })
 }

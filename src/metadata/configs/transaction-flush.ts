@@ -1,7 +1,8 @@
 /**
- * When the coordinators' topics flush for the sake of transactions and share groups. Brokers and
- * tools share this rule.
+ * When a topic flushes because another does: for transactions, share groups and job queues. Brokers
+ * and tools share these rules.
  */
+import { queueOfTopic, stateTopicOfQueue, topicsOfQueue } from '../../base/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../coordinator-topics.ts'
 
 export interface FlushFacts {
@@ -22,6 +23,17 @@ export function followsFlushedTopics(topic: string, facts: FlushFacts): boolean 
     (state) => (topic === state || topic === OFFSETS_TOPIC) && facts.exists(state),
   )
   return isConcerned && facts.ownSettingOf(topic) === undefined
+}
+
+/**
+ * A job queue's topics flush together, unless they have a setting of their own. Otherwise a power
+ * cut could keep a job's id and take the job, so that adding it again would run nothing. Or it could
+ * keep the acceptance of a failed job, and take its retry. Returns the topic that `topic` follows.
+ */
+export function flushedTopicOfQueue(topic: string, facts: FlushFacts): string | undefined {
+  const queue = queueOfTopic(topic, (it) => facts.exists(it))
+  if (queue === null || facts.ownSettingOf(topic) !== undefined) return undefined
+  return [...topicsOfQueue(queue), stateTopicOfQueue(queue)].find((it) => asksForFlush(it, facts))
 }
 
 /** True if the topic itself sets `flush.before.ack=true`. */

@@ -4,6 +4,7 @@ import {
   configResourceTypes,
   COORDINATOR_TOPICS,
   emptyImage,
+  flushedTopicOfQueue,
   flushesBeforeAck,
   followsFlushedTopics,
   isRestoring,
@@ -71,6 +72,7 @@ export class TopicPolicies {
       exists: (name) => topics.byName(name) !== undefined,
       ownSettingOf: (name) => configs.ofTopic(name).get('flush.before.ack'),
     }
+    if (flushedTopicOfQueue(topic, facts) !== undefined) return true
     return followsFlushedTopics(topic, facts) && this.#hasFlushedTopic(configs, facts)
   }
 

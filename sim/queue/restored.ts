@@ -1,0 +1,80 @@
+/**
+ * Restores the busiest point on one new node. There a program adds every own id again, as one would that
+ * cannot know which of its jobs the point has.
+ */
+import { ArchiveReader } from '../../src/archive/index.ts'
+import { restoreNode } from '../../src/backup/restore/index.ts'
+import { present } from '../../src/base/index.ts'
+import type { ClusterClient } from '../../src/client/index.ts'
+import { readRestoreNode } from '../../src/node/index.ts'
+import { JobQueue } from '../../src/queue/index.ts'
+import { plansOn } from '../backup/scene.ts'
+import { Cluster, CLUSTER_ID } from '../cluster/cluster.ts'
+import { calmCluster } from '../cluster/profile.ts'
+import { Violation } from '../violation.ts'
+import type { Backup } from './backup.ts'
+import { SCHEDULE } from './due-times.ts'
+import { lettersOf, whatWaits } from './inspector.ts'
+import type { Ledger } from './ledger.ts'
+import { propertiesOf } from './profile.ts'
+import { LAYOUT } from './scene.ts'
+import type { Scene } from './scene.ts'
+
+/** No job of the original cluster has this value. */
+const ADDED_AGAIN = -1
+
+export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup): Promise<void> {
+  const { world, profile } = scene
+  const settings = Object.fromEntries(propertiesOf({ ...profile.queue, hasBackup: false }))
+  const plans = plansOn('restored', calmCluster(1, settings).nodes)
+  const site = new Cluster(world, { nodes: plans, disk: {} })
+  const { machine } = present(site.nodes[0], 'a site has a node')
+  const { id, properties } = present(plans[0], 'a node has a plan')
+  const { io } = machine.process('restore')
+  if (backup.readings.size === 0) return
+  const reader = await ArchiveReader.open(io, backup.store.copy(), { id: CLUSTER_ID })
+  const exactIds = (await reader.points()).filter((it) => it.isExact).map((it) => it.id)
+  const readingOf = (point: string) => present(backup.readings.get(point), 'a point has a reading')
+  const pointId = exactIds.sort((a, b) => readingOf(a).newIdCount - readingOf(b).newIdCount).at(-1)
+  if (pointId === undefined) return
+  const node = readRestoreNode([{ origin: 'file', properties }])
+  await restoreNode(io, reader, { pointId, node, brokers: [{ id }] })
+  site.start()
+  await scene.until(() => (site.isUp ? null : 'the restored node is down'))
+
+  const process = machine.process('app')
+  const client = scene.clientOn(process, undefined, undefined, plans)
+  const runs = await addAgainAndDrain(scene, client, ledger.ownIds)
+  const dead = new Set((await lettersOf(client)).map(({ job }) => job.id))
+  const { settledIds, newIdCount } = readingOf(pointId)
+  for (const own of ledger.ownIds) {
+    const count = runs.get(own)?.size ?? 0
+    const isLost = count === 0 && !settledIds.has(own) && !dead.has(own)
+    if (isLost || (count > 1 && !ledger.mayHaveTwoJobs(own))) {
+      throw new Violation('restored id', `after point ${pointId}, '${own}' runs as ${count} jobs`)
+    }
+  }
+  scene.count(newIdCount > 0 ? 'restores of a busy queue' : 'restores of a quiet queue')
+  process.kill()
+  site.kill()
+}
+
+/** Returns the values with which each id has run. */
+async function addAgainAndDrain(
+  scene: Scene,
+  client: ClusterClient,
+  ids: ReadonlySet<string>,
+): Promise<Map<string, Set<number>>> {
+  const queue = await JobQueue.open<number>(client, LAYOUT.name, {
+    report: ({ code, message }) => scene.world.fail(new Violation('error', `${code}: ${message}`)),
+  })
+  await queue.removeSchedule(SCHEDULE)
+  await queue.resume()
+  await Promise.all(Array.from(ids, (id) => queue.add(ADDED_AGAIN, { id })))
+  const runs = new Map<string, Set<number>>()
+  queue.work(({ id, value }) => void runs.set(id, (runs.get(id) ?? new Set<number>()).add(value)), {
+    concurrency: 10,
+  })
+  await scene.until(() => whatWaits(client, [LAYOUT.name, LAYOUT.delayed]), 700)
+  return runs
+}

@@ -1,0 +1,90 @@
+/** @module-tag ci */
+import { expect, test } from 'vitest'
+import { alterConfigs } from '../client/admin/index.ts'
+import { ClusterClient } from '../client/index.ts'
+import { gatherTopics } from '../durability/facts/gather-topics.ts'
+import { sleep } from '../io/index.ts'
+import { cluster } from '../node/storage/nodes.fixture.ts'
+import { FinalError } from './errors.ts'
+import { JobQueue } from './job-queue.ts'
+import { lettersOf } from './queue-world.fixture.ts'
+
+const BOTH = 'broker,controller'
+const SETTINGS = {
+  'default.replication.factor': '3',
+  'min.insync.replicas': '2',
+  'offsets.topic.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+}
+
+/** Three nodes without racks, which by default acknowledge from the page cache. */
+async function threeNodes() {
+  const nodes = await cluster([BOTH, BOTH, BOTH], SETTINGS)
+  const [first, ...peers] = nodes
+  await first.start({}, peers)
+  const { world } = first.machine
+  const machine = world.machine('app')
+  let starts = 0
+  return {
+    /** Runs a program, which is killed at its end. */
+    run: async (main: (queue: JobQueue<string>, client: ClusterClient) => Promise<void>) => {
+      const process = machine.process(`app ${++starts}`)
+      const address = { host: 'm1', port: 9092 }
+      const client = new ClusterClient(process.io as never, [address], 30_000, 'test')
+      const opening = JobQueue.open<string>(client, 'mails', { report() {} })
+      await world.settle(
+        opening.then((queue) => main(queue, client)),
+        { forMs: 120_000 },
+      )
+      process.kill()
+    },
+    cutPower: async () => {
+      for (const node of nodes) node.machine.powerCut(0)
+      for (const node of nodes) node.machine.powerOn()
+      await first.start({}, peers)
+    },
+  }
+}
+
+test('after a power cut of all nodes, a job that is added again under its id runs once', async () => {
+  const { run, cutPower } = await threeNodes()
+  const ids = Array.from({ length: 20 }, (_, index) => `order ${index}`)
+  const addAll = async (queue: JobQueue<string>) => {
+    for (const [index, id] of ids.entries()) await queue.add(id, { id, delayMs: (index % 2) * 500 })
+  }
+  await run(addAll)
+  await cutPower()
+  await run(async (queue, client) => {
+    await addAll(queue)
+    const ran: string[] = []
+    queue.work(({ value }) => void ran.push(value), { concurrency: 10 })
+    await sleep(client.io.clock, 3_000)
+    expect(ran.sort()).toEqual(ids.toSorted())
+    const [facts] = await gatherTopics(client, ['mails'])
+    expect(facts?.flushBeforeAck).toMatchObject({
+      value: 'true',
+      origin: expect.stringContaining('mails.queue-state'),
+    })
+  })
+})
+
+test('a job of a topic that flushes survives a power cut as a retry or a dead letter', async () => {
+  const { run, cutPower } = await threeNodes()
+  await run(async (queue, client) => {
+    const flush = { name: 'flush.before.ack', value: 'true' }
+    await alterConfigs(client, { kind: 'topic', name: 'mails' }, [flush], false)
+    for (let count = 0; count < 20; count++) await queue.add(count % 2 === 0 ? 'retry' : 'dead')
+    const fail = ({ value }: { value: string }) => {
+      throw value === 'dead' ? new FinalError('No such address') : new Error('Try later')
+    }
+    queue.work(fail, { pauseMs: 600_000 })
+    while ((await queue.counts()).waiting > 0) await sleep(client.io.clock, 200)
+  })
+  await cutPower()
+  await run(async (queue) => {
+    expect(await lettersOf(queue)).toHaveLength(10)
+    const delayed: unknown[] = []
+    for await (const job of queue.jobs('delayed')) delayed.push(job)
+    expect(delayed).toHaveLength(10)
+  })
+})
