@@ -63,6 +63,7 @@ export type { TimeSliceSource } from './time-slices.ts'
 export type { Usage } from './usage.ts'
 export { aborted, sleepUnlessAborted, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {
+  createPrivateFile,
   fileIdOf,
   isFileLocked,
   withProcessKeptAlive,

@@ -32,6 +32,8 @@ export type Ports = Readonly<Record<string, number>>
 /** Lets a process compare its settings with the node's, without putting a password into the file. */
 export interface SettingDigests {
   readonly salt: string
+  /** Of PBKDF2, for values that may be secret. Without it, they have as few as the others. */
+  readonly secretIterations?: number | undefined
   readonly byName: Readonly<Record<string, string>>
 }
 
@@ -50,7 +52,7 @@ export interface AddressFile {
   readonly nodeId: number
   /** The file id of the directory. It differs in a copy. */
   readonly directory: string
-  /** Null while the node starts. */
+  /** Null while the node starts, and after its stop. */
   readonly at: Addresses | null
   /** While the node starts, those of its predecessor. */
   readonly ports: Ports

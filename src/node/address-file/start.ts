@@ -1,7 +1,14 @@
 /** Starts a node on a real machine, and keeps its address file (`format.ts`). */
 import { dirname } from 'node:path'
 import manifest from '../../../package.json' with { type: 'json' }
-import { DiskError, fileIdOf, sleep, thisProcess, writeWholeFile } from '../../io/index.ts'
+import {
+  createPrivateFile,
+  DiskError,
+  fileIdOf,
+  sleep,
+  thisProcess,
+  writeWholeFile,
+} from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
@@ -39,6 +46,7 @@ class AddressWriter {
   readonly #dir: string
   readonly #node: LockedNode
   readonly #sharing: Sharing | undefined
+  #written: AddressFile | null = null
   #unlock: (() => void) | null = null
 
   constructor(io: Io, node: LockedNode, sharing: Sharing | undefined) {
@@ -62,10 +70,12 @@ class AddressWriter {
         settings: this.#sharing?.settings ?? null,
       }
       // On a full disk the bytes come from the log dir's reserve. Its one inode is for the node's start.
-      disk.writeFile(`${path}.part`, Buffer.alloc(0))
+      if (this.#sharing) createPrivateFile(`${path}.part`)
+      else disk.writeFile(`${path}.part`, Buffer.alloc(0))
       const content = Buffer.from(`${JSON.stringify(file)}\n`)
       await writeWholeFile(this.#node.logs.diskOf(this.#dir), `${path}.part`, content)
       await disk.renameAsync(`${path}.part`, path, 'file')
+      this.#written = file
       this.#unlock ??= await this.#lock()
     } catch (error) {
       this.#warn(error)
@@ -73,13 +83,20 @@ class AddressWriter {
     }
   }
 
-  /** A shared node leaves the file, so that the next one finds its ports. */
+  /** A shared node leaves its ports in the file for the next one, but no hash of a setting. */
   close(): void {
     this.#unlock?.()
     this.#unlock = null
     const names = [ADDRESS_LOCK, `${ADDRESS_FILE}.part`, ...(this.#sharing ? [] : [ADDRESS_FILE])]
     try {
       for (const name of names) this.#io.disk.removeFile(`${this.#dir}/${name}`)
+      if (!this.#sharing || this.#written === null) return
+      // In place, which keeps the mode. Readers pass over a file that is not whole.
+      const left: AddressFile = { ...this.#written, at: null, settings: { salt: '', byName: {} } }
+      this.#io.disk.writeFile(
+        `${this.#dir}/${ADDRESS_FILE}`,
+        Buffer.from(`${JSON.stringify(left)}\n`),
+      )
     } catch (error) {
       this.#warn(error)
     }

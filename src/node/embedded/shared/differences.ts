@@ -1,6 +1,6 @@
 /**
- * Compares a call's settings and version with those of the running node. Any value may be a secret,
- * so the address file has only salted PBKDF2 hashes, as the metadata log has of SCRAM passwords.
+ * Compares a call's settings and version with those of the running node. The address file has only
+ * salted PBKDF2 hashes of them. Those of secrets are slow, so that guessing them is too.
  */
 import manifest from '../../../../package.json' with { type: 'json' }
 import { DiskError, nodeDisk, nodeEntropy, nodePbkdf2 } from '../../../io/index.ts'
@@ -9,15 +9,25 @@ import { NodeError } from '../errors.ts'
 import type { Setup } from '../link.ts'
 
 const ITERATIONS = 4096
+const SECRET_ITERATIONS = 600_000
+/** Finds a secret's key, or a URL with a login. A guest does not load the keys' definitions. */
+const SECRET = /password|secret|jaas|token|credential|certificate|key\b|user\.info|:\/\/\S*@/i
 const DIGEST_BYTES = 16
 /** No key has a blank. */
 const FILE = 'the config file'
 
+/** Saves the host from hashing its own settings twice. */
+const madeFrom = new WeakMap<SettingDigests, Setup>()
+
 /** Rejects with NodeError. */
 export async function digestsOf(
-  { settings, config }: Setup,
-  salt = nodeEntropy.randomBytes(DIGEST_BYTES).toString('hex'),
+  setup: Setup,
+  { salt, secretIterations = ITERATIONS }: Omit<SettingDigests, 'byName'> = {
+    salt: nodeEntropy.randomBytes(DIGEST_BYTES).toString('hex'),
+    secretIterations: SECRET_ITERATIONS,
+  },
 ): Promise<SettingDigests> {
+  const { settings, config } = setup
   const values = settings.map((text): [string, string] => {
     const at = text.indexOf('=')
     return [text.slice(0, at), text.slice(at + 1).trim()]
@@ -25,10 +35,13 @@ export async function digestsOf(
   if (config !== undefined) values.push([FILE, readConfig(config)])
   const digests = values.map(async ([name, value]): Promise<[string, string]> => {
     const salted = Buffer.from(salt + name)
-    const digest = await nodePbkdf2(value, salted, ITERATIONS, DIGEST_BYTES, 'sha256')
+    const iterations = SECRET.test(`${name}=${value}`) ? secretIterations : ITERATIONS
+    const digest = await nodePbkdf2(value, salted, iterations, DIGEST_BYTES, 'sha256')
     return [name, digest.toString('hex')]
   })
-  return { salt, byName: Object.fromEntries(await Promise.all(digests)) }
+  const made = { salt, secretIterations, byName: Object.fromEntries(await Promise.all(digests)) }
+  madeFrom.set(made, setup)
+  return made
 }
 
 /** The names of what differs. Rejects with NodeError. */
@@ -37,9 +50,10 @@ export async function differences(
   { version, settings }: Pick<AddressFile, 'version' | 'settings'>,
 ): Promise<string[]> {
   const names = version === manifest.version ? [] : [`the version (here ${manifest.version})`]
+  if (settings !== null && madeFrom.get(settings) === setup) return names
   // A node that is not shared does not tell its settings.
   const theirs = settings?.byName ?? {}
-  const ours = (await digestsOf(setup, settings?.salt)).byName
+  const ours = (await digestsOf(setup, settings ?? { salt: '' })).byName
   const keys = Object.keys({ ...ours, ...theirs }).filter((key) => ours[key] !== theirs[key])
   return [...names, ...keys.sort()]
 }
