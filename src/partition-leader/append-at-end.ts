@@ -13,7 +13,10 @@ import { findLeaderAwaitingHighWatermark, findTopic } from './lookup.ts'
 import type { LeadingNode } from './lookup.ts'
 import type { ConnectTo } from './peer-calls.ts'
 import { Reservation } from './reservation.ts'
+import type { Caller } from './share/fetching.ts'
 
+/** The response's part of the node's memory budget. */
+type Memory = Caller['memory'] & { readonly isConnectionClosed: boolean; decompressedBytes: number }
 type Request = Decoded<typeof AppendAtEndRequest>
 /** What a registry neither sends nor reads. */
 type SinceVersion1 =
@@ -40,9 +43,11 @@ interface Fence {
 
 const fences = new WeakMap<object, Fence>()
 
+/** @param memory none for the node's own registry */
 export async function appendAtEnd(
   node: LeadingNode,
   request: Request,
+  memory?: Memory,
 ): Promise<AppendedAtEnd & Draft<typeof AppendAtEndResponse>> {
   const { topicId, partitionIndex, batch, reservingId, wantsRecords, writerEpoch } = request
   const partition = await findLeaderAwaitingHighWatermark(
@@ -77,7 +82,7 @@ export async function appendAtEnd(
       request.logStartMax < 0 ? logEnd === request.offset : logStart <= request.logStartMax
     const hasWon = fits && (fence?.id ?? ZERO_UUID) === request.fenceId
     if (!hasWon && reservingId >= 0) reservation.hold(reservingId, node.io.clock)
-    const appended = hasWon && batch !== null ? append(node, partition, batch) : -1
+    const appended = hasWon && batch !== null ? append(node, partition, batch, memory) : -1
     if (typeof appended !== 'number') return appended
     // The loser waits too, because it needs the winner's records for its next try. So does a new
     // writer, which must see all that the fenced one has appended.
@@ -94,7 +99,7 @@ export async function appendAtEnd(
   }
   const { highWatermark } = partition
   const more = { baseOffset, logStart: partition.log.logStart, fenceId: fence?.id ?? ZERO_UUID }
-  if (wantsRecords) return { ...(await read(partition, request, READ_BYTES)), ...more }
+  if (wantsRecords) return { ...(await read(partition, request, READ_BYTES, memory)), ...more }
   return { errorCode: 0, errorMessage: null, highWatermark, records: null, ...more }
 }
 
@@ -109,12 +114,19 @@ function raiseFence({ io }: LeadingNode, leader: object, writerEpoch: number): F
 }
 
 /** Returns the batch's offset, which for a retry is that of the first copy. */
-function append({ io }: LeadingNode, partition: Partition, batch: Buffer): AppendedAtEnd | number {
+function append(
+  { io }: LeadingNode,
+  partition: Partition,
+  batch: Buffer,
+  memory?: Memory,
+): AppendedAtEnd | number {
   const rules = { ...partition.validationConfig, nowMs: io.clock.wallMs(), zstdAllowed: true }
   const checked = checkProduced(batch, rules)
+  if (memory) memory.decompressedBytes += checked.decompressedBytes
   if (!checked.ok) {
     const { kind, message } = checked.refusal
     const isLarge = kind === 'messageTooLarge' || kind === 'recordListTooLarge'
+    if (memory && isLarge) memory.decompressedBytes = Infinity
     return refusal(isLarge ? errorCodes.MESSAGE_TOO_LARGE : errorCodes.INVALID_RECORD, message)
   }
   if (isTransactional(checked.batch.header)) {
@@ -138,19 +150,31 @@ async function commit({ io }: LeadingNode, partition: Partition): Promise<Append
 
 async function read(
   partition: Partition,
-  { offset, lastEpoch }: Request,
+  request: Request,
   maxBytes: number,
+  memory?: Memory,
 ): Promise<AppendedAtEnd> {
+  const { offset, lastEpoch } = request
   // Taken first: with a later one, the sender would take the missing records for a gap.
   const { highWatermark } = partition
-  const { errorCode, divergingEpoch, records } = await partition.fetchForConsumer({
+  const reservedBytes = memory?.reserveForRead(maxBytes) ?? Infinity
+  const outcome = await partition.fetchForConsumer({
     offset: offset < 0 ? partition.log.logStart : offset,
     lastFetchedEpoch: lastEpoch,
     currentLeaderEpoch: -1,
     readCommitted: false,
-    maxBytes,
+    maxBytes: Math.min(maxBytes, reservedBytes),
     minOneBatch: maxBytes > 0,
+    firstBatchBytesMax: reservedBytes,
   })
+  const { errorCode, divergingEpoch, records, oversizedBatchBytes } = outcome
+  if (memory && oversizedBatchBytes !== undefined) {
+    await memory.reserveFirstBatch(oversizedBatchBytes)
+    if (memory.isConnectionClosed || !partition.isUsable)
+      return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
+    return read(partition, request, maxBytes, memory)
+  }
+  memory?.holdRecords(records)
   if (divergingEpoch !== null) return refusal(errorCodes.OFFSET_OUT_OF_RANGE)
   if (errorCode !== 0) return refusal(errorCode)
   return { errorCode, errorMessage: null, highWatermark, records }

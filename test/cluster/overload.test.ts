@@ -23,6 +23,7 @@ import {
   ProduceRequest,
   ProduceResponse,
 } from '../../src/protocol/index.ts'
+import { AppendAtEndRequest, AppendAtEndResponse } from '../../src/protocol/extensions/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import { handlers } from '../../src/server/handlers/index.ts'
 import type { Settings } from '../harness/broker.ts'
@@ -179,6 +180,27 @@ test('slow readers of a large record take turns, and only one that stands still 
     expect(scene.count('connection.too_slow')).toBe(0)
     expect([await stalled, await slow]).toEqual([false, [true, true]])
     expect(scene.count('connection.too_slow')).toBe(1)
+  })
+})
+
+test('AppendAtEnd waits for the memory of a large record, as a Fetch does', async () => {
+  const scene = new Scene(MIB)
+  await scene.run(async () => {
+    const topic = await scene.open([1])
+    expect(await produce(await scene.connectTo(1), topic, Buffer.alloc(900 * KIB))).toBe(0)
+    const slow = scene.readSlowly(900 * KIB, 1_000)
+    await scene.sleep(100)
+    const from = { ...topic, partitionIndex: 0, offset: 0, lastEpoch: -1, reservingId: -1 }
+    const readers = await scene.connectMany(3)
+    const sizes = readers.map((node) =>
+      node.send(AppendAtEndRequest, AppendAtEndResponse, { ...from, batch: null }).then(
+        ({ records }) => Math.floor((records?.length ?? 0) / KIB),
+        () => 'closed',
+      ),
+    )
+    expect(await Promise.race([...sizes, scene.sleep(2_000)])).toBeUndefined()
+    readers[0]?.close()
+    expect(await Promise.all([slow, ...sizes])).toEqual([true, 'closed', 900, 900])
   })
 })
 

@@ -27,9 +27,9 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
       ? authContext.runHandler(request)
       : authContext.refuse(request, errorCode)
   },
-  handle(broker, request) {
+  handle(broker, request, { memory }) {
     const name = broker.image().topics.byId(request.topicId)?.name ?? ''
-    if (!isInternalTopic(name)) return appendIfAtEnd(broker, request)
+    if (!isInternalTopic(name)) return appendIfAtEnd(broker, request, memory)
     const message = `Cannot append to ${name}: only its coordinator may write to it`
     return AppendAtEndApi.refuse(request, errorCodes.INVALID_TOPIC_EXCEPTION, message)
   },
