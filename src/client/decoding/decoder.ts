@@ -5,6 +5,7 @@ import type { Frame } from './frame.ts'
 import type { LineRecord } from './json-line.ts'
 import { guessNumber, showNumber } from './numbers.ts'
 import type { NumberFormat } from './numbers.ts'
+import { OutputLimit } from './output-limit.ts'
 import { SCHEMA_NAMES } from './schema.ts'
 import type { Codec, DecodedParts, Part, Schema, SchemaId, Shown } from './schema.ts'
 
@@ -49,6 +50,8 @@ const PARTS = ['key', 'value'] as const
 const RETRY_MS = 30_000
 /** Binary data that only looks framed can name any number of ids. */
 const SCHEMAS_MAX = 10_000
+/** The records of one call are in memory together, so they share a limit beside that of each value. */
+const BATCH_CHARS = 128 * 1024 * 1024
 
 export class RecordDecoder {
   readonly #options: DecoderOptions
@@ -73,6 +76,11 @@ export class RecordDecoder {
         return undefined
       }
     }
+    const sizeBytes = records.reduce(
+      (sum, it) => sum + (it.key?.length ?? 0) + (it.value?.length ?? 0),
+      0,
+    )
+    const limit = new OutputLimit(sizeBytes, BATCH_CHARS)
     const result: Array<DecodedRecord<R>> = []
     for (const record of records) {
       const missing = ofTopic === null ? this.#missingSchemas(record) : []
@@ -80,8 +88,8 @@ export class RecordDecoder {
       const decoded = ofTopic
         ? attempt(record, 'record', () => ofTopic(record))
         : {
-            key: attempt(record, 'key', () => this.#show(record, 'key')),
-            value: attempt(record, 'value', () => this.#show(record, 'value')),
+            key: attempt(record, 'key', () => this.#showWithin(record, 'key', limit)),
+            value: attempt(record, 'value', () => this.#showWithin(record, 'value', limit)),
           }
       result.push(decoded?.key || decoded?.value ? { ...record, decoded } : record)
     }
@@ -134,6 +142,14 @@ export class RecordDecoder {
     const { schemaById, nowMs } = this.#options
     const failed = (error: unknown): Lookup => ({ error, retryMs: nowMs() + RETRY_MS })
     this.#schemas.set(id, await schemaById(id).catch(failed))
+  }
+
+  #showWithin(record: LineRecord, part: Part, limit: OutputLimit): Shown | null {
+    if (record[part] === null || this.#options[part] === 'raw') return null
+    limit.check()
+    const shown = this.#show(record, part)
+    limit.count(limit.chars, shown?.text ?? '')
+    return shown
   }
 
   #show(record: LineRecord, part: Part): Shown | null {

@@ -23,8 +23,11 @@ export interface Codec {
   /** Only Avro has it. A search reads unions by it. */
   readonly avroType?: AvroType
   decode(bytes: Uint8Array, isFramed: boolean): string
-  encode(json: string, isFramed: boolean): Uint8Array
+  encode(json: string, isFramed: boolean, onAmbiguous?: OnAmbiguous): Uint8Array
 }
+
+/** Gets a warning about a value that could also have been read in another way. */
+export type OnAmbiguous = (warning: string) => void
 
 export const SCHEMA_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON' } as const
 

@@ -1,34 +1,37 @@
 /** Turns Avro's binary encoding into JSON. Pure. */
 import { labelOf } from '../../../formats/avro/index.ts'
 import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
+import { OutputLimit } from '../output-limit.ts'
 import { doubleText, floatText, objectText } from '../values.ts'
 import { AvroInput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
 
-/**
- * In one value. A null or an empty record takes no byte, so the data's end does not bound them, and
- * a few bytes that do not fit their schema could ask for billions.
- */
+/** In one value. A null takes no byte, so a few bytes that do not fit their schema could ask for billions. */
 const EMPTY_ITEMS_MAX = 100_000
 
 /** The JSON of the one value that fills `bytes`. Throws if they do not fit the type. */
 export function readAsJson(type: AvroType, bytes: Uint8Array): string {
   const input = new AvroInput(bytes)
-  const json = new Reader(input).json(type)
+  const json = new Reader(input, new OutputLimit(bytes.length)).json(type)
   if (!input.isAtEnd) throw new Error('trailing data')
   return json
 }
 
 class Reader {
   readonly #input: AvroInput
+  readonly #limit: OutputLimit
   #emptyItems = 0
-  #emptyRecords = 0
 
-  constructor(input: AvroInput) {
+  constructor(input: AvroInput, limit: OutputLimit) {
+    this.#limit = limit
     this.#input = input
   }
 
   json(type: AvroType): string {
+    return this.#limit.count(this.#limit.chars, this.#json(type))
+  }
+
+  #json(type: AvroType): string {
     const input = this.#input
     switch (type.kind) {
       case 'null':
@@ -66,14 +69,10 @@ class Reader {
 
   /** A search spends most of its time here, so it builds no list for `objectText`. */
   #record({ fields }: RecordType): string {
-    const start = this.#input.position
     let text = ''
     for (const { name, type } of fields.values()) {
       text += `${text && ','}${JSON.stringify(name)}:${this.json(type)}`
     }
-    // Two empty records in a record double with each level. Each byte read so far allows one more.
-    if (this.#input.position === start && ++this.#emptyRecords > EMPTY_ITEMS_MAX + start)
-      throw new Error(`more than ${EMPTY_ITEMS_MAX} empty records`)
     return `{${text}}`
   }
 

@@ -3,23 +3,32 @@ import { isNamed, labelOf } from '../../../formats/avro/index.ts'
 import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
 import { isJsonArray, isJsonObject, JsonNumber } from '../../../formats/index.ts'
 import type { Json, JsonObject } from '../../../formats/index.ts'
+import type { OnAmbiguous } from '../schema.ts'
+import { parseDecimal } from '../values.ts'
 import { AvroOutput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
+import type { Logical } from './avro-logical.ts'
 import { cannotHold, floatOf, integerOf, MisfitError, textOf } from './input.ts'
 
 /** Throws {@link MisfitError}. */
-export function writeAvro(type: AvroType, given: Json): Uint8Array {
+export function writeAvro(type: AvroType, given: Json, onAmbiguous?: OnAmbiguous): Uint8Array {
   const output = new AvroOutput()
-  new Writer(output, false).write(type, given, isNamed(type) ? type.name.full : 'the value')
+  new Writer(output, false, onAmbiguous).write(
+    type,
+    given,
+    isNamed(type) ? type.name.full : 'the value',
+  )
   return output.finish()
 }
 
 class Writer {
   readonly #output: AvroOutput
   readonly #isDefault: boolean
+  readonly #onAmbiguous: OnAmbiguous | undefined
 
   /** @param isDefault the JSON is a field's default, which knows no logical type and names no branch */
-  constructor(output: AvroOutput, isDefault: boolean) {
+  constructor(output: AvroOutput, isDefault: boolean, onAmbiguous?: OnAmbiguous) {
+    this.#onAmbiguous = onAmbiguous
     this.#output = output
     this.#isDefault = isDefault
   }
@@ -47,7 +56,7 @@ class Writer {
         return isText(given)
       case 'bytes':
       case 'fixed':
-        return this.#bytes(type, given)
+        return this.#bytes(type, given, path)
       case 'enum': {
         const index = typeof given === 'string' ? [...type.symbols].indexOf(given) : -1
         if (index >= 0) output.integer(index)
@@ -88,10 +97,17 @@ class Writer {
     return value !== null
   }
 
-  #bytes(type: Branch, given: Json): boolean {
+  #bytes(type: Branch, given: Json, path: string): boolean {
     const logical = this.#isDefault ? null : logicalOf(type)
     const text = textOf(given)
     const bytes = logical && text !== null ? logical.take(text) : latin1Bytes(given)
+    const other = logical && decimalInBytes(type, logical, given)
+    if (other !== null) {
+      const advice = `Avro's own JSON means ${other} by it. Write decimals as numbers, without quotes`
+      // Programs write no decimal with a leading zero.
+      if (bytes === null || /^-?0\d/.test(text ?? '')) throw cannotHold(path, given, advice)
+      this.#onAmbiguous?.(`${path} gets the number ${text} for "${text}", but ${advice}`)
+    }
     if (!(bytes instanceof Uint8Array)) return false
     if (type.kind !== 'fixed') this.#output.bytes(bytes)
     else if (bytes.length === type.size) this.#output.fixed(bytes)
@@ -162,6 +178,14 @@ class Writer {
       }
     })
   }
+}
+
+/** The decimal of this type that a string is in Avro's own JSON, with a character for each byte. */
+function decimalInBytes(type: Branch, logical: Logical, given: Json): string | null {
+  const bytes = latin1Bytes(given)
+  if (!bytes?.length || (type.kind === 'fixed' && bytes.length !== type.size)) return null
+  const text = logical.show(bytes) ?? ''
+  return parseDecimal(text) !== null && logical.take(text) !== null ? text : null
 }
 
 /** False also for half of a surrogate pair, which UTF-8 would replace by U+FFFD. */

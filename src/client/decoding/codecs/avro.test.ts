@@ -85,6 +85,30 @@ it.each([
   expect(() => codecOf(schema).encode(json, true)).toThrow(/cannot hold/)
 })
 
+it.each([MONEY, fixed(2, MONEY)])(
+  "no decimal in Avro's own JSON becomes another in silence (%#)",
+  (schema) => {
+    const codec = codecOf(schema)
+    const outcomeOf = (text: string): string => {
+      let warning = ''
+      try {
+        codec.encode(JSON.stringify(text), true, (it) => (warning = it))
+        return warning
+      } catch (error) {
+        return (error as Error).message
+      }
+    }
+    // All strings of two characters that look like a number lie in this range.
+    for (let unscaled = 0x2d00; unscaled < 0x3a00; unscaled++) {
+      const text = String.fromCharCode(unscaled >> 8, unscaled & 255)
+      expect(outcomeOf(text)).toContain(`means ${(unscaled / 100).toFixed(2)} by it`)
+    }
+    expect(outcomeOf('09')).toContain('cannot hold "09"')
+    expect(outcomeOf('12')).toContain('gets the number 12')
+    expect(outcomeOf('123.45')).toBe('')
+  },
+)
+
 it('reads a record whose schema has an invalid default', () => {
   const schema = record({ name: 'a', type: ['string', 'null'], default: null })
   expect(codecOf(schema).decode(fromHex('02'), true)).toBe('{"a":null}')
@@ -197,5 +221,7 @@ it('refuses a schema that makes millions of empty records out of no byte', () =>
     const twice = record({ name: 'a', type }, { name: 'b', type: type.name })
     type = { ...twice, name: `R${level}` }
   }
-  expect(() => void codecOf(type).decode(new Uint8Array(), true)).toThrow('empty records')
+  expect(() => void codecOf(type).decode(new Uint8Array(), true)).toThrow(
+    '0 bytes decode to more than',
+  )
 })

@@ -10,6 +10,7 @@ export function avroCodec({ text, references }: Schema): Codec {
   return {
     avroType: root,
     decode: (bytes) => readAsJson(root, bytes),
-    encode: (json) => writeAvro(root, readJson(json, { isRecord: true })),
+    encode: (json, _, onAmbiguous) =>
+      writeAvro(root, readJson(json, { isRecord: true }), onAmbiguous),
   }
 }

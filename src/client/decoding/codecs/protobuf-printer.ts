@@ -8,6 +8,7 @@
  */
 import { indexOf, placeOf } from '../../../formats/protobuf/index.ts'
 import { toBase64, toHex } from '../bytes.ts'
+import type { OutputLimit } from '../output-limit.ts'
 import { doubleText, floatText, objectText } from '../values.ts'
 import {
   ANY,
@@ -26,15 +27,19 @@ type Entry = [name: string, json: string]
 export class Printer {
   readonly #layouts: Layouts
   readonly #isProtoJson: boolean
+  readonly #limit: OutputLimit
 
-  constructor(layouts: Layouts, isProtoJson: boolean) {
+  constructor(layouts: Layouts, isProtoJson: boolean, limit: OutputLimit) {
+    this.#limit = limit
     this.#layouts = layouts
     this.#isProtoJson = isProtoJson
   }
 
   /** @param depth counts the `Any` around it, whose bytes are read only here */
   message(message: Decoded, depth = 0): string {
-    return this.#special(message, depth) ?? objectText(this.#entries(message, depth))
+    const before = this.#limit.chars
+    const json = this.#special(message, depth) ?? objectText(this.#entries(message, depth))
+    return this.#limit.count(before, json)
   }
 
   #entries(message: Decoded, depth: number): Entry[] {
@@ -111,7 +116,8 @@ export class Printer {
     }
     if (enumType) {
       if (this.#isProtoJson && placeOf(enumType).fullName === NULL_VALUE) return 'null'
-      return JSON.stringify(indexOf(enumType.values).byNumber.get(Number(value))?.name ?? value)
+      const name = indexOf(enumType.values).byNumber.get(Number(value))?.name
+      return this.#limit.count(this.#limit.chars, JSON.stringify(name ?? value))
     }
     if (value instanceof Uint8Array) return `"${toBase64(value)}"`
     if (typeof value === 'bigint') return `"${value}"`

@@ -3,6 +3,7 @@ import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import { readJson } from '../../../formats/index.ts'
 import { isMapEntry, parseProtobuf } from '../../../formats/protobuf/index.ts'
 import type { File, Loaded, Message, Scope } from '../../../formats/protobuf/index.ts'
+import { OutputLimit } from '../output-limit.ts'
 import type { Codec, Schema } from '../schema.ts'
 import { Layouts } from './protobuf-layouts.ts'
 import { Printer } from './protobuf-printer.ts'
@@ -13,11 +14,11 @@ import { writeMessage } from './protobuf-writer.ts'
 export function protobufCodec({ text, references, message }: Schema, isProtoJson = false): Codec {
   const loaded = parseProtobuf(text, references, 'records')
   const layouts = new Layouts(loaded)
-  const printer = new Printer(layouts, isProtoJson)
   const file = fileOfRecords(loaded)
   const chosen = message === undefined ? [0] : indexesOf(file, message)
   return {
     decode(bytes, isFramed) {
+      const printer = new Printer(layouts, isProtoJson, new OutputLimit(bytes.length))
       if (!isFramed)
         return printer.message(readMessage(layouts, layouts.of(messageAt(file, chosen)), bytes))
       const reader = new BinaryReader(bytes)
