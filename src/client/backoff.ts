@@ -1,19 +1,33 @@
+/** The one rule for retries: growing pauses with jitter, until a time limit or a signal. */
 import { retryDelayMs } from '../base/index.ts'
+import { unlessAborted } from '../io/index.ts'
+import type { Entropy } from '../io/index.ts'
 import { isRetriable, UnreachableError } from './errors.ts'
 
-const FIRST_MS = 50
+const FIRST_MS = 25
+const SHORT_MS = 200
 const LONGEST_MS = 1_000
-/** Pauses above `4 * FIRST_MS` take at most this share of the outage so far, so that a short one stays short. */
+/** Pauses above {@link SHORT_MS} take at most this share of the outage so far, so that a short one stays short. */
 const OUTAGE_SHARE = 1 / 4
+/** Each pause is shorter by up to this share, so that the clients of a failed node do not return at once. */
+const JITTER = 0.2
 
 /** What a retry needs of a `ClusterClient`. */
 interface Waiter {
+  readonly io: { readonly entropy: Pick<Entropy, 'random'> }
   readonly timeoutMs: number
+  readonly isPatient?: boolean
   nowMs(): number
   sleep(delayMs: number): Promise<void>
 }
 
-/** Pauses between retries, for a limited total time. Call {@link reset} after progress. */
+/** The pause before the next attempt, after so many retries in an outage of this length. */
+export function backoffMs({ io }: Waiter, retryCount: number, outageMs: number): number {
+  const longestMs = Math.min(LONGEST_MS, Math.max(SHORT_MS, outageMs * OUTAGE_SHARE))
+  return retryDelayMs(retryCount, longestMs, FIRST_MS) * (1 - JITTER * io.entropy.random())
+}
+
+/** The pauses of {@link retry}, for a loop that polls or goes on. Call {@link reset} after progress. */
 export class Backoff {
   readonly #client: Waiter
   readonly #budgetMs: number
@@ -30,9 +44,7 @@ export class Backoff {
     const nowMs = this.#client.nowMs()
     const outageMs = nowMs - (this.#startMs ??= nowMs)
     if (outageMs >= this.#budgetMs) return false
-    const longestMs = Math.min(LONGEST_MS, Math.max(4 * FIRST_MS, outageMs * OUTAGE_SHARE))
-    await this.#client.sleep(retryDelayMs(this.#retryCount, longestMs, FIRST_MS))
-    this.#retryCount += 1
+    await this.#client.sleep(backoffMs(this.#client, this.#retryCount++, outageMs))
     return true
   }
 
@@ -42,18 +54,43 @@ export class Backoff {
   }
 }
 
-/**
- * Repeats `ask` while it fails with a retriable error, for at most the client's timeout. An
- * unreachable node is reported at once.
- */
-export async function withRetries<T>(client: Waiter, ask: () => Promise<T>): Promise<T> {
-  const backoff = new Backoff(client, client.timeoutMs)
+interface RetryOptions {
+  /** How long to go on after the first failure. Default: the client's timeout. */
+  readonly forMs?: number
+  /** Instead of `forMs`, a time on the client's clock. No attempt but the first begins after it. */
+  readonly deadlineMs?: number
+  /** Ends the retries, and the pause between them. */
+  readonly signal?: AbortSignal
+  /** Default: {@link isRetriable}. */
+  readonly shouldRetry?: (error: unknown) => boolean
+  /** Runs after each pause, as to find a new leader. */
+  readonly prepare?: () => Promise<void>
+}
+
+/** Repeats `attempt` while it fails for a reason that may pass. Rejects with the last error. */
+export async function retry<T>(
+  client: Waiter,
+  attempt: () => Promise<T>,
+  options: RetryOptions = {},
+): Promise<T> {
+  const { forMs = client.timeoutMs, deadlineMs, signal, shouldRetry = isRetriable } = options
+  const backoff = new Backoff(client, deadlineMs === undefined ? forMs : Infinity)
+  const pause = (): Promise<boolean> => backoff.wait()
   for (;;) {
     try {
-      return await ask()
+      return await attempt()
     } catch (error) {
-      const isFinal = error instanceof UnreachableError || !isRetriable(error)
-      if (isFinal || !(await backoff.wait())) throw error
+      if (!shouldRetry(error) || !(await unlessAborted(signal, pause, () => error))) throw error
+      await options.prepare?.()
+      if (client.nowMs() >= (deadlineMs ?? Infinity)) throw error
     }
   }
+}
+
+/** As {@link retry}, but only a patient client waits for an unreachable node. A command reports it. */
+export function withRetries<T>(client: Waiter, attempt: () => Promise<T>): Promise<T> {
+  return retry(client, attempt, {
+    shouldRetry: (error) =>
+      isRetriable(error) && (client.isPatient === true || !(error instanceof UnreachableError)),
+  })
 }

@@ -48,8 +48,13 @@ export class ClientWorld extends TestWorld {
     await this.node(id).launch(sourceOf({ ...SMALL, listeners, 'log.dirs': dir }))
   }
 
-  client(ids = [1, 2, 3], pool?: ConnectionPool, timeoutMs = 10_000): ClusterClient {
-    const io = { ...this.io, fetchJson: () => Promise.reject(new Error('There is no HTTP')) }
+  client(
+    ids = [1, 2, 3],
+    pool?: ConnectionPool,
+    timeoutMs = 10_000,
+    seams = this.io,
+  ): ClusterClient {
+    const io = { ...seams, fetchJson: () => Promise.reject(new Error('There is no HTTP')) }
     const addresses = ids.map((id) => ({ host: `m${id}`, port: 9092 }))
     return new ClusterClient(io, addresses, timeoutMs, 'test', undefined, pool)
   }

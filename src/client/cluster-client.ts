@@ -17,7 +17,7 @@ import type { ClientSecurity, SendOptions } from '../rpc/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
-import { Backoff } from './backoff.ts'
+import { Backoff, retry } from './backoff.ts'
 import { ForeignClusterError } from './cluster-identity.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import {
@@ -50,7 +50,7 @@ export class ClusterClient {
   readonly io: ClientIo
   readonly security: ClientSecurity | undefined
   readonly pool: ConnectionPool
-  /** Is told when an address leads to another cluster. Must not throw. */
+  /** Is told when an address leads to another cluster, or is silent at an opening. Must not throw. */
   onWarning: ((message: string) => void) | null = null
   protected readonly checksClusterId: boolean = true
   readonly #clientId: string
@@ -59,6 +59,8 @@ export class ClusterClient {
   #nodes: ReadonlyMap<number, Address> = new Map()
   /** What {@link any} has found behind a silent or foreign address, which would delay each request. */
   #detour: NodeConnection | null = null
+  #isPatient = false
+  #patient: ClusterClient | null = null
   /** Set by {@link end}. */
   #ended: UnreachableError | null = null
 
@@ -83,6 +85,21 @@ export class ClusterClient {
   fork(): ClusterClient {
     const { io, timeoutMs, security } = this
     return new ClusterClient(io, this.#bootstrap, timeoutMs, this.#clientId, security, this.pool)
+  }
+
+  /**
+   * A fork for a library's calls, which ends with this client. Its reads wait for an unreachable
+   * cluster until the timeout, so that a restart fails no call, whichever step it hits.
+   */
+  get patient(): ClusterClient {
+    if (this.#isPatient || this.isEnded) return this
+    this.#patient ??= this.fork()
+    this.#patient.#isPatient = true
+    return this.#patient
+  }
+
+  get isPatient(): boolean {
+    return this.#isPatient
   }
 
   /** A connection to some node that answers. Throws {@link UnreachableError}. */
@@ -149,11 +166,9 @@ export class ClusterClient {
     topics: readonly string[] | null,
     allowAutoTopicCreation = false,
   ): Promise<ClusterMetadata> {
-    const node = await this.any()
-    const answer = await node.send(MetadataRequest, MetadataResponse, {
-      topics: topics?.map((name) => ({ name })) ?? null,
-      allowAutoTopicCreation,
-    })
+    const request = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation }
+    const ask = () => this.send(MetadataRequest, MetadataResponse, request)
+    const answer = await (this.#isPatient ? retry(this, ask) : ask())
     checkError(answer.errorCode, 'read the metadata of the cluster')
     this.pool.identity.note(answer)
     this.#nodes = new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
@@ -257,7 +272,7 @@ export class ClusterClient {
   /** Closes the connections that no other client uses. A later request opens new ones. */
   async close(): Promise<void> {
     this.#detour = null
-    await Promise.all([this.#connections.dropAll(), this.pool.leave(this)])
+    await Promise.all([this.#connections.dropAll(), this.pool.leave(this), this.#patient?.close()])
   }
 
   get isEnded(): boolean {
@@ -267,6 +282,7 @@ export class ClusterClient {
   /** Closes for good: whatever still sends or retries fails, so that nothing stays alive. */
   end(): Promise<void> {
     this.#ended ??= new UnreachableError('The client was closed before the cluster had answered')
+    void this.#patient?.end()
     return this.close()
   }
 

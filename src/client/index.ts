@@ -1,6 +1,6 @@
 export { formatAddress, parseBootstrap } from './address.ts'
 export type { Address } from './address.ts'
-export { Backoff } from './backoff.ts'
+export { Backoff, backoffMs, retry, withRetries } from './backoff.ts'
 export { ClusterClient } from './cluster-client.ts'
 export type { ClientIo, TopicMetadata } from './cluster-client.ts'
 export { ConnectionPool } from './connection-pool.ts'

@@ -18,14 +18,18 @@ export async function findLeaders(
   client: ClusterClient,
   topics: readonly string[],
 ): Promise<Map<string, number>> {
-  const leaders = new Map<string, number>()
+  const leaders = await findLeaderships(client, topics)
+  return new Map(Array.from(leaders, ([name, { leaderId }]) => [name, leaderId]))
+}
+
+/** As {@link findLeaders}, with their epochs. */
+export async function findLeaderships(client: ClusterClient, topics: readonly string[]) {
+  const leaders = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>()
   const { topics: found } = await client.metadata([...new Set(topics)])
   for (const { name, errorCode, partitions } of found) {
     const topic = name ?? ''
     if (errorCode !== errorCodes.LEADER_NOT_AVAILABLE) checkError(errorCode, `use topic '${topic}'`)
-    for (const { partitionIndex, leaderId } of partitions) {
-      leaders.set(partitionName(topic, partitionIndex), leaderId)
-    }
+    for (const it of partitions) leaders.set(partitionName(topic, it.partitionIndex), it)
   }
   return leaders
 }

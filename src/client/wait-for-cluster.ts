@@ -1,5 +1,5 @@
 /** The first request of a library's client, which tells a restarting node from wrong options. */
-import { Backoff } from './backoff.ts'
+import { retry } from './backoff.ts'
 import type { ClusterClient } from './cluster-client.ts'
 import { isRetriable, wasClosedByBroker } from './errors.ts'
 
@@ -7,17 +7,20 @@ import { isRetriable, wasClosedByBroker } from './errors.ts'
 export const CONNECT_MS = 15_000
 /** A node that stops ends a connection or two. A listener that wants a login ends every one. */
 const CUT_OFFS_MAX = 3
+const SILENCE_MS = 5_000
 
 /** Resolves when a broker has answered. Rejects with the last error after `timeoutMs`. */
 export async function waitForCluster(client: ClusterClient, timeoutMs: number): Promise<void> {
-  const backoff = new Backoff(client, timeoutMs)
-  for (let cutOffCount = 0; ;) {
-    try {
-      return void (await client.metadata([]))
-    } catch (error) {
-      if (wasClosedByBroker(error)) cutOffCount += 1
-      if (!isRetriable(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.wait()))
-        throw error
-    }
+  let cutOffCount = 0
+  const shouldRetry = (error: unknown): boolean => {
+    // Options that have worked before are not wrong.
+    if (wasClosedByBroker(error) && client.pool.identity.id === null) cutOffCount += 1
+    return isRetriable(error) && cutOffCount < CUT_OFFS_MAX
   }
+  const message = `A broker has not answered for ${SILENCE_MS / 1000} s. It may be cut off, suspended, overloaded or still starting`
+  const ask = (): Promise<unknown> => {
+    const timer = client.io.clock.after(SILENCE_MS, () => client.onWarning?.(message))
+    return client.metadata([]).finally(() => timer.cancel())
+  }
+  await retry(client, ask, { forMs: timeoutMs, shouldRetry })
 }

@@ -87,7 +87,7 @@ export class JobQueue<T> implements Queue<T> {
     this.#store = store
     this.#options = options
     this.#sharedState = new SharedState(store.client, store.layout, options.report)
-    this.#admin = new QueueAdmin(store.client, store.layout, this.#sharedState)
+    this.#admin = new QueueAdmin(store.client.patient, store.layout, this.#sharedState)
     this.#codec =
       options.codec ?? (plainJson((type) => warnOfJsonConversion(type, this.name)) as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
@@ -227,7 +227,8 @@ export class JobQueue<T> implements Queue<T> {
     const action = `read the dead letters of queue '${this.name}'`
     if (!this.#acceptsCalls) throw closedError(action)
     try {
-      for await (const letter of readDeadLetters(this.#store.client, this.#store.layout)) {
+      const { client, layout } = this.#store
+      for await (const letter of readDeadLetters(client.patient, layout)) {
         const { job, error, stack, timestampMs } = letter
         const { id, value: bytes, attempts } = job
         yield { id, value: this.#tryToDecode(bytes), bytes, error, stack, attempts, timestampMs }
@@ -303,11 +304,13 @@ export class JobQueue<T> implements Queue<T> {
           `Cannot ${action}: ids must be an array of strings, or omitted for all`,
         )
       }
+      const { client, layout, limits } = this.#store
+      const store = new JobStore(client.patient, layout, limits)
       const selection = { ids: ids === undefined ? null : [...ids] }
       // Serialize the calls here too, because ACLs may deny access to the distributed lock in the
       // shared state.
       const removal = this.#lastDeadLetterRemoval.then(() =>
-        removeUnderLock(this.#store, this.#sharedState, operation, selection),
+        removeUnderLock(store, this.#sharedState, operation, selection),
       )
       this.#lastDeadLetterRemoval = removal.catch(() => {})
       return (await removal).count

@@ -2,10 +2,10 @@
 import { describeQuorum } from '../../client/admin/index.ts'
 import type { QuorumReplica } from '../../client/admin/index.ts'
 import {
-  Backoff,
   checkError,
   formatAddress,
   isRetriable,
+  retry,
   UnreachableError,
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -26,17 +26,13 @@ export async function waitForBrokers(
   count: number,
   waitMs: number,
 ): Promise<void> {
-  const backoff = new Backoff(client, waitMs)
-  for (;;) {
-    try {
-      await client.any()
-      const found = count === 0 ? 0 : (await client.metadata([])).brokers.length
-      if (found >= count) return
-      throw new UnreachableError(`Cannot use the cluster: found ${found} brokers, wanted ${count}`)
-    } catch (error) {
-      if (!isRetriable(error) || !(await backoff.wait())) throw error
-    }
+  const check = async (): Promise<void> => {
+    await client.any()
+    const found = count === 0 ? 0 : (await client.metadata([])).brokers.length
+    if (found >= count) return
+    throw new UnreachableError(`Cannot use the cluster: found ${found} brokers, wanted ${count}`)
   }
+  await retry(client, check, { forMs: waitMs })
 }
 
 /** Confluent's `cub kafka-ready BROKERS SECONDS`. */

@@ -2,14 +2,13 @@
 import { comparePartitions, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {
-  isRetriable,
   ListGroupsRequest,
   ListGroupsResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
 } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { Backoff, withRetries } from '../backoff.ts'
+import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { nullOnError } from '../partial.ts'
@@ -71,15 +70,12 @@ async function groupsOf(
   client: ClusterClient,
   nodeId: number,
 ): Promise<ReturnType<typeof ListGroupsResponse.decode>['groups']> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  for (;;) {
+  return withRetries(client, async () => {
     const node = await client.node(nodeId)
     const { errorCode, groups } = await node.send(ListGroupsRequest, ListGroupsResponse, {})
-    if (errorCode === 0) return groups
-    if (!isRetriable(errorCode) || !(await backoff.wait())) {
-      checkError(errorCode, `list the groups of node ${nodeId}`)
-    }
-  }
+    checkError(errorCode, `list the groups of node ${nodeId}`)
+    return groups
+  })
 }
 
 /** Runs `ask` on the group's coordinator. Retries while the coordinator is loading or moving. */

@@ -14,7 +14,7 @@ import {
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { Address } from '../address.ts'
-import { Backoff } from '../backoff.ts'
+import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
 
@@ -126,15 +126,9 @@ export async function askQuorum<T>(
   client: ClusterClient,
   ask: (node: NodeConnection) => Promise<T>,
 ): Promise<T> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  for (;;) {
-    try {
-      return await ask(await leaderOrBroker(client))
-    } catch (error) {
-      const isNotLeader = error instanceof KafkaError && NOT_THE_LEADER.includes(error.errorCode)
-      if (!isNotLeader || !(await backoff.wait())) throw error
-    }
-  }
+  return retry(client, async () => ask(await leaderOrBroker(client)), {
+    shouldRetry: (error) => error instanceof KafkaError && NOT_THE_LEADER.includes(error.errorCode),
+  })
 }
 
 const CONTROLLERS = 2

@@ -1,6 +1,6 @@
 /**
  * Reads partitions continuously: one loop for each leader, so that a slow or idle one never holds
- * up another. Survives moves of leaders and restarts of brokers.
+ * up another. Survives moves of leaders and restarts of brokers, and notices a log that was cut.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -12,7 +12,7 @@ import { batchesOf, fetchOnce } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
 import { listOffsets, START } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
-import { findLeaders } from '../partitions.ts'
+import { findLeaderships } from '../partitions.ts'
 
 /** The loop gives up after failing for this long without progress. */
 const FAILING_MS_MAX = 60_000
@@ -55,6 +55,9 @@ interface State extends TopicPartition {
   readonly to: number | null
   /** Null if the leader must be looked up. */
   leaderId: number | null
+  currentLeaderEpoch: number
+  /** An epoch in which the log had all that was read; -1 if none is known. */
+  lastFetchedEpoch: number
   /** The last fetch showed committed offsets beyond the last stable offset. */
   hasOpenTransaction: boolean
 }
@@ -74,6 +77,8 @@ export class FetchLoop {
       ...plan,
       position: plan.from,
       leaderId: null,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
       hasOpenTransaction: false,
     }))
     this.#movedMs = client.nowMs()
@@ -127,8 +132,13 @@ export class FetchLoop {
       this.#tellWaits()
       try {
         const topics = lost.map(({ topic }) => topic)
-        const leaders = await findLeaders(this.#client, topics)
-        for (const state of lost) state.leaderId = leaderOf(leaders, state)
+        const leaders = await findLeaderships(this.#client, topics)
+        for (const state of lost) {
+          const { leaderId = -1, leaderEpoch = -1 } = leaders.get(partitionName(state)) ?? {}
+          state.leaderId = leaderId < 0 ? null : leaderId
+          // Old metadata may name a former leader, whose shorter log would look as if it was cut.
+          state.currentLeaderEpoch = Math.max(leaderEpoch, state.lastFetchedEpoch)
+        }
         if (lost.every(({ leaderId }) => leaderId !== null)) return
       } catch (error) {
         await this.#retry(error)
@@ -183,14 +193,17 @@ export class FetchLoop {
       const state = byName.get(partitionName(topic, partition))
       if (state === undefined) continue
       if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-        await this.#moveToStart(state)
+        // A leader also answers so if it no longer knows the epoch.
+        if (state.lastFetchedEpoch < 0) await this.#moveToStart(state)
+        state.lastFetchedEpoch = -1
       } else if (isRetriableCode(errorCode)) {
         state.leaderId = null
         leadsAll = false
         if (!(await this.#backoff.wait())) checkError(errorCode, `fetch ${partitionName(state)}`)
       } else {
         checkError(errorCode, `fetch ${partitionName(state)}`)
-        await this.#takePartition(fetched, state, nodeId)
+        if (fetched.divergingEpoch.endOffset >= 0) this.#rewind(state, fetched.divergingEpoch)
+        else await this.#takePartition(fetched, state, nodeId)
       }
       if (this.#isOver()) break
     }
@@ -199,6 +212,7 @@ export class FetchLoop {
 
   async #takePartition(fetched: FetchedPartition, state: State, nodeId: number): Promise<void> {
     const { to } = state
+    if (state.lastFetchedEpoch < 0) state.lastFetchedEpoch = state.currentLeaderEpoch
     state.hasOpenTransaction =
       this.#options.isolation === 'read_committed' &&
       fetched.lastStableOffset < fetched.highWatermark
@@ -210,9 +224,22 @@ export class FetchLoop {
       const stoppedAt = wanted.records.length === 0 ? null : await this.#options.take(wanted)
       if (stoppedAt !== null) this.#isStopped = true
       state.position = stoppedAt ?? wanted.offsetEnd
+      state.lastFetchedEpoch = batch.source.leaderEpoch
       this.#movedMs = this.#client.nowMs()
       if (this.#isOver() || isCut) return
     }
+  }
+
+  /** Goes back to where the leader's log has the same history, so that no new record is missed. */
+  #rewind(state: State, { epoch, endOffset }: FetchedPartition['divergingEpoch']): void {
+    state.lastFetchedEpoch = epoch
+    if (endOffset >= state.position) return
+    const name = partitionName(state)
+    const loss = `the log was cut, and has lost offsets ${endOffset} to ${state.position - 1}`
+    // The end that was asked for may never come again.
+    if (state.to !== null) checkError(errorCodes.OFFSET_OUT_OF_RANGE, `fetch ${name}`, loss)
+    this.#options.warn(`${name}: ${loss}; going on at offset ${endOffset}`)
+    state.position = endOffset
   }
 
   /** Skips to the log start after retention or DeleteRecords has removed unread records. */
@@ -237,9 +264,4 @@ export class FetchLoop {
 function causeOf({ leaderId, hasOpenTransaction }: State): Wait['cause'] {
   if (leaderId === null) return 'no leader'
   return hasOpenTransaction ? 'open transaction' : 'end of log'
-}
-
-function leaderOf(leaders: ReadonlyMap<string, number>, state: State): number | null {
-  const leaderId = leaders.get(partitionName(state)) ?? -1
-  return leaderId < 0 ? null : leaderId
 }

@@ -30,6 +30,8 @@ export interface FetchPosition extends TopicPartition {
   readonly position: number
   /** A leader of another epoch refuses the fetch (KIP-320). Default: any leader serves it. */
   readonly currentLeaderEpoch?: number
+  /** Of the record before. The leader says so if its log has another history (KIP-595). */
+  readonly lastFetchedEpoch?: number
 }
 
 export type FetchedPartition = Decoded<
@@ -62,12 +64,15 @@ export async function fetchOnce(
       isolationLevel: isolationLevels[isolation],
       topics: byTopic(positions).map(({ topic, items }) => ({
         topic,
-        partitions: items.map(({ partition, position, currentLeaderEpoch = -1 }) => ({
-          partition,
-          currentLeaderEpoch,
-          fetchOffset: position,
-          partitionMaxBytes: partitionBytesMax,
-        })),
+        partitions: items.map(
+          ({ partition, position, currentLeaderEpoch = -1, lastFetchedEpoch = -1 }) => ({
+            partition,
+            currentLeaderEpoch,
+            lastFetchedEpoch,
+            fetchOffset: position,
+            partitionMaxBytes: partitionBytesMax,
+          }),
+        ),
       })),
     },
     { versionMax: VERSION_MAX },

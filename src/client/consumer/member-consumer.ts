@@ -6,7 +6,7 @@ import { partitionKey, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { aborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { Backoff } from '../backoff.ts'
+import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
@@ -126,17 +126,18 @@ async function patiently<T>(
   signal: AbortSignal,
   ask: () => Promise<T>,
 ): Promise<T | null> {
-  const backoff = new Backoff(client, FAILING_MS_MAX)
-  while (!signal.aborted) {
-    try {
-      return await ask()
-    } catch (error) {
-      const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
-      if (isBehind) member.heartbeatNow()
-      if (!(isBehind || isRetriable(error)) || !(await backoff.wait())) throw error
-    }
+  const shouldRetry = (error: unknown): boolean => {
+    const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
+    if (isBehind) member.heartbeatNow()
+    return isBehind || isRetriable(error)
   }
-  return null
+  if (signal.aborted) return null
+  return retry(client, ask, { forMs: FAILING_MS_MAX, signal, shouldRetry }).catch(
+    (error: unknown) => {
+      if (signal.aborted && shouldRetry(error)) return null
+      throw error
+    },
+  )
 }
 
 /** After these, the next heartbeat brings a new epoch or says that the member was dropped. */

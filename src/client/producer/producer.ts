@@ -1,25 +1,21 @@
 /**
  * Sends records to one topic in batches. Each leader gets one request at a time, with at most one
  * batch per partition, which keeps records in order. The next batches grow while a request is in
- * flight.
+ * flight, and a slow leader holds up no other.
  */
+import { present } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
-import {
-  errorCodes,
-  InitProducerIdRequest,
-  InitProducerIdResponse,
-  isRetriable as isRetriableCode,
-} from '../../protocol/index.ts'
+import { errorCodes, InitProducerIdRequest, InitProducerIdResponse } from '../../protocol/index.ts'
 import type { Codec } from '../../records/index.ts'
-import { Backoff } from '../backoff.ts'
+import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
-import { ArgumentError, checkError, KafkaError, isRetriable } from '../errors.ts'
+import { ArgumentError, KafkaError, isRetriable } from '../errors.ts'
 import type { ProducedRecord } from '../record.ts'
 import { BatchQueue, estimateSize } from './batch-queue.ts'
 import type { BatchSettings, ProducerIdentity } from './batch-queue.ts'
 import { partitionOfKey } from './partitioner.ts'
 import { sendBatches } from './produce.ts'
-import type { Acks, SentBatch } from './produce.ts'
+import type { Acks } from './produce.ts'
 
 /** The default of Apache Kafka's `delivery.timeout.ms`. */
 const DELIVERY_MS = 120_000
@@ -55,12 +51,16 @@ export class Producer {
   /** By partition. */
   readonly #queues: BatchQueue[] = []
   #topic: TopicMetadata
-  #sender: Promise<void> | null = null
+  /** By the id of a leader: the partitions of its request, until that has ended or may be retried. */
+  readonly #inFlight = new Map<number, readonly BatchQueue[]>()
+  /** By partition, from when a batch is first sent until it is acknowledged. */
+  readonly #backoffs = new Map<number, Backoff>()
   #timer: Timer | null = null
   #bufferedBytes = 0
   #sticky = 0
   #failure: unknown = null
-  #wakeRoom: () => void = () => {}
+  /** Resolves when the next request has ended. */
+  #progress = Promise.withResolvers<void>()
 
   private constructor(
     client: ClusterClient,
@@ -103,7 +103,7 @@ export class Producer {
     if (isFull) {
       if (queue.partition === this.#sticky) this.#nextStickyPartition()
       this.#start()
-    } else if (this.#sender === null) {
+    } else {
       this.#timer ??= this.#client.io.clock.after(LINGER_MS, () => this.#start())
     }
   }
@@ -111,21 +111,16 @@ export class Producer {
   /** Resolves when the buffer has room for more records. Rejects if sending has failed. */
   async room(): Promise<void> {
     while (this.#failure === null && this.#bufferedBytes >= BUFFER_BYTES_MAX) {
-      await new Promise<void>((resolve) => {
-        this.#wakeRoom = resolve
-      })
+      await this.#progress.promise
     }
     this.#throwFailure()
   }
 
   /** Resolves when all added records are acknowledged. Rejects if sending has failed. */
   async flush(): Promise<void> {
+    this.#start()
+    while (this.#inFlight.size > 0) await this.#progress.promise
     this.#throwFailure()
-    while (this.#queues.some((queue) => !queue.isEmpty)) {
-      this.#start()
-      await this.#sender
-      this.#throwFailure()
-    }
   }
 
   /** Looks for new leaders and partitions. Keeps what it knows if the cluster does not answer. */
@@ -169,51 +164,37 @@ export class Producer {
     this.#sticky = (this.#sticky + step) % count
   }
 
+  /** Sends the first batch of each partition whose leader has no request. */
   #start(): void {
     this.#timer?.cancel()
     this.#timer = null
     if (this.#failure !== null) return
-    this.#sender ??= this.#sendAll()
-      .catch((error: unknown) => {
-        this.#failure = error
-      })
-      .finally(() => {
-        this.#sender = null
-        this.#wakeRoom()
-      })
+    // A partition may be in flight at its former leader.
+    const busy = new Set([...this.#inFlight.values()].flat())
+    const ready = this.#queues.filter((queue) => !queue.isEmpty && !busy.has(queue))
+    for (const [leaderId, queues] of Map.groupBy(ready, (it) => this.#leaderOf(it.partition))) {
+      if (this.#inFlight.has(leaderId)) continue
+      this.#inFlight.set(leaderId, queues)
+      void this.#sendTo(leaderId, queues)
+        .catch((error: unknown) => this.#backOff(error, queues))
+        .then(() => {
+          this.#inFlight.delete(leaderId)
+          this.#start()
+          this.#progress.resolve()
+          this.#progress = Promise.withResolvers()
+        })
+    }
   }
 
-  async #sendAll(): Promise<void> {
-    const backoff = new Backoff(this.#client, DELIVERY_MS)
-    while (this.#queues.some((queue) => !queue.isEmpty)) {
-      const failure = await this.#sendRound()
-      if (failure === null) {
-        backoff.reset()
-        continue
-      }
-      if (!isRetriable(failure) || !(await backoff.wait())) throw failure
+  /** Prepares the retry of a failed request, or fails the producer. */
+  async #backOff(error: unknown, queues: readonly BatchQueue[]): Promise<void> {
+    const backoff = queues.map((it) => this.#backoffs.get(it.partition)).find(Boolean)
+    try {
+      if (!isRetriable(error) || (await backoff?.wait()) === false) throw error
       await this.refresh()
+    } catch (failure) {
+      this.#failure ??= failure
     }
-  }
-
-  /** Sends the first batch of each partition. Returns the worst error, or null. */
-  async #sendRound(): Promise<unknown> {
-    const byLeader = new Map<number, SentBatch[]>()
-    for (const queue of this.#queues) {
-      const batch = queue.head()
-      if (batch === null) continue
-      if (queue.partition === this.#sticky) this.#nextStickyPartition()
-      const leaderId = this.#leaderOf(queue.partition)
-      const group = byLeader.get(leaderId)
-      if (group === undefined) byLeader.set(leaderId, [{ partition: queue.partition, batch }])
-      else group.push({ partition: queue.partition, batch })
-    }
-    const round = [...byLeader].map(([leaderId, group]) => this.#sendTo(leaderId, group))
-    let failure: unknown = null
-    for (const result of await Promise.allSettled(round)) {
-      if (result.status === 'rejected') failure = worse(failure, result.reason)
-    }
-    return failure
   }
 
   #leaderOf(partition: number): number {
@@ -221,7 +202,14 @@ export class Producer {
     return found?.leaderId ?? -1
   }
 
-  async #sendTo(leaderId: number, batches: readonly SentBatch[]): Promise<void> {
+  async #sendTo(leaderId: number, queues: readonly BatchQueue[]): Promise<void> {
+    const batches = queues.map((queue) => {
+      const { partition } = queue
+      if (partition === this.#sticky) this.#nextStickyPartition()
+      if (!this.#backoffs.has(partition))
+        this.#backoffs.set(partition, new Backoff(this.#client, DELIVERY_MS))
+      return { partition, batch: present(queue.head(), 'A queue that is not empty has a batch') }
+    })
     const node = await this.#client.node(leaderId)
     const { acks } = this.#options
     const results = await sendBatches(node, this.#topic, batches, acks, this.#client.timeoutMs)
@@ -243,7 +231,7 @@ export class Producer {
     const { recordCount, sizeBytes } = queue.shift()
     this.#bufferedBytes -= sizeBytes
     this.#options.onAcked?.(partition, baseOffset, recordCount)
-    this.#wakeRoom()
+    this.#backoffs.delete(partition)
   }
 
   #splitIfTooLarge(partition: number, errorCode: number): boolean {
@@ -266,8 +254,7 @@ async function initProducerId(
   client: ClusterClient,
   { idempotence }: ProducerOptions,
 ): Promise<ProducerIdentity | null> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  for (;;) {
+  return withRetries(client, async () => {
     const node = await client.any()
     const isKnown = node.versionOf(InitProducerIdRequest) !== null
     if (!isKnown && idempotence === 'auto') return null
@@ -279,8 +266,6 @@ async function initProducerId(
     if (errorCode === 0) return { producerId, producerEpoch }
     const isDenied = errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
     if (isDenied && idempotence === 'auto') return null
-    if (!isRetriableCode(errorCode) || !(await backoff.wait())) {
-      checkError(errorCode, 'get a producer id')
-    }
-  }
+    throw new KafkaError(errorCode, 'get a producer id')
+  })
 }

@@ -8,7 +8,7 @@
  * the topic of delayed jobs to the main topic.
  */
 import { findGroup } from '../../client/admin/index.ts'
-import { nullOnError } from '../../client/index.ts'
+import { nullOnError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Timing as TimingOptions } from '../api.ts'
 import {
@@ -91,7 +91,7 @@ export class QueueAdmin {
       nullOnError(countBacklog(client, layout, 'waiting'), onError),
       nullOnError(countBacklog(client, layout, 'delayed'), onError),
       nullOnError(countDeadLetters(client, layout), onError),
-      this.#sharedState.refresh().catch((error: Error) => {
+      this.#refreshSharedState().catch((error: Error) => {
         if (onError === undefined) throw error
         onError(error)
         return false
@@ -111,7 +111,7 @@ export class QueueAdmin {
    * due time.
    */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
-    await this.#sharedState.refresh()
+    await this.#refreshSharedState()
     for await (const page of readJobs(
       this.#client,
       await this.#findUnacquiredRanges(jobState, false),
@@ -194,9 +194,13 @@ export class QueueAdmin {
     return this.#sharedState.close()
   }
 
+  #refreshSharedState(): Promise<boolean> {
+    return withRetries(this.#client, () => this.#sharedState.refresh())
+  }
+
   /** Refreshes and returns the shared state; null if it has not been created yet. */
   async #readSharedState(): Promise<Readonly<QueueState> | null> {
-    if (await this.#sharedState.refresh()) return this.#sharedState.current
+    if (await this.#refreshSharedState()) return this.#sharedState.current
     const { name, state } = this.#layout
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     throw new QueueError('NOT_ALLOWED', message)

@@ -8,7 +8,7 @@ import {
   findGroup,
   visibleTopics,
 } from '../../client/admin/index.ts'
-import { checkError, KafkaError } from '../../client/index.ts'
+import { checkError, KafkaError, CONNECT_MS, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
@@ -64,8 +64,9 @@ export interface QueueDeletion {
  * workers, because they would recreate it. Also throws the errors of the Kafka client.
  */
 export async function deleteQueue(client: ClusterClient, layout: QueueLayout): Promise<boolean> {
-  const plan = await planQueueDeletion(client, layout)
-  if (plan !== null) await runQueueDeletion(client, plan)
+  await waitForCluster(client, CONNECT_MS)
+  const plan = await retry(client, () => planQueueDeletion(client, layout))
+  if (plan !== null) await retry(client, () => runQueueDeletion(client, plan))
   return plan !== null
 }
 

@@ -23,6 +23,7 @@ import {
   checkError,
   KafkaError,
   isRetriable,
+  retry,
   waitForCluster,
   wasClosedByBroker,
 } from '../../client/index.ts'
@@ -108,37 +109,32 @@ export async function setUpQueue(
 ): Promise<QueueLimits> {
   try {
     await waitForCluster(client, connectTimeoutMs)
-    const backoff = new Backoff(client, client.timeoutMs)
-    for (;;) {
-      try {
-        const shareVersion = await checkVersions(client, layout)
-        const topics = await findQueueTopics(client, layout, options)
-        await checkGroupKinds(client, layout)
-        // Configure the group before creating topics. Otherwise a worker that is still running from
-        // before the queue was deleted would start the group at the latest offset.
-        const groupConfigs = await setUpGroup(client, layout)
-        const limits = await setUpTopics(client, layout, options, topics)
-        const remedy = await enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion)
-        if (options.topic !== undefined && warn && (await isReplicatedLog(client, options.topic))) {
-          warn(
-            'TOPIC_IS_LOG',
-            `Queue '${layout.name}' reads the replicated log '${options.topic}', whose snapshots can delete records before they have run. onError then gets RECORDS_DELETED`,
-          )
-        }
-        if (remedy !== null) {
-          warn?.(
-            'JOBS_CAN_BE_DROPPED',
-            `The broker drops a job of queue '${layout.name}' that reaches its delivery limit, as when workers keep crashing, because ${remedy}`,
-          )
-        }
-        const sessionTimeoutMs = Math.min(
-          ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(groupConfigs, key))),
+    return await retry(client, async () => {
+      const shareVersion = await checkVersions(client, layout)
+      const topics = await findQueueTopics(client, layout, options)
+      await checkGroupKinds(client, layout)
+      // Configure the group before creating topics. Otherwise a worker that is still running from
+      // before the queue was deleted would start the group at the latest offset.
+      const groupConfigs = await setUpGroup(client, layout)
+      const limits = await setUpTopics(client, layout, options, topics)
+      const remedy = await enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion)
+      if (options.topic !== undefined && warn && (await isReplicatedLog(client, options.topic))) {
+        warn(
+          'TOPIC_IS_LOG',
+          `Queue '${layout.name}' reads the replicated log '${options.topic}', whose snapshots can delete records before they have run. onError then gets RECORDS_DELETED`,
         )
-        return { ...limits, heartbeatMsMax: sessionTimeoutMs / HEARTBEATS_PER_SESSION }
-      } catch (error) {
-        if (!isRetriable(error) || !(await backoff.wait())) throw error
       }
-    }
+      if (remedy !== null) {
+        warn?.(
+          'JOBS_CAN_BE_DROPPED',
+          `The broker drops a job of queue '${layout.name}' that reaches its delivery limit, as when workers keep crashing, because ${remedy}`,
+        )
+      }
+      const sessionTimeoutMs = Math.min(
+        ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(groupConfigs, key))),
+      )
+      return { ...limits, heartbeatMsMax: sessionTimeoutMs / HEARTBEATS_PER_SESSION }
+    })
   } catch (cause) {
     const error = asQueueError(cause, `open queue '${layout.name}'`, layout)
     if (!wasClosedByBroker(cause)) throw error
@@ -364,11 +360,10 @@ async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<v
 
 /** Waits until the metadata of a new topic has propagated to the broker. */
 async function waitForTopic(client: ClusterClient, topic: string): Promise<void> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  while ((await findTopics(client, [topic])).size === 0) {
-    if (await backoff.wait()) continue
+  await retry(client, async () => {
+    if ((await findTopics(client, [topic])).size > 0) return
     checkError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, `use topic '${topic}'`)
-  }
+  })
 }
 
 function checkTopics(

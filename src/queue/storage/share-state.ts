@@ -3,7 +3,7 @@
  * reveals that. It is meant for partition leaders (KIP-932), so it needs the ACL CLUSTER_ACTION.
  */
 import type { TopicPartition } from '../../base/index.ts'
-import { Backoff, checkError, KafkaError, isRetriable } from '../../client/index.ts'
+import { checkError, KafkaError, retry } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
   errorCodes,
@@ -29,18 +29,16 @@ export async function fetchFinishedEndOffset(
   groupId: string,
   partition: TopicPartition,
 ): Promise<number> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  while (!deniedClients.has(client)) {
-    try {
-      return await readFinishedEnd(client, groupId, partition)
-    } catch (error) {
-      const isDenied =
-        error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
-      if (isDenied) deniedClients.add(client)
-      else if (!isRetriable(error) || !(await backoff.wait())) throw error
-    }
+  if (deniedClients.has(client)) return 0
+  try {
+    return await retry(client, () => readFinishedEnd(client, groupId, partition))
+  } catch (error) {
+    const isDenied =
+      error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
+    if (!isDenied) throw error
+    deniedClients.add(client)
+    return 0
   }
-  return 0
 }
 
 async function readFinishedEnd(

@@ -3,7 +3,7 @@
  * loop iteration, or while an earlier write is in flight, are sent together and succeed or fail
  * together.
  */
-import { Backoff, KafkaError, isRetriable } from '../../client/index.ts'
+import { KafkaError, isRetriable, retry } from '../../client/index.ts'
 import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
 import { Producer } from '../../client/producer/index.ts'
 import { nextTurn } from '../../io/index.ts'
@@ -109,21 +109,18 @@ export class TopicWriter {
     return pending
   }
 
-  async #sendWithRetries(records: ReadonlySet<ProducedRecord>): Promise<void> {
-    const backoff = new Backoff(this.#client, OPEN_TIMEOUT_MS)
-    while (records.size > 0) {
-      try {
-        return await this.#send((this.#producer ??= await this.#openProducer()), records)
-      } catch (error) {
-        // An open producer has already retried, so retry only if a new producer could succeed.
-        const mayRetry =
-          this.#producer === null
-            ? isRetriable(error)
-            : error instanceof KafkaError && NEEDS_NEW_PRODUCER.has(error.errorCode)
-        this.#producer = null
-        if (!mayRetry || !(await backoff.wait())) throw error
-      }
+  #sendWithRetries(records: ReadonlySet<ProducedRecord>): Promise<void> {
+    const send = async (): Promise<void> => {
+      if (records.size > 0)
+        await this.#send((this.#producer ??= await this.#openProducer()), records)
     }
+    const shouldRetry = (error: unknown): boolean => {
+      if (this.#producer === null) return isRetriable(error)
+      // An open producer has already retried, so retry only if a new producer could succeed.
+      this.#producer = null
+      return error instanceof KafkaError && NEEDS_NEW_PRODUCER.has(error.errorCode)
+    }
+    return retry(this.#client, send, { forMs: OPEN_TIMEOUT_MS, shouldRetry })
   }
 
   async #send(producer: Producer, records: ReadonlySet<ProducedRecord>): Promise<void> {

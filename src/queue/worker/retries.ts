@@ -1,6 +1,5 @@
 /** Backoff and error reporting for a worker's background loops, which retry forever. */
-import { retryDelayMs } from '../../base/index.ts'
-import { KafkaError, isRetriable } from '../../client/index.ts'
+import { backoffMs, KafkaError, isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { QueueError } from '../errors.ts'
@@ -16,8 +15,6 @@ export interface WorkerContext {
   readonly report: (error: QueueError) => void
 }
 
-const INITIAL_BACKOFF_MS = 50
-const BACKOFF_MS_MAX = 1_000
 /** The delay after a non-retriable error, such as a missing ACL. */
 const NON_RETRIABLE_BACKOFF_MS = 5_000
 /** Outages shorter than this, such as an election or a restart, are not reported. */
@@ -61,7 +58,7 @@ export class RetryTracker {
   /** Records a failure, and returns how long to back off before the next attempt. */
   onFailure(error: unknown): number {
     if (error instanceof KafkaError && LOCK_EXPIRED_ERRORS.has(error.errorCode))
-      return INITIAL_BACKOFF_MS
+      return backoffMs(this.#context.store.client, 0, 0)
     const { store, report } = this.#context
     const nowMs = store.client.nowMs()
     if (nowMs - this.#lastFailureMs > SHORT_OUTAGE_MS) {
@@ -78,7 +75,7 @@ export class RetryTracker {
       report(asQueueError(error, this.#action, store.layout))
     }
     if (!isTransient) return NON_RETRIABLE_BACKOFF_MS
-    return retryDelayMs(this.#failureCount - 1, BACKOFF_MS_MAX, INITIAL_BACKOFF_MS)
+    return backoffMs(store.client, this.#failureCount - 1, nowMs - this.#outageStartMs)
   }
 }
 

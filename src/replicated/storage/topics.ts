@@ -8,7 +8,7 @@ import {
   describeTopicConfigs,
   listBrokers,
 } from '../../client/admin/index.ts'
-import { Backoff, checkError, KafkaError, waitForCluster } from '../../client/index.ts'
+import { checkError, KafkaError, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes, isRetriable } from '../../protocol/index.ts'
@@ -52,14 +52,10 @@ export async function setUpTopics(
   options: TopicOptions,
 ): Promise<Topics> {
   await waitForCluster(client, options.connectMs)
-  const backoff = new Backoff(client, options.timeoutMs)
-  for (;;) {
-    try {
-      return await setUpOnce(client, name, options)
-    } catch (error) {
-      if (!shouldRetry(error) || !(await backoff.wait())) throw error
-    }
-  }
+  return retry(client, () => setUpOnce(client, name, options), {
+    forMs: options.timeoutMs,
+    shouldRetry,
+  })
 }
 
 /** `NAME.meta` is created first, so it marks the other topic as a log's. */

@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
 import type { Health } from '../../../client/admin/index.ts'
-import { isRetriable } from '../../../client/index.ts'
+import { isRetriable, UnreachableError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   countArgument,
@@ -26,6 +26,8 @@ interface HealthOptions extends CommonOptions {
 
 /** Pause between health checks. */
 const POLL_MS = 250
+/** How long after the end of `--wait` the last check may take. */
+const LAST_CHECK_MS = 5_000
 
 export function register(cluster: Command): void {
   withCommon(
@@ -50,7 +52,22 @@ export function register(cluster: Command): void {
         'until highwater cluster health --format json; do sleep 1; done',
       ),
     )
-    .action((options: HealthOptions) => runCommand(options, (client) => health(client, options)))
+    .action((options: HealthOptions) =>
+      runCommand(options, (client) => healthInTime(client, options)),
+    )
+}
+
+/** One check of silent nodes takes several request timeouts, which must not add to `--wait`. */
+async function healthInTime(client: ClusterClient, options: HealthOptions): Promise<void> {
+  if (typeof options.wait !== 'number') return health(client, options)
+  const late = Promise.withResolvers<never>()
+  const timer = client.io.clock.after(options.wait + LAST_CHECK_MS, () => {
+    const message =
+      'Not healthy: a node has not answered by the end of --wait. It may be cut off, suspended, overloaded or still starting.'
+    late.reject(new UnreachableError(message))
+    void client.end()
+  })
+  await Promise.race([late.promise, health(client, options)]).finally(() => timer.cancel())
 }
 
 async function health(
@@ -62,6 +79,7 @@ async function health(
   for (;;) {
     const isLast = client.nowMs() >= endMs
     const found = await look(client, nodes, isLast)
+    if (client.isEnded) return
     if (found?.isHealthy === true || isLast) {
       if (found !== null) await report(found, format)
       return

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path'
 import manifest from '../../../../package.json' with { type: 'json' }
 import { present } from '../../../base/index.ts'
-import { DiskError, nodeDisk, realPathOf } from '../../../io/index.ts'
+import { DiskError, nodeClock, nodeDisk, realPathOf } from '../../../io/index.ts'
 import type { Telemetry } from '../../../io/index.ts'
 import { describeOwner } from '../../address-file/format.ts'
 import type { Addresses } from '../../address-file/format.ts'
@@ -30,6 +30,9 @@ export interface Call {
  * directory as another process does, so the class may change.
  */
 const NODES: unique symbol = Symbol.for(`highwater.sharedNodes.${manifest.version}`)
+
+/** A call that waits this long says why, also to a program that reads no log. */
+const SILENCE_MS = 10_000
 
 /** Rejects with NodeError. */
 export function joinSharedNode(call: Call, signal?: AbortSignal): Promise<EmbeddedNode> {
@@ -67,6 +70,11 @@ class SharedNode {
     const abort = Promise.withResolvers<NodeError>()
     const onAbort = (): void => abort.resolve(aborted(signal))
     signal?.addEventListener('abort', onAbort)
+    const silence = nodeClock.after(SILENCE_MS, () => {
+      if (call.onLog !== undefined || standby.waitsFor === null) return
+      const message = `Waiting for ${this.#dir}: ${standby.waitsFor}`
+      logOrWarn(undefined).log('warn', 'node.shared.waiting', message)
+    })
     try {
       const error = await Promise.race([abort.promise, standby.ended, this.#admit(call)])
       if (error !== undefined) throw error ?? aborted(signal)
@@ -74,6 +82,7 @@ class SharedNode {
       await this.#leave(call, standby)
       throw error
     } finally {
+      silence.cancel()
       signal?.removeEventListener('abort', onAbort)
     }
     this.#joining.delete(call)

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { nodeClock, nodeDisk } from '../../../io/index.ts'
 import { HOST_LOCK } from '../../address-file/format.ts'
 import type { NodeError } from '../errors.ts'
+import { startNode } from '../index.ts'
 import { Standby } from './standby.ts'
 
 /** Lets a standby wait for two minutes while somebody else holds this lock, and tells no address. */
@@ -37,4 +38,22 @@ it('a guest waits as long as its host waits for the machines of cluster.join', a
 
 it('a guest gives up on a process that has the directory and does not share it', async () => {
   expect(await waitBehind('.lock')).toMatchObject({ code: 'LOCKED' })
+})
+
+it('a guest that reads no log is told why it has waited for ten seconds', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'highwater-standby-'))
+  const unlock = nodeDisk.lock(join(data, HOST_LOCK))
+  const after = nodeClock.after.bind(nodeClock)
+  vi.spyOn(nodeClock, 'after').mockImplementation((delayMs, run) => after(delayMs / 100, run))
+  const stop = new AbortController()
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => stop.abort())
+  onTestFinished(() => {
+    stop.abort()
+    vi.restoreAllMocks()
+    unlock()
+    rmSync(data, { recursive: true })
+  })
+  const starting = startNode({ data, shared: true, signal: stop.signal })
+  await expect(starting).rejects.toMatchObject({ code: 'ABORTED' })
+  expect(warn.mock.calls[0]?.[0]).toMatch(/another process is starting its node/)
 })

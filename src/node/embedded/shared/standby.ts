@@ -54,6 +54,7 @@ const LOG_DIR_LOCK = '.lock'
 const IN_CONTAINER = 'another process has it in another container or network namespace'
 const HOST_STARTS =
   'another process is starting its node, and has told no address yet. It may wait for the machines of cluster.join'
+const NOT_SERVING = 'its node is starting or stopping in another process, which may be suspended'
 const NOT_SHARED =
   'another process has it and has told no address. It may be an older Highwater, or Apache Kafka'
 
@@ -61,6 +62,8 @@ export class Standby {
   /** Resolves when nothing of it is alive: with null after {@link stop}, if all went well. */
   readonly ended: Promise<NodeError | null>
   isHost = false
+  /** Why the last look found no node and started none. */
+  waitsFor: string | null = null
   readonly #options: StandbyOptions
   readonly #networkNamespace = thisProcess().networkNamespace
   /** Of the last node that served. Null until one has. */
@@ -99,11 +102,12 @@ export class Standby {
 
   async #look(): Promise<void> {
     const { dir, onFound } = this.#options
+    this.waitsFor = null
     const running = readRunningNode(dir)
     const isReachable = running?.owner.networkNamespace === this.#networkNamespace
     if (running !== null && isReachable) {
-      this.#waiting = null
-      if (running.at !== null) this.#ports = running.ports
+      if (running.at === null) this.#wait(`${NOT_SERVING} (${describeOwner(running)})`, Infinity)
+      else [this.#waiting, this.#ports] = [null, running.ports]
       return onFound(running.at && { ...running, at: running.at })
     }
     onFound(null)
@@ -121,6 +125,7 @@ export class Standby {
   /** Gives up only a start. A guest's clients may well be served, as by a host with a full disk. */
   #wait(holder: string, patienceMs: number): void {
     const { dir } = this.#options
+    this.waitsFor = holder
     const nowMs = nodeClock.monotonicMs()
     const waiting = (this.#waiting ??= { sinceMs: nowMs, isLogged: false })
     if (this.#ports === null && nowMs - waiting.sinceMs >= patienceMs) {
