@@ -38,6 +38,12 @@
  * - BUSY: also when the log is being truncated.
  * - SNAPSHOT_FAILED: a snapshot could not be stored. The log is unchanged.
  *
+ * In both state machines:
+ *
+ * - OUTDATED: the log was upgraded to a version that this program does not have.
+ * - DIVERGED: the state differs from that of another instance, or of an earlier run, at the same
+ *   offset.
+ *
  * Only in the replicated log:
  *
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
@@ -45,7 +51,6 @@
  * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
  *   option.
  * - FENCED: another writer has opened the log with `exclusive`.
- * - DIVERGED: this instance of the state machine differs from another instance at the same offset.
  * - NOT_ALLOWED: authentication has failed, or the user lacks an ACL permission.
  * - UNSUITABLE: the topic's configuration could lose records, the topic was not created for such a
  *   log, or the broker lacks a feature.
@@ -74,6 +79,7 @@ export type LogErrorCode =
   | 'CONFLICT'
   | 'FENCED'
   | 'DIVERGED'
+  | 'OUTDATED'
   | 'NOT_ALLOWED'
   | 'UNSUITABLE'
 

@@ -8,6 +8,7 @@ import type {
   RecordInput,
   SaveSnapshotOptions as EmbeddedSaveSnapshotOptions,
   StateAt,
+  UpgradeOptions as EmbeddedUpgradeOptions,
 } from '../log/embedded/machine/index.ts'
 import type { Codec } from '../records/index.ts'
 
@@ -126,32 +127,43 @@ export interface Log extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-export interface MachineSettings<State extends object, Change, Result>
-  extends LogSettings, MachineOptions<State, Change, Result> {
-  /**
-   * Offsets of changes to pass over, because `apply` throws at them. The machine takes a snapshot
-   * right after each, from which the other copies can start.
-   */
-  readonly skip?: readonly number[] | undefined
-}
+export interface MachineSettings<
+  State extends object,
+  Change,
+  Result,
+  Previous = State,
+  Input = Change,
+>
+  extends LogSettings, MachineOptions<State, Change, Result, Previous, Input> {}
 
-export interface StateMachineOptions<State extends object, Change, Result>
-  extends ConnectionOptions, MachineSettings<State, Change, Result> {}
+export interface StateMachineOptions<
+  State extends object,
+  Change,
+  Result,
+  Previous = State,
+  Input = Change,
+>
+  extends ConnectionOptions, MachineSettings<State, Change, Result, Previous, Input> {}
+
+export interface UpgradeOptions extends EmbeddedUpgradeOptions, CallOptions {}
 
 /**
  * State in memory that any number of programs share. Made by `openStateMachine`.
  *
  * Each copy applies all confirmed changes in the order of the log, as they arrive. It stops with
- * LogError FAILED if `apply` throws, and with DIVERGED if its state differs from another copy's.
+ * LogError FAILED if `apply` throws, with DIVERGED if its state differs from another copy's, and with
+ * OUTDATED if the log is upgraded to a version that it does not have.
  */
 export interface StateMachine<State extends object, Change, Result = void> extends AsyncDisposable {
   /**
    * The live state: read it, but change it only in `apply`. It may lag: see {@link sync}. It becomes
-   * another object when the copy loads a snapshot. Throws LogError if the machine has stopped.
+   * another object with a snapshot or an upgrade. Throws LogError if the machine has stopped.
    */
   readonly state: Readonly<State>
   /** The state includes exactly the changes below this offset. */
   readonly appliedEnd: number
+  /** The version of the log at {@link appliedEnd}, and so of `state`. */
+  readonly version: number
   /** For reading. Never commit to it or truncate it. */
   readonly log: Log
   /**
@@ -173,6 +185,12 @@ export interface StateMachine<State extends object, Change, Result = void> exten
    * their state with this snapshot; a difference shows at the next one that is due.
    */
   snapshot(options?: CallOptions): Promise<void>
+  /**
+   * Upgrades the log to the program's version, unless it has that already. Copies with that version
+   * follow, and their commits only wait. Older ones stop with OUTDATED. Rejects as {@link commit}
+   * does, and with INVALID if `migrate` throws. It is safe to call again.
+   */
+  upgrade(options?: UpgradeOptions): Promise<void>
   /** Finishes the commits and snapshots that have begun, and disconnects. */
   close(): Promise<void>
   /** `await using machine = await openStateMachine(...)` closes it. */

@@ -7,6 +7,7 @@ import type {
   ReadOptions,
   SaveSnapshotOptions,
   TailOptions,
+  UpgradeOptions,
 } from './api.ts'
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true }
@@ -17,3 +18,4 @@ export const SAVE_SNAPSHOT_OPTIONS: OptionNames<SaveSnapshotOptions> = {
   signal: true,
   truncate: true,
 }
+export const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { signal: true, force: true }

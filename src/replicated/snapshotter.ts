@@ -5,29 +5,32 @@
  * stores it. The others compare their state with it, and store theirs only if none comes.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { LogError, CoalescingTask } from '../log/embedded/machine/index.ts'
-import type { MachineDefinition } from '../log/embedded/machine/index.ts'
+import { LogError, CoalescingTask, splitSnapshot } from '../log/embedded/machine/index.ts'
+import type { Fingerprint, MachineDefinition } from '../log/embedded/machine/index.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'
 
 /** How long a copy waits for another one's snapshot. */
 const PATIENCE_MS = 10_000
 
-type Decoder = Pick<MachineDefinition<object, never, unknown>, 'snapshotBytes' | 'decodeSnapshot'>
+interface DueSnapshot extends Snapshot {
+  /** Must be stored first. */
+  readonly fingerprint: Fingerprint | null
+}
 
 export class Snapshotter {
   readonly #store: Store
-  readonly #definition: Decoder
+  readonly #definition: MachineDefinition
   readonly #onDiverged: (error: LogError) => void
   readonly #task = new CoalescingTask(() => this.#storeNext())
   /** Replaced by a later one while the task is busy. */
-  #next: { readonly snapshot: Snapshot; readonly isOwn: boolean } | null = null
+  #next: { readonly snapshot: DueSnapshot; readonly isOwn: boolean } | null = null
   #patience: AbortController | null = null
   #intervalBytes: number
   #failure: LogError | null = null
   #isClosing = false
 
-  constructor(store: Store, definition: Decoder, onDiverged: (error: LogError) => void) {
+  constructor(store: Store, definition: MachineDefinition, onDiverged: (error: LogError) => void) {
     this.#store = store
     this.#definition = definition
     this.#onDiverged = onDiverged
@@ -54,7 +57,7 @@ export class Snapshotter {
    *
    * @param isOwn this copy must store it, and not wait for another
    */
-  request(snapshot: Snapshot, isOwn: boolean): Promise<void> {
+  request(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     this.noteSize(snapshot.data.length)
     this.#next = { snapshot, isOwn: isOwn || this.#next?.isOwn === true }
     this.#patience?.abort()
@@ -76,6 +79,7 @@ export class Snapshotter {
     const { snapshot, isOwn } = next
     if (!isOwn && (this.#isClosing || (await this.#awaitOther(snapshot)) || this.#isClosing)) return
     const { snapshots, records } = this.#store
+    if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
     if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
       const message = `This copy of '${records.topic.name}' has another state at offset ${snapshot.offset} than the copy that stored the snapshot there. Either apply is not deterministic, or the copies run different versions of it. Open it again to take over the stored state`
@@ -98,7 +102,10 @@ export class Snapshotter {
 
   /** Equal states may have different bytes, as when their keys are in another order. */
   #isSameState(a: Buffer, b: Buffer): boolean {
-    const decode = (bytes: Buffer): object => this.#definition.decodeSnapshot(bytes)
+    const decode = (bytes: Buffer): object => [
+      splitSnapshot(bytes).upgrades,
+      this.#definition.decodeSnapshot(bytes),
+    ]
     return a.equals(b) || isDeepStrictEqual(decode(a), decode(b))
   }
 }

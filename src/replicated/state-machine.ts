@@ -4,75 +4,102 @@
  * The state changes only by what is read from the log, also for this copy's own commits. So every
  * copy applies the same changes in the same order, and only committed ones.
  */
-import { assert } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { MachineDefinition, LogError } from '../log/embedded/machine/index.ts'
-import type { LogRecord } from '../log/embedded/machine/index.ts'
+import { within } from '../io/index.ts'
+import {
+  AppliedState,
+  CommitQueue,
+  LogError,
+  MachineDefinition,
+  NOT_APPLIED,
+  RuleCheck,
+  upgradeOf,
+  versionAt,
+} from '../log/embedded/machine/index.ts'
+import type { Commit, EncodedChange, LogRecord } from '../log/embedded/machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
-import type { CallOptions, CommitOptions, MachineSettings, StateMachine } from './api.ts'
-import { CALL_OPTIONS, COMMIT_OPTIONS } from './call-options.ts'
+import type {
+  CallOptions,
+  CommitOptions,
+  MachineSettings,
+  StateMachine,
+  UpgradeOptions,
+} from './api.ts'
+import { CALL_OPTIONS, COMMIT_OPTIONS, UPGRADE_OPTIONS } from './call-options.ts'
 import { abortable, aborted, closed, ofCommit } from './errors.ts'
 import { ReplicatedLog } from './log.ts'
 import { Reader } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
+import { upgradeLog } from './upgrader.ts'
+
+/** Closing waits no longer for its fingerprint to be stored. */
+const FINGERPRINT_MS = 2000
 
 export class ReplicatedMachine<State extends object, Change, Result> implements StateMachine<
   State,
   Change,
   Result
 > {
+  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint. */
+  static readonly TRUSTED_RULES = Symbol('trusted rules')
+
   readonly log: ReplicatedLog
   readonly #store: Store
-  readonly #definition: MachineDefinition<State, Change, Result>
-  readonly #skip: ReadonlySet<number>
+  readonly #applied: AppliedState
+  readonly #commits: CommitQueue<CommitOptions>
   readonly #snapshotter: Snapshotter
-  #state: State
-  #appliedEnd = 0
-  #lastEpoch = -1
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
   #reader: Reader | null = null
   /** By the offsets of this copy's commits: takes the result of `apply`. */
-  readonly #ownChanges = new Map<number, (result: Result) => void>()
+  readonly #ownChanges = new Map<number, (result: unknown) => void>()
   /** Called when the state has changed, or the machine has stopped. */
   readonly #waiters = new Set<() => void>()
-  readonly #commits = new Set<Promise<unknown>>()
+  /** Commits wait for these: an upgrade, the pause for one, and the snapshot after one. None rejects. */
+  readonly #holds = new Set<Promise<unknown>>()
+  /** Resolves when the calls of `upgrade` so far have ended, in whichever way. */
+  #upgraded: Promise<unknown> = Promise.resolve()
+  #upgradeSnapshot: Promise<void> | null = null
+  /** Of the last upgrade that did not count. */
+  #lastAttemptOffset = -1
+  #hasReplayed = false
   /** Why the state may differ from that of the other copies; null while it does not. */
   #failure: LogError | null = null
   #closing: Promise<void> | null = null
   #isClosed = false
 
-  private constructor(
-    store: Store,
-    definition: MachineDefinition<State, Change, Result>,
-    initial: State,
-    skip: readonly number[],
-  ) {
+  private constructor(store: Store, definition: MachineDefinition) {
     this.log = new ReplicatedLog(store)
     this.#store = store
-    this.#definition = definition
-    this.#state = initial
-    this.#skip = new Set(skip)
+    this.#applied = new AppliedState(definition)
     this.#snapshotter = new Snapshotter(store, definition, (error) => this.#fail(error))
+    this.#commits = new CommitQueue(this.#applied, {
+      blocker: () => this.#blocker(),
+      send: (commit, change) => void this.#send(commit, change),
+    })
   }
 
   /**
    * Loads the newest undamaged snapshot, and applies the changes after it. The machine owns the
    * client, which has all its seams, and ends it. Rejects with LogError.
    */
-  static async open<State extends object, Change, Result = void>(
+  static async open<State extends object, Change, Result = void, Previous = State, Input = Change>(
     client: ClusterClient,
     name: string,
-    settings: MachineSettings<State, Change, Result>,
-  ): Promise<ReplicatedMachine<State, Change, Result>> {
+    settings: MachineSettings<State, Change, Result, Previous, Input> & {
+      readonly [ReplicatedMachine.TRUSTED_RULES]?: true
+    },
+  ): Promise<ReplicatedMachine<State, Input, Result>> {
     const definition = new MachineDefinition(`'${name}'`, settings)
-    const initial = definition.initial()
-    const store = await openStore(client, name, settings)
-    const machine = new ReplicatedMachine(store, definition, initial, settings.skip ?? [])
+    const store = await openStore(client, name, { ...settings, exclusive: false })
+    const machine = new ReplicatedMachine<State, Input, Result>(store, definition)
     try {
-      await abortable(settings.signal, () => machine.#start())
+      await abortable(settings.signal, async () => {
+        await machine.#replay(ReplicatedMachine.TRUSTED_RULES in settings)
+        await machine.#becomeWriter(settings.exclusive === true)
+      })
       return machine
     } catch (error) {
       await machine.close()
@@ -82,21 +109,23 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
 
   get state(): Readonly<State> {
     if (this.#failure !== null) throw this.#failure
-    return this.#state
+    return this.#applied.state as State
   }
 
   get appliedEnd(): number {
-    return this.#appliedEnd
+    return this.#applied.end
+  }
+
+  get version(): number {
+    return this.#applied.version
   }
 
   commit(change: Change, options: CommitOptions = {}): Promise<Result> {
     this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
-    const commit = this.#commit(change, options)
-    const forget = (): boolean => this.#commits.delete(ended)
-    const ended = commit.then(forget, forget)
-    this.#commits.add(ended)
-    // A promise of its own, so that a rejection which nobody handles is still reported.
-    return commit.then()
+    if (this.#failure !== null) return Promise.reject(ofCommit(this.#failure, false))
+    if (this.#closing !== null) return Promise.reject(closed(this.log.name))
+    const { signal, ifEnd } = options
+    return this.#commits.add(change, { signal, ifEnd }) as Promise<Result>
   }
 
   async sync(options: CallOptions = {}): Promise<void> {
@@ -111,7 +140,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   ): Promise<void> {
     this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
     this.#checkOpen()
-    await this.#until(() => condition(this.#state), options.signal)
+    await this.#until(() => condition(this.state), options.signal)
   }
 
   snapshot(options: CallOptions = {}): Promise<void> {
@@ -124,6 +153,17 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     })
   }
 
+  upgrade(options: UpgradeOptions = {}): Promise<void> {
+    this.#store.checkOptions('upgrade', options, UPGRADE_OPTIONS)
+    return abortable(options.signal, async () => {
+      this.#checkOpen()
+      const { version } = this.#applied.definition
+      const upgrade = this.#upgraded.then(() => this.#upgradeTo(version, options.force === true))
+      this.#upgraded = this.#holdCommits(upgrade)
+      await upgrade
+    })
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close())
   }
@@ -133,11 +173,18 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   }
 
   async #close(): Promise<void> {
-    await Promise.all(this.#commits)
+    await this.#upgraded
+    await this.#commits.idle()
     this.#isClosed = true
     this.#reader?.close()
     this.#wake()
+    const isSound = (): boolean => this.#hasReplayed && this.#failure === null
+    const fingerprint = isSound() ? this.#applied.check?.atClose(this.#applied) : null
     await this.#snapshotter.close()
+    if (fingerprint && isSound()) {
+      const { records, fingerprints } = this.#store
+      await within(records.client.io.clock, FINGERPRINT_MS, fingerprints.write(fingerprint))
+    }
     await this.log.close()
   }
 
@@ -146,31 +193,86 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     if (this.#failure !== null) throw this.#failure
   }
 
-  async #commit(change: Change, { signal, ifEnd }: CommitOptions): Promise<Result> {
-    if (this.#failure !== null) throw ofCommit(this.#failure, false)
-    this.#checkOpen()
-    const { bytes } = this.#definition.encodeChange(change)
-    const results: Result[] = []
-    const onStored = (at: number) => this.#ownChanges.set(at, (result) => results.push(result))
-    const offset = await this.#store.writer.commit([bytes], { signal, ifEnd, onStored })
-    try {
-      if (results.length === 0) await this.#reach(offset + 1, signal)
-    } catch (error) {
-      // A later change may have stopped the machine.
-      if (results.length === 0) throw error instanceof LogError ? ofCommit(error, true) : error
-    } finally {
-      this.#ownChanges.delete(offset)
-    }
-    if (results.length > 0) return results[0] as Result
-    const message = `The change is stored at offset ${offset} of '${this.log.name}', but its result is unknown: this copy has passed over it`
-    throw new LogError('OUT_OF_RANGE', message, undefined, true)
+  #blocker(): Promise<unknown> | null {
+    if (this.#failure !== null) return Promise.reject(this.#failure)
+    if (this.#holds.size > 0) return Promise.all(this.#holds)
+    return this.#applied.mustSnapshotFirst ? this.#takeSnapshot(true) : null
   }
 
-  async #start(): Promise<void> {
+  #holdCommits(work: Promise<unknown>): Promise<unknown> {
+    const release = (): boolean => this.#holds.delete(hold)
+    const hold = work.then(release, release)
+    this.#holds.add(hold)
+    return hold
+  }
+
+  async #send(commit: Commit<CommitOptions>, { record, version }: EncodedChange): Promise<void> {
+    const { signal, ifEnd } = commit.options
+    let result: unknown = NOT_APPLIED
+    let offset = -1
+    let failure: unknown = null
+    const onStored = (at: number) => this.#ownChanges.set(at, (applied) => (result = applied))
+    try {
+      offset = await this.#store.writer.commit([record], { signal, ifEnd, onStored })
+      if (result === NOT_APPLIED) await this.#reach(offset + 1, signal)
+    } catch (error) {
+      failure = offset >= 0 && error instanceof LogError ? ofCommit(error, true) : error
+    }
+    this.#ownChanges.delete(offset)
+    // A failure may be that of a later change.
+    if (result !== NOT_APPLIED) return this.#commits.resolve(commit, result)
+    if (versionAt(this.#applied.upgrades, offset) > version) return this.#commits.resend(commit)
+    const message = `The change is stored at offset ${offset} of '${this.log.name}', but its result is unknown: this copy has passed over it`
+    this.#commits.reject(commit, failure ?? new LogError('OUT_OF_RANGE', message, undefined, true))
+  }
+
+  async #replay(areRulesTrusted: boolean): Promise<void> {
+    const applied = this.#applied
+    const { fingerprints, report } = this.#store
+    if (!areRulesTrusted)
+      applied.check = new RuleCheck(applied.definition, await fingerprints.read(), report)
     await this.#loadSnapshot()
     const { end } = this.log
     void this.#follow()
     await this.#reach(end, undefined)
+    this.#hasReplayed = true
+  }
+
+  /** It fences last, so that a program which cannot open the log does not stop one that can. */
+  async #becomeWriter(isExclusive: boolean): Promise<void> {
+    const version = this.#applied.versionAtOpening
+    if (isExclusive) {
+      if (this.version < version) {
+        this.#applied.refuseHiddenUpgrade('changeFormat', 'stateFormat')
+        this.#applied.tryUpgrade(version)
+      }
+      await this.#store.fenceOthers()
+      await this.#reach(this.log.end, undefined)
+    }
+    await this.#upgradeTo(version, false)
+  }
+
+  async #upgradeTo(version: number, isForced: boolean): Promise<void> {
+    const applied = this.#applied
+    const endBefore = applied.end
+    const catchUp = async (): Promise<void> => {
+      await this.log.sync()
+      await this.#reach(this.log.end, undefined)
+    }
+    const onStored = (at: number) => this.#ownChanges.set(at, () => this.#ownChanges.delete(at))
+    try {
+      if (applied.version < version) {
+        if (!isForced) applied.refuseHiddenUpgrade('changeFormat', 'stateFormat')
+        await this.#commits.drained()
+        await upgradeLog({ store: this.#store, applied, catchUp, onStored }, version)
+      }
+    } catch (error) {
+      // Highwater 0.3 stops at an attempt too, and can start again from a snapshot after it.
+      if (this.#lastAttemptOffset >= endBefore) await this.#snapshotOrReport(true)
+      throw error
+    }
+    await this.#upgradeSnapshot
+    if (applied.lacksSnapshot) await this.#snapshotOrReport(true)
   }
 
   /** Applies the log until the machine stops. */
@@ -192,10 +294,8 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   async #loadSnapshot(): Promise<void> {
     const snapshot = await this.#store.snapshots.load()
     if (snapshot === null || this.#isClosed) return
-    assert(snapshot.offset >= this.#appliedEnd, 'A copy never goes back to an earlier state')
-    this.#state = this.#definition.decodeSnapshot(snapshot.data)
-    this.#appliedEnd = snapshot.offset
-    this.#lastEpoch = snapshot.lastEpoch
+    this.#applied.load(snapshot)
+    this.#applied.lastEpoch = snapshot.lastEpoch
     this.#appliedBytes = snapshot.appliedBytes
     this.#snapshotter.noteSize(snapshot.data.length)
     this.#reader = null
@@ -203,32 +303,48 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   }
 
   async #applyNext(): Promise<void> {
-    const from = { offset: this.#appliedEnd, lastEpoch: this.#lastEpoch }
+    const from = { offset: this.#applied.end, lastEpoch: this.#applied.lastEpoch }
     this.#reader ??= new Reader(this.#store.records, from, { purpose: 'follow' })
     if (this.#isClosed) return
     for (const { header, records } of await this.#reader.wait()) {
       if (this.#isClosed || this.#failure !== null) return
       this.#store.writer.sender.recognize(header)
-      this.#lastEpoch = header.leaderEpoch
+      this.#applied.lastEpoch = header.leaderEpoch
       for (const record of records) this.#apply(record)
     }
     this.#wake()
   }
 
-  /** The only place where the state changes, but for loading a snapshot. */
-  #apply({ offset, value }: LogRecord): void {
-    assert(offset === this.#appliedEnd, 'A copy applies each change once, in order')
-    const isSkipped = this.#skip.has(offset)
+  #apply(record: LogRecord): void {
+    const { offset, value } = record
+    const result = this.#applied.applyRecord(record)
     const takeResult = this.#ownChanges.get(offset)
-    if (!isSkipped) {
-      const result = this.#applyChange(value, offset)
-      takeResult?.(result)
-    }
+    takeResult?.(result)
+    const isOwn = takeResult !== undefined
     const bytesBefore = this.#appliedBytes
-    this.#appliedEnd = offset + 1
     this.#appliedBytes += BATCH_HEADER_SIZE + (value?.length ?? 0)
-    if (!isSkipped && !this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) return
-    this.#takeSnapshot(isSkipped || takeResult !== undefined).catch((error: unknown) => {
+    if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)
+    const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
+    if (isSkipped || this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) {
+      void this.#snapshotOrReport(isSkipped || isOwn)
+    }
+  }
+
+  /** All copies compare their migrated states. After an attempt that does not count, they pause. */
+  #noteUpgrade(record: LogRecord, isOwn: boolean): void {
+    const upgrade = upgradeOf(record)
+    if (upgrade?.at === record.offset) {
+      this.#upgradeSnapshot = this.#snapshotOrReport(isOwn)
+      if (this.#applied.mustSnapshotFirst) void this.#holdCommits(this.#upgradeSnapshot)
+    } else if (upgrade !== null) {
+      this.#lastAttemptOffset = record.offset
+      const isUpgraded = (): boolean => this.version >= upgrade.version
+      void this.#holdCommits(this.#until(isUpgraded, undefined, upgrade.pauseMs))
+    }
+  }
+
+  #snapshotOrReport(isOwn: boolean): Promise<void> {
+    return this.#takeSnapshot(isOwn).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (this.#failure !== null) return
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
@@ -236,22 +352,19 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     })
   }
 
-  #applyChange(value: Buffer | null, offset: number): Result {
-    try {
-      const change = this.#definition.decodeChange(value, offset)
-      return this.#definition.apply(this.#state, change, offset)
-    } catch (error) {
-      const { message, cause } = error as LogError
-      const advice = `Correct the program, or open one copy with the option skip: [${offset}]`
-      throw new LogError('FAILED', `${message}. ${advice}`, cause)
-    }
-  }
-
   /** Encodes the state before it returns. */
   async #takeSnapshot(isOwn: boolean): Promise<void> {
-    const data = this.#definition.encodeState(this.state)
-    const position = { offset: this.#appliedEnd, lastEpoch: this.#lastEpoch }
-    await this.#snapshotter.request({ ...position, appliedBytes: this.#appliedBytes, data }, isOwn)
+    if (this.#failure !== null) throw this.#failure
+    const applied = this.#applied
+    const snapshot = {
+      offset: applied.end,
+      lastEpoch: applied.lastEpoch,
+      appliedBytes: this.#appliedBytes,
+      data: applied.encodeSnapshot(),
+      fingerprint: applied.check?.beforeSnapshot(applied) ?? null,
+    }
+    await this.#snapshotter.request(snapshot, isOwn)
+    applied.noteSnapshot(snapshot)
   }
 
   /** An idle copy has no call that could reject, so the operator is told too. */
@@ -271,9 +384,9 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   async #reach(offsetEnd: number, signal: AbortSignal | undefined): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     const { timeoutMs } = this.#store.records
-    while (this.#appliedEnd < offsetEnd) {
-      const before = this.#appliedEnd
-      if (await this.#until(() => this.#appliedEnd > before, signal, timeoutMs)) continue
+    while (this.#applied.end < offsetEnd) {
+      const before = this.#applied.end
+      if (await this.#until(() => this.#applied.end > before, signal, timeoutMs)) continue
       const message = `Cannot read offset ${before} of '${this.log.name}' within ${timeoutMs} ms`
       throw new LogError('UNAVAILABLE', message)
     }

@@ -15,8 +15,15 @@ export type {
   SaveSnapshotOptions,
   TailOptions,
 } from './contracts.ts'
-export type { Serializer, StateMachine, StateMachineOptions } from './machine/contracts.ts'
-export { openStateMachine } from './machine/state-machine.ts'
+export type {
+  MachineCheck,
+  MachineVersion,
+  Serializer,
+  StateMachine,
+  StateMachineOptions,
+  UpgradeOptions,
+} from './machine/contracts.ts'
+export { checkStateMachine, openStateMachine } from './machine/open.ts'
 // `machineIo` is the host's real file system, clock and random source.
 export { machineIo, openLog } from './open-log.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.

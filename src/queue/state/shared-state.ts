@@ -184,6 +184,7 @@ export class SharedState {
       apply,
       changeFormat: CHANGE_FORMAT,
       stateFormat: SNAPSHOT_FORMAT,
+      [ReplicatedMachine.TRUSTED_RULES]: true,
       onEvent,
     })
     const notifyAndKeepWaiting = (): boolean => {

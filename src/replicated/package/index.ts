@@ -6,6 +6,8 @@ export type {
   LogErrorCode,
   LogEvent,
   LogRecord,
+  MachineCheck,
+  MachineVersion,
   RecordInput,
   RecordParts,
   Serializer,
@@ -22,5 +24,6 @@ export type {
   StateMachine,
   StateMachineOptions,
   TailOptions,
+  UpgradeOptions,
 } from '../api.ts'
-export { openLog, openStateMachine } from './open.ts'
+export { checkStateMachine, openLog, openStateMachine } from './open.ts'

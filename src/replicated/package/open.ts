@@ -4,7 +4,9 @@ import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
+import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
+import { checkMachine } from '../check.ts'
 import { ReplicatedLog } from '../log.ts'
 import { ReplicatedMachine } from '../state-machine.ts'
 import { checkOptions, LOG_OPTIONS, MACHINE_OPTIONS } from './options.ts'
@@ -29,20 +31,54 @@ export async function openLog(name: string, options: OpenLogOptions): Promise<Lo
 
 /**
  * Opens the log `name` as {@link openLog} does. Then loads its newest undamaged snapshot, applies the
- * changes after it, and goes on applying those that any copy commits.
+ * changes after it, upgrades the log if the program has a newer version, and goes on applying the
+ * changes that any copy commits.
  *
- * Rejects with the errors of `openLog`, with LogError CORRUPT if damage hides a part of the state,
- * and with FAILED if `apply` or a format throws at what is stored. Nothing is removed then.
+ * Rejects with the errors of `openLog`, and with LogError CORRUPT if damage hides a part of the state,
+ * FAILED if `apply` or a format throws at what is stored, OUTDATED if the log has a newer version,
+ * DIVERGED if the rules have changed within a version, and INVALID if `migrate` throws or `previous`
+ * is missing. Nothing is removed then.
  */
-export async function openStateMachine<State extends object, Change, Result = void>(
+export async function openStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+  AutoUpgrade extends boolean = true,
+>(
   name: string,
-  options: StateMachineOptions<State, Change, Result>,
-): Promise<StateMachine<State, Change, Result>> {
+  options: StateMachineOptions<State, Change, Result, Previous, Input> & {
+    readonly autoUpgrade?: AutoUpgrade | undefined
+  },
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result>> {
   checkOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
   void withProcessKeptAlive(() => machine.log.closed)
-  return machine
+  return machine as StateMachine<object, Input, Result> as StateMachine<
+    StateOf<State, Previous, AutoUpgrade>,
+    Input,
+    Result
+  >
+}
+
+/**
+ * Tries a program on a log, which may be in use, and writes nothing: replays it, and migrates the
+ * state in memory. Rejects as opening and upgrading would, and with LogError NOT_FOUND.
+ */
+export async function checkStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+>(
+  name: string,
+  options: StateMachineOptions<State, Change, Result, Previous, Input>,
+): Promise<MachineCheck<State>> {
+  checkOptions(name, options, MACHINE_OPTIONS)
+  return withProcessKeptAlive(() => checkMachine<State>(clientFor(options), name, options))
 }
 
 /** Connects to nothing yet. */

@@ -30,10 +30,13 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   changeFormat: CHECKED_LATER,
   stateFormat: CHECKED_LATER,
   snapshotBytes: CHECKED_LATER,
-  skip: {
-    expected: 'an array of offsets',
-    isValid: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
-  },
+  version: CHECKED_LATER,
+  previous: CHECKED_LATER,
+  migrate: CHECKED_LATER,
+  schema: CHECKED_LATER,
+  autoUpgrade: CHECKED_LATER,
+  acceptDifference: CHECKED_LATER,
+  skip: CHECKED_LATER,
 }
 
 /**

@@ -15,6 +15,7 @@ import { Partition } from '../partition/partition.ts'
 import type { Topic } from '../partition/partition.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
+import { Fingerprints } from './fingerprints.ts'
 import { FORMAT } from './format.ts'
 import type { Header } from './format.ts'
 import { describeState, StoredHeader } from './header.ts'
@@ -29,6 +30,7 @@ export interface Store {
   readonly records: Partition
   readonly writer: Writer
   readonly snapshots: Snapshots
+  readonly fingerprints: Fingerprints
   readonly retention: Retention
   readonly report: (event: LogEvent) => void
   readonly checkOptions: OptionCheck
@@ -97,5 +99,16 @@ async function open(
   if (retention.hasReaders) await retention.rewindToEnd()
   const snapshots = new Snapshots(partitions, retention, report)
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
-  return { header, records, writer, snapshots, retention, report, checkOptions, fenceOthers }
+  const fingerprints = new Fingerprints(partitions.manifests)
+  return {
+    header,
+    records,
+    writer,
+    snapshots,
+    fingerprints,
+    retention,
+    report,
+    checkOptions,
+    fenceOthers,
+  }
 }

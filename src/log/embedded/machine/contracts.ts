@@ -13,13 +13,76 @@ export interface Serializer<Value> {
 /** These options of `openLog` would remove records that the state machine needs. */
 export const RECORD_DELETING_OPTIONS = ['snapshot', 'retentionMs', 'retentionBytes'] as const
 
-export interface StateMachineOptions<State extends object, Change, Result>
+export interface StateMachineOptions<
+  State extends object,
+  Change,
+  Result,
+  Previous = State,
+  Input = Change,
+>
   extends
     Omit<OpenLogOptions, (typeof RECORD_DELETING_OPTIONS)[number]>,
-    MachineOptions<State, Change, Result> {}
+    MachineOptions<State, Change, Result, Previous, Input> {}
 
-/** The options that define a state machine, for both the embedded and the replicated log. */
-export interface MachineOptions<State extends object, Change, Result> {
+/** The part of a Standard Schema (https://standardschema.dev) that a state machine uses. */
+export interface ChangeSchema<Input, Output> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => SchemaResult | Promise<SchemaResult>
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined
+  }
+}
+
+export interface SchemaResult {
+  readonly value?: unknown
+  readonly issues?:
+    | ReadonlyArray<{
+        readonly message: string
+        readonly path?: ReadonlyArray<PropertyKey | { readonly key: PropertyKey }> | undefined
+      }>
+    | undefined
+}
+
+/** A {@link MachineVersion} of which only the state's type matters. */
+interface PreviousVersion<State> {
+  readonly version?: number | undefined
+  readonly initial: () => State
+  readonly apply: (state: State, change: never, offset: number) => unknown
+  readonly previous?: object | undefined
+  readonly migrate?: ((state: never) => NoInfer<State>) | undefined
+  readonly schema?: ChangeSchema<unknown, unknown> | undefined
+  readonly changeFormat?: Serializer<unknown>
+  readonly stateFormat?: Serializer<NoInfer<State>>
+}
+
+/**
+ * One version of a state machine's rules. It begins at one offset of the log, and each change is
+ * always applied by the version under which it was confirmed. See docs/guides/deploys.md.
+ */
+export interface MachineVersion<
+  State extends object,
+  Change,
+  Result = void,
+  Previous = State,
+  Input = Change,
+> {
+  /**
+   * Raise it whenever `initial`, `apply` or a format changes. Default 1. If you name it, opening
+   * rejects with DIVERGED when it notices such a change within one version. Otherwise it only warns.
+   */
+  readonly version?: number | undefined
+  /** The version before, unchanged and with its own formats. Keep it until the log is upgraded. */
+  readonly previous?: PreviousVersion<Previous> | undefined
+  /**
+   * Turns the state of `previous` into this version's, and may change its argument. It must be
+   * synchronous and deterministic. If it throws, the log keeps its version. Default: the state stays
+   * as it is.
+   */
+  readonly migrate?: ((state: NoInfer<Previous>) => NoInfer<State>) | undefined
+  /**
+   * Any Standard Schema, such as zod's or valibot's. `commit` rejects a change that does not match
+   * with INVALID, and otherwise stores the schema's output. A replay does not use it.
+   */
+  readonly schema?: ChangeSchema<Input, Change> | undefined
   /** Makes the state before the first change. */
   readonly initial: () => State
   /**
@@ -41,11 +104,60 @@ export interface MachineOptions<State extends object, Change, Result> {
    * the same object.
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
+}
+
+/** The options that define a state machine, for both the embedded and the replicated log. */
+export interface MachineOptions<
+  State extends object,
+  Change,
+  Result,
+  Previous = State,
+  Input = Change,
+> extends MachineVersion<State, Change, Result, Previous, Input> {
+  /**
+   * By default, opening upgrades the log to `version`, and older programs get OUTDATED from then on.
+   * With false, the machine runs the log's version, with its state and its results, until an
+   * instance calls `upgrade`.
+   */
+  readonly autoUpgrade?: boolean | undefined
+  /**
+   * Opens with a warning, although the rules of a version have changed. One opening and a clean close
+   * are enough: remove the option afterwards.
+   */
+  readonly acceptDifference?: boolean | undefined
+  /**
+   * Offsets of changes to pass over, because `apply` throws at them. This drops a stored change, even
+   * one that was confirmed. The machine then takes a snapshot, from which later openings start.
+   */
+  readonly skip?: readonly number[] | undefined
   /**
    * A snapshot is taken once the log has grown by this many bytes, or by the size of the last
    * snapshot if that is larger. Infinity disables automatic snapshots. Default 4 MiB.
    */
   readonly snapshotBytes?: number
+}
+
+/** With `autoUpgrade: false`, the state may still be that of the previous version. */
+export type StateOf<State, Previous, AutoUpgrade> = AutoUpgrade extends false
+  ? State | Previous
+  : State
+
+export interface UpgradeOptions {
+  /**
+   * Upgrades from version 1 even if its formats decode any bytes. A Highwater without versions would
+   * not notice the upgrade then, so none may use the log any more.
+   */
+  readonly force?: boolean | undefined
+}
+
+/** What `checkStateMachine` has found. */
+export interface MachineCheck<State> {
+  /** The version that the log has, and keeps. */
+  readonly logVersion: number
+  /** The state as it would be after an upgrade to the program's version. */
+  readonly state: State
+  /** The state includes exactly the changes below this offset. */
+  readonly appliedEnd: number
 }
 
 /**
@@ -56,11 +168,14 @@ export interface MachineOptions<State extends object, Change, Result> {
  */
 export interface StateMachine<State extends object, Change, Result = void> extends AsyncDisposable {
   /**
-   * The live state: read it, but change it only in `apply`. Throws LogError if `apply` has failed.
+   * The live state: read it, but change it only in `apply`. An upgrade replaces the object. Throws
+   * LogError if `apply` has failed.
    */
   readonly state: Readonly<State>
   /** The state includes exactly the changes below this offset. */
   readonly appliedEnd: number
+  /** The version of the log, and so of `state`. */
+  readonly version: number
   /** For `recovery`, `stats()`, reading and backups. Never append to it or truncate it. */
   readonly log: Log
   /**
@@ -79,6 +194,11 @@ export interface StateMachine<State extends object, Change, Result = void> exten
    * Rejects with LogError; nothing is lost then.
    */
   snapshot(): Promise<void>
+  /**
+   * Upgrades the log to the program's version, unless it has that already. Later commits wait for it.
+   * Rejects as {@link commit} does, and with INVALID if `migrate` throws.
+   */
+  upgrade(options?: UpgradeOptions): Promise<void>
   /** Finishes the commits and snapshots that have begun, and closes the log as `Log.close` does. */
   close(): Promise<void>
   /** `await using machine = await openStateMachine(...)` closes it. */

@@ -25,5 +25,20 @@ export type { LogRecord } from '../reading.ts'
 export { SnapshotStore } from '../snapshot-store.ts'
 export { emitOrWarn, optionCheckFor } from '../warnings.ts'
 export type { OptionCheck, OptionNames } from '../warnings.ts'
-export type { MachineOptions, Serializer } from './contracts.ts'
+export { AppliedState, NOT_APPLIED } from './applied-state.ts'
+export { CommitQueue } from './commit-queue.ts'
+export type { Commit } from './commit-queue.ts'
+export type {
+  MachineCheck,
+  MachineOptions,
+  MachineVersion,
+  Serializer,
+  StateOf,
+  UpgradeOptions,
+} from './contracts.ts'
 export { MachineDefinition } from './definition.ts'
+export { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
+export type { Fingerprint } from './fingerprint.ts'
+export { encodeUpgrade, splitSnapshot, upgradeOf, versionAt } from './format.ts'
+export { RuleCheck } from './rule-check.ts'
+export type { EncodedChange } from './rules.ts'

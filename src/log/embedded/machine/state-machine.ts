@@ -6,125 +6,99 @@
  * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
  * together in one synchronous step, and a snapshot reads both in another.
  */
+import type { Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { Log } from '../contracts.ts'
-import { validateOpenArguments, openForReading, openForWriting } from '../open-log.ts'
+import { machineIo } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
-import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
-import { ReadOnlyMachine } from '../read-only/state-machine.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
-import type { StateMachine, StateMachineOptions } from './contracts.ts'
-import { MachineDefinition } from './definition.ts'
+import type { AppliedState } from './applied-state.ts'
+import { CommitQueue } from './commit-queue.ts'
+import type { Commit } from './commit-queue.ts'
+import type { StateMachine, UpgradeOptions } from './contracts.ts'
+import { writeFingerprint } from './fingerprint-file.ts'
+import { encodeUpgrade } from './format.ts'
+import type { EncodedChange } from './rules.ts'
 
-const MACHINE_OPTIONS: OptionNames<
-  Omit<StateMachineOptions<object, unknown, unknown>, keyof OpenLogOptions>
-> = { initial: true, apply: true, changeFormat: true, stateFormat: true, snapshotBytes: true }
+const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { force: true }
+const NO_OPTIONS = {}
+const REPLAY_READ = { maxBytes: 64 * 1024 }
 
-/** Loads the state without a lock, and writes nothing. Another process may be the writer. */
-export function openStateMachine<State extends object, Change, Result = void>(
-  path: string,
-  options: ReadOnlyMachineOptions<State, Change, Result>,
-): Promise<ReadOnlyStateMachine<State>>
-/**
- * Opens the log in the directory `path` as `openLog` does. Then loads its newest uncorrupted
- * snapshot, and applies the changes after it.
- *
- * Rejects with the errors of `openLog`, with LogError CORRUPT if records that the state needs are
- * corrupt, and with FAILED if `apply` or a serializer throws on a stored record or snapshot.
- * Nothing is removed then.
- */
-export function openStateMachine<State extends object, Change, Result = void>(
-  path: string,
-  options: StateMachineOptions<State, Change, Result>,
-): Promise<StateMachine<State, Change, Result>>
-export async function openStateMachine<State extends object, Change, Result>(
-  path: string,
-  options:
-    | StateMachineOptions<State, Change, Result>
-    | ReadOnlyMachineOptions<State, Change, Result>,
-): Promise<StateMachine<State, Change, Result> | ReadOnlyStateMachine<State>> {
-  const definition = new MachineDefinition(path, options)
-  const initial = definition.initial()
-  validateOpenArguments(path, options, MACHINE_OPTIONS)
-  if (options.readOnly === true) {
-    const machine = new ReadOnlyMachine(await openForReading(path, options), definition, initial)
-    await machine.sync()
-    return machine
-  }
-  const log = await openForWriting(path, options)
-  try {
-    const machine = new OpenedMachine(log, definition, initial, options.onEvent)
-    await machine.replay()
-    return machine
-  } catch (error) {
-    // Ignore an error from `close`, so that it does not mask the original error.
-    await log.close().catch(() => undefined)
-    throw error
-  }
-}
-
-class OpenedMachine<State extends object, Change, Result> implements StateMachine<
-  State,
-  Change,
-  Result
-> {
+export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   readonly log: Log
-  readonly #definition: MachineDefinition<State, Change, Result>
+  readonly #applied: AppliedState
+  readonly #commits: CommitQueue<object>
+  readonly #disk: Disk
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #checkOptions: OptionCheck
-  readonly #state: State
-  #appliedEnd: number
   readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
   /** The size of the last snapshot, and the approximate size of the records after it. */
-  #lastSnapshotBytes: number
+  #lastSnapshotBytes = 0
   #bytesSinceSnapshot = 0
+  /** Resolves when the running upgrade has ended, in whichever way. */
+  #upgrading: Promise<unknown> | null = null
   /** Set once the state may differ from what a replay would produce. */
   #failure: LogError | null = null
   #closing: Promise<void> | null = null
 
-  constructor(
-    log: Log,
-    definition: MachineDefinition<State, Change, Result>,
-    initial: State,
-    onEvent: OpenLogOptions['onEvent'],
-  ) {
+  /** Call {@link start} next. */
+  constructor(log: Log, applied: AppliedState, { io = machineIo, onEvent }: OpenLogOptions) {
     this.log = log
-    this.#definition = definition
+    this.#applied = applied
+    this.#disk = io.disk
     this.#onEvent = onEvent
     this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
-    const snapshot = log.loadSnapshot()
-    this.#state = snapshot === null ? initial : definition.decodeSnapshot(snapshot.data)
-    this.#appliedEnd = snapshot?.offset ?? 0
-    this.#lastSnapshotBytes = snapshot?.data.length ?? 0
+    this.#commits = new CommitQueue(applied, {
+      blocker: () => this.#blocker(),
+      send: (commit, change) => this.#send(commit, change),
+    })
   }
 
-  get state(): Readonly<State> {
+  get state(): object {
     if (this.#failure !== null) throw this.#failure
-    return this.#state
+    return this.#applied.state
   }
 
   get appliedEnd(): number {
-    return this.#appliedEnd
+    return this.#applied.end
   }
 
-  async replay(): Promise<void> {
-    for await (const { value, offset } of this.log.iterate(this.#appliedEnd)) {
-      this.#apply(this.#definition.decodeChange(value, offset), offset, value?.length ?? 0)
+  get version(): number {
+    return this.#applied.version
+  }
+
+  async start(): Promise<void> {
+    const applied = this.#applied
+    const { path, end } = this.log
+    const skippedLast = Math.max(...applied.definition.skip)
+    if (skippedLast >= end) {
+      const message = `Cannot open ${path}: skip has offset ${skippedLast}, but the log ends at ${end}, so a future change would be dropped`
+      throw new LogError('INVALID', message)
     }
+    const snapshot = this.log.loadSnapshot()
+    if (snapshot !== null) applied.load(snapshot)
+    this.#lastSnapshotBytes = applied.lastSnapshot.sizeBytes
+    await this.#replay()
+    const stored = applied.check?.stored
+    // The log was truncated, and will give that offset to another state.
+    if (stored && stored.offset > end)
+      await writeFingerprint(this.#disk, path, { ...stored, offset: 0 })
+    await this.#upgradeTo(applied.versionAtOpening, false)
+    if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
   }
 
-  async commit(change: Change, options?: unknown): Promise<Result> {
-    this.#checkOptions('commit', options, COMMIT_OPTIONS)
-    this.#checkOpen('commit to')
-    const { bytes, copy } = this.#definition.encodeChange(change)
-    const offset = await this.log.commit(bytes)
-    const result = this.#apply(copy, offset, bytes.length)
-    this.#maybeSnapshot()
-    return result
+  commit(change: unknown, options?: unknown): Promise<unknown> {
+    try {
+      this.#checkOptions('commit', options, COMMIT_OPTIONS)
+      this.#checkOpen('commit to')
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    return this.#commits.add(change, NO_OPTIONS)
   }
 
   async snapshot(): Promise<void> {
@@ -132,12 +106,39 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     await this.#snapshotTask.request()
   }
 
+  async upgrade(options: UpgradeOptions = {}): Promise<void> {
+    this.#checkOptions('upgrade', options, UPGRADE_OPTIONS)
+    while (this.#upgrading !== null) await this.#upgrading
+    this.#checkOpen('upgrade')
+    const upgrade = this.#upgradeTo(this.#applied.definition.version, options.force === true)
+    const end = (): null => (this.#upgrading = null)
+    this.#upgrading = upgrade.then(end, end)
+    await upgrade
+  }
+
   close(): Promise<void> {
-    return (this.#closing ??= this.#snapshotTask.idle().then(() => this.log.close()))
+    return (this.#closing ??= this.#close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.#upgrading
+      await this.#commits.idle()
+      await this.#snapshotTask.idle()
+      // This throws if the program has closed the log, and so given up the directory's lock.
+      if (this.#failure !== null || this.log.stats().failure !== null) return
+      const fingerprint = this.#applied.check?.atClose(this.#applied)
+      if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
+    } catch (error) {
+      // Without the fingerprint, the next opening checks as much as after a crash.
+      if (!(error instanceof LogError)) throw error
+    } finally {
+      await this.log.close()
+    }
   }
 
   #checkOpen(action: string): void {
@@ -147,22 +148,76 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     if (this.#failure !== null) throw this.#failure
   }
 
-  /** The only place where the state changes. After one failure it applies nothing more. */
-  #apply(change: Change, offset: number, sizeBytes: number): Result {
-    if (offset !== this.#appliedEnd) {
-      const message = `Cannot apply offset ${offset} in ${this.log.path}: ${this.#appliedEnd} is next. Only the state machine may change its log`
-      this.#failure ??= new LogError('FAILED', message)
+  async #replay(): Promise<void> {
+    const applied = this.#applied
+    for (const { end } = this.log; applied.end < end;) {
+      for (const record of await this.log.read(applied.end, REPLAY_READ)) {
+        this.#checkNext(record.offset)
+        applied.applyRecord(record)
+        this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + (record.value?.length ?? 0)
+      }
     }
-    if (this.#failure !== null) throw this.#failure
+  }
+
+  #blocker(): Promise<unknown> | null {
+    if (this.#failure !== null) return Promise.reject(this.#failure)
+    return (
+      this.#upgrading ?? (this.#applied.mustSnapshotFirst ? this.#snapshotTask.request() : null)
+    )
+  }
+
+  #send(commit: Commit<object>, change: EncodedChange): void {
+    this.log.commit(change.record).then(
+      (offset) => this.#apply(commit, change, offset),
+      (error: unknown) => this.#commits.reject(commit, error),
+    )
+  }
+
+  #apply(commit: Commit<object>, change: EncodedChange, offset: number): void {
+    let result: unknown
     try {
-      const result = this.#definition.apply(this.#state, change, offset)
-      this.#appliedEnd = offset + 1
-      this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + sizeBytes
-      return result
+      this.#checkNext(offset)
+      result = this.#applied.applyOwn(change)
     } catch (error) {
-      if (error instanceof LogError) this.#failure = error
-      throw error
+      return this.#commits.reject(commit, this.#fail(error))
     }
+    this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
+    this.#maybeSnapshot()
+    this.#commits.resolve(commit, result)
+  }
+
+  /** After one failure the machine applies nothing more. */
+  #checkNext(offset: number): void {
+    if (this.#failure !== null) throw this.#failure
+    if (offset === this.appliedEnd) return
+    const message = `Cannot apply offset ${offset} in ${this.log.path}: ${this.appliedEnd} is next. Only the state machine may change its log`
+    throw new LogError('FAILED', message)
+  }
+
+  #fail(error: unknown): LogError {
+    const isFailure = error instanceof LogError && error.code === 'FAILED'
+    return (this.#failure ??= isFailure
+      ? error
+      : new LogError('FAILED', (error as Error).message, error))
+  }
+
+  /** No commit may be sent meanwhile. */
+  async #upgradeTo(version: number, isForced: boolean): Promise<void> {
+    const applied = this.#applied
+    if (applied.version < version) {
+      await this.#commits.drained()
+      await this.#snapshotTask.idle()
+      this.#checkNext(this.log.end)
+      if (!isForced) applied.refuseHiddenUpgrade('stateFormat')
+      applied.tryUpgrade(version)
+      // Highwater 0.3 then fails at this snapshot, even if we crash right after the upgrade.
+      if (applied.hidesUpgrade('changeFormat')) {
+        await this.log.saveSnapshot({ offset: applied.end, data: applied.encodeSnapshot(true) })
+      }
+      await this.log.commit(encodeUpgrade({ version, at: applied.end, pauseMs: 0 }))
+      await this.#replay().catch((error: unknown) => Promise.reject(this.#fail(error)))
+    }
+    if (applied.lacksSnapshot) await this.#snapshotOrReport()
   }
 
   /**
@@ -170,10 +225,14 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
    * rarely.
    */
   #maybeSnapshot(): void {
-    const thresholdBytes = Math.max(this.#definition.snapshotBytes, this.#lastSnapshotBytes)
+    const thresholdBytes = Math.max(this.#applied.definition.snapshotBytes, this.#lastSnapshotBytes)
     if (this.#bytesSinceSnapshot < thresholdBytes || this.#closing !== null) return
     this.#bytesSinceSnapshot = 0
-    this.#snapshotTask.request().catch((error: unknown) => {
+    void this.#snapshotOrReport()
+  }
+
+  #snapshotOrReport(): Promise<void> {
+    return this.#snapshotTask.request().catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
@@ -186,9 +245,18 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     // If `apply` itself has requested the snapshot, wait until it has returned, so that the state
     // is not half changed.
     await Promise.resolve()
-    const data = this.#definition.encodeState(this.state)
-    this.#lastSnapshotBytes = data.length
+    if (this.#failure !== null) throw this.#failure
+    const applied = this.#applied
+    const snapshot = { offset: applied.end, data: applied.encodeSnapshot() }
+    this.#lastSnapshotBytes = snapshot.data.length
     this.#bytesSinceSnapshot = 0
-    await this.log.saveSnapshot({ offset: this.#appliedEnd, data }, { truncate: 'toPrevious' })
+    const fingerprint = applied.check?.beforeSnapshot(applied)
+    if (fingerprint) {
+      // A custom format may have returned a view on the state.
+      snapshot.data = Buffer.from(snapshot.data)
+      await writeFingerprint(this.#disk, this.log.path, fingerprint)
+    }
+    await this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' })
+    applied.noteSnapshot(snapshot)
   }
 }

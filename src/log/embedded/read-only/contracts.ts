@@ -12,8 +12,14 @@ export interface ReadOnlyOptions extends Omit<OpenLogOptions, 'readOnly'> {
   readonly readOnly: true
 }
 
-export interface ReadOnlyMachineOptions<State extends object, Change, Result>
-  extends ReadOnlyOptions, MachineOptions<State, Change, Result> {}
+export interface ReadOnlyMachineOptions<
+  State extends object,
+  Change,
+  Result,
+  Previous = State,
+  Input = Change,
+>
+  extends ReadOnlyOptions, MachineOptions<State, Change, Result, Previous, Input> {}
 
 /**
  * Shows the records that the writer has written to its files, which are those that survive a crash
@@ -77,6 +83,11 @@ export interface ReadOnlyStateMachine<State extends object> extends AsyncDisposa
   readonly state: Readonly<State>
   /** The state includes exactly the changes below this offset. */
   readonly appliedEnd: number
+  /**
+   * The version of `state`. If the log has an older one than the program, `state` is a migrated copy,
+   * which each {@link sync} makes anew. With `autoUpgrade: false` it is the log's own state.
+   */
+  readonly version: number
   readonly log: ReadOnlyLog
   /** Resolves when `state` has every change whose commit had resolved before the call. */
   sync(): Promise<void>

@@ -5,45 +5,40 @@
  */
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
-import type { MachineDefinition } from '../machine/definition.ts'
+import type { AppliedState } from '../machine/applied-state.ts'
 import type { ReadOnlyLog, ReadOnlyStateMachine } from './contracts.ts'
 import { disableWriteMethods } from './log.ts'
 
-export class ReadOnlyMachine<
-  State extends object,
-  Change,
-  Result,
-> implements ReadOnlyStateMachine<State> {
+export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   readonly log: ReadOnlyLog
-  readonly #definition: MachineDefinition<State, Change, Result>
+  readonly #applied: AppliedState
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
-  #state: State
-  /** The offset of the next change to apply (Raft's `lastApplied` + 1). */
-  #appliedEnd = 0
+  /** The applied state, or a migrated copy if the program is ahead of the log. */
+  #shown: Pick<AppliedState, 'state' | 'end' | 'version'>
   /** True at the start, and when the writer has deleted changes that were not applied here yet. */
   #needsSnapshot = true
-  /** Set when `apply` has thrown, so that the state may be half changed. */
+  /** Set when a record could not be applied, so that the state may be half changed. */
   #failure: LogError | null = null
 
   /** Call {@link sync} next. */
-  constructor(
-    log: ReadOnlyLog,
-    definition: MachineDefinition<State, Change, Result>,
-    initial: State,
-  ) {
+  constructor(log: ReadOnlyLog, applied: AppliedState) {
     this.log = log
-    this.#definition = definition
-    this.#state = initial
-    disableWriteMethods(this, ['commit', 'snapshot'])
+    this.#applied = applied
+    this.#shown = applied
+    disableWriteMethods(this, ['commit', 'snapshot', 'upgrade'])
   }
 
-  get state(): Readonly<State> {
+  get state(): object {
     if (this.#failure !== null) throw this.#failure
-    return this.#state
+    return this.#shown.state
   }
 
   get appliedEnd(): number {
-    return this.#appliedEnd
+    return this.#shown.end
+  }
+
+  get version(): number {
+    return this.#shown.version
   }
 
   sync(): Promise<void> {
@@ -60,34 +55,37 @@ export class ReadOnlyMachine<
 
   async #catchUp(): Promise<void> {
     if (this.#failure !== null) throw this.#failure
+    await this.#replay()
+    const applied = this.#applied
+    const { end, versionAtOpening: version } = applied
+    if (version === applied.version) this.#shown = applied
+    else if (this.#shown === applied || this.#shown.end < end) {
+      this.#shown = { state: applied.tryUpgrade(version), end, version }
+    }
+  }
+
+  async #replay(): Promise<void> {
+    const applied = this.#applied
     for (;;) {
-      if (this.#needsSnapshot) await this.#loadSnapshot()
+      const snapshot = this.#needsSnapshot ? await this.log.loadSnapshot() : null
+      if (snapshot !== null) this.#change(() => applied.load(snapshot))
+      this.#needsSnapshot = false
       try {
-        for await (const { value, offset } of this.log.iterate(this.#appliedEnd)) {
-          this.#apply(this.#definition.decodeChange(value, offset), offset)
+        for await (const record of this.log.iterate(applied.end)) {
+          this.#change(() => applied.applyRecord(record))
         }
         return
       } catch (error) {
         const isOutOfRange = error instanceof LogError && error.code === 'OUT_OF_RANGE'
-        this.#needsSnapshot = isOutOfRange && this.#appliedEnd < this.log.start
+        this.#needsSnapshot = isOutOfRange && applied.end < this.log.start
         if (!this.#needsSnapshot) throw error
       }
     }
   }
 
-  async #loadSnapshot(): Promise<void> {
-    const snapshot = await this.log.loadSnapshot()
-    if (snapshot !== null) {
-      this.#state = this.#definition.decodeSnapshot(snapshot.data)
-      this.#appliedEnd = snapshot.offset
-    }
-    this.#needsSnapshot = false
-  }
-
-  #apply(change: Change, offset: number): void {
+  #change(work: () => unknown): void {
     try {
-      this.#definition.apply(this.#state, change, offset)
-      this.#appliedEnd = offset + 1
+      work()
     } catch (error) {
       if (error instanceof LogError) this.#failure = error
       throw error

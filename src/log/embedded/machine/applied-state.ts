@@ -1,0 +1,235 @@
+/**
+ * The state that a log's records give, and the only place where it changes. The embedded, the
+ * read-only and the replicated machine all feed one.
+ *
+ * Whether a record counts follows from the log alone, so all programs agree on it. An upgrade counts
+ * if it lies at the offset that it names. A change counts if it was written for the log's version.
+ */
+import { assert, crc32c } from '../../../base/index.ts'
+import { LogError } from '../../errors.ts'
+import type { StateAt } from '../options.ts'
+import type { LogRecord } from '../reading.ts'
+import type { MachineDefinition } from './definition.ts'
+import { missingFields } from './fingerprint.ts'
+import {
+  encodeUpgrade,
+  joinSnapshot,
+  splitSnapshot,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from './format.ts'
+import type { Upgrade } from './format.ts'
+import { quoted } from './rule-check.ts'
+import type { CheckedState, RuleCheck } from './rule-check.ts'
+import type { EncodedChange, Rules } from './rules.ts'
+
+/** Stands for the result of a record that `apply` has not seen. */
+export const NOT_APPLIED = Symbol('not applied')
+
+type FormatName = 'changeFormat' | 'stateFormat'
+
+/** Its methods throw LogError. After an error of those that change the state, it is in doubt. */
+export class AppliedState implements CheckedState {
+  readonly definition: MachineDefinition
+  /** The state includes exactly the records below this offset. */
+  end = 0
+  version = 1
+  /** All below {@link end}, and one at which the state has failed. */
+  upgrades: readonly Upgrade[] = []
+  /** The newest that is known to be stored. */
+  lastSnapshot = { offset: 0, sizeBytes: 0 }
+  /** The leader epoch of the last record; -1 if unknown, as in an embedded log. */
+  lastEpoch = -1
+  /** Set it before the replay. */
+  check: RuleCheck | null = null
+  /** Both are null until they are needed, because the program may have dropped version 1. */
+  #rules: Rules | null = null
+  #state: object | null = null
+  #lastValue: Buffer | null = null
+
+  constructor(definition: MachineDefinition) {
+    this.definition = definition
+  }
+
+  get rules(): Rules {
+    return (this.#rules ??= this.definition.rulesOf(
+      this.version,
+      `the record at offset ${this.end}`,
+    ))
+  }
+
+  get state(): object {
+    return (this.#state ??= this.rules.initial())
+  }
+
+  get lastRecord(): string {
+    return `${this.lastEpoch}:${crc32c(this.#lastValue ?? Buffer.alloc(0))}`
+  }
+
+  /** The version that opening gives the log. An empty log needs one that the program has. */
+  get versionAtOpening(): number {
+    const { autoUpgrade, version, versions } = this.definition
+    return autoUpgrade ? version : Math.max(this.version, versions[0]?.version ?? 1)
+  }
+
+  /** True from an upgrade until a snapshot after it is stored. So long, a replay needs `previous`. */
+  get lacksSnapshot(): boolean {
+    return versionAt(this.upgrades, this.lastSnapshot.offset) < this.version
+  }
+
+  /**
+   * True while no change may be committed. Until the snapshot after the first upgrade is stored,
+   * Highwater 0.3 could skip the upgrade, and apply that change by the rules of version 1.
+   */
+  get mustSnapshotFirst(): boolean {
+    return this.version > 1 && this.lastSnapshot.offset <= (this.upgrades[0]?.offset ?? 0)
+  }
+
+  load({ offset, data }: StateAt): void {
+    assert(offset >= this.end, 'A state machine never goes back to an earlier state')
+    const { upgrades, fields, state } = splitSnapshot(data)
+    const isFirst = this.#state === null
+    this.upgrades = upgrades
+    const rules = this.definition.rulesOf(
+      versionAt(upgrades, offset),
+      `its snapshot at offset ${offset}`,
+    )
+    this.#adopt(rules, rules.decodeState(state))
+    this.end = offset
+    this.noteSnapshot({ offset, data })
+    if (isFirst) this.check?.afterSnapshot(this, fields)
+  }
+
+  /** @param hasHeader Highwater 0.3 cannot load a snapshot with a header */
+  encodeSnapshot(hasHeader = this.version > 1): Buffer {
+    const { rules, upgrades } = this
+    const state = rules.encodeState(this.state)
+    return hasHeader ? joinSnapshot({ upgrades, fields: rules.fields }, state) : state
+  }
+
+  /** Call it when a snapshot is stored. */
+  noteSnapshot({ offset, data }: StateAt): void {
+    if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes: data.length }
+  }
+
+  /** Returns the result of `apply`, or {@link NOT_APPLIED}. */
+  applyRecord(record: LogRecord): unknown {
+    const { offset, value } = record
+    assert(offset === this.end, 'A state machine applies each record once, in order')
+    const upgrade = upgradeOf(record)
+    let result: unknown = NOT_APPLIED
+    if (upgrade !== null) {
+      if (upgrade.at === offset) this.#upgrade(upgrade.version)
+    } else if (this.#counts(record)) {
+      const { rules, state } = this
+      try {
+        result = rules.apply(state, rules.decodeChange(value, offset), offset)
+      } catch (error) {
+        throw withAdvice(error as LogError, offset)
+      }
+    }
+    this.#advance(value)
+    if (this.end === this.check?.stored?.offset) this.check.afterReplay(this)
+    return result
+  }
+
+  /** For a log's only writer, which has just stored this change at {@link end}. */
+  applyOwn({ version, copy, bytes }: EncodedChange): unknown {
+    assert(version === this.version, 'A change is applied by the version for which it was written')
+    try {
+      const result = this.rules.apply(this.state, copy, this.end)
+      this.#advance(bytes)
+      return result
+    } catch (error) {
+      throw withAdvice(error as LogError, this.end)
+    }
+  }
+
+  /** The state that an upgrade would give now. It changes nothing. Throws LogError INVALID. */
+  tryUpgrade(version: number): object {
+    const target = this.definition.rulesOf(version, 'the upgrade')
+    if (this.end === 0) return target.initial()
+    const { rules, definition } = this
+    const state = this.#migrate(rules.copyState(this.state), version)
+    const removed = missingFields(this.state, rules.fields)
+    const missing = missingFields(state, target.fields).filter((it) => !removed.includes(it))
+    if (missing.length === 0 || definition.acceptDifference) return state
+    const message = `Cannot upgrade ${definition.path} to version ${version}: initial has ${quoted(missing)}, which the migrated state lacks. Correct migrate, or pass acceptDifference: true`
+    throw new LogError('INVALID', message)
+  }
+
+  /**
+   * True if Highwater 0.3 may use this log, and would not fail at an upgrade, because this format of
+   * version 1 decodes any bytes. A fingerprint shows that the program has left that release behind.
+   */
+  hidesUpgrade(format: FormatName): boolean {
+    if (this.version > 1 || this.end === 0 || this.check?.stored) return false
+    const { rules, end } = this
+    try {
+      if (format === 'stateFormat')
+        rules.decodeState(
+          joinSnapshot({ upgrades: [], fields: [] }, rules.encodeState(rules.initial())),
+        )
+      else rules.decodeChange(encodeUpgrade({ version: 2, at: end, pauseMs: 0 }).value, end)
+      return true
+    } catch (error) {
+      if (error instanceof LogError) return false
+      throw error
+    }
+  }
+
+  /** Throws LogError INVALID if {@link hidesUpgrade} holds for one of these. */
+  refuseHiddenUpgrade(...formats: FormatName[]): void {
+    const format = formats.find((name) => this.hidesUpgrade(name))
+    if (format === undefined) return
+    const message = `Cannot upgrade ${this.definition.path}: the ${format} of version 1 decodes any bytes, so a program on a Highwater without versions would not notice, and go on by the old rules. Open with autoUpgrade: false, and call upgrade({ force: true }) when no such program is left`
+    throw new LogError('INVALID', message)
+  }
+
+  #counts(record: LogRecord): boolean {
+    const { skip, path } = this.definition
+    if (skip.size > 0 && skip.has(record.offset)) return false
+    const version = versionOf(record)
+    if (version <= this.version) return version === this.version
+    const message = `Cannot apply offset ${record.offset} of ${path}: the change has version ${version}, but no upgrade from version ${this.version} came before it`
+    throw new LogError('CORRUPT', message)
+  }
+
+  #upgrade(version: number): void {
+    const offset = this.end
+    this.upgrades = [...this.upgrades, { version, offset }]
+    const target = this.definition.rulesOf(version, `the upgrade at offset ${offset}`)
+    if (offset === 0) return this.#adopt(target, target.initial())
+    const { state } = this
+    try {
+      this.#adopt(target, this.#migrate(state, version))
+    } catch (error) {
+      const { message, cause } = error as LogError
+      const advice = `It succeeded when the upgrade was stored at offset ${offset}: run the migrate of that program`
+      throw new LogError('FAILED', `${message}. ${advice}`, cause)
+    }
+  }
+
+  #migrate(state: object, version: number): object {
+    return this.definition.versions
+      .filter((rules) => rules.version > this.version && rules.version <= version)
+      .reduce((migrated, rules) => rules.migrate(migrated), state)
+  }
+
+  #adopt(rules: Rules, state: object): void {
+    this.version = rules.version
+    this.#rules = rules
+    this.#state = state
+  }
+
+  #advance(value: Buffer | null): void {
+    this.end += 1
+    this.#lastValue = value
+  }
+}
+
+function withAdvice({ message, cause }: LogError, offset: number): LogError {
+  const advice = `Correct the program. Or open it with the option skip: [${offset}], which drops this change for good, even if it was confirmed`
+  return new LogError('FAILED', `${message}. ${advice}`, cause)
+}

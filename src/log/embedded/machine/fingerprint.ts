@@ -1,0 +1,143 @@
+/** What a state machine stores about its state, so that a later opening can notice changed rules. */
+import { types } from 'node:util'
+import { crc32c } from '../../../base/index.ts'
+import { parseObject } from './format.ts'
+
+/** An object with more keys is a table of data, and not a set of fields. */
+const KEYS_MAX = 100
+const FIELDS_MAX = 300
+/** Objects below this depth are remembered, which finds cycles and visits shared ones once. */
+const PLAIN_DEPTH = 4
+const DEPTH_MAX = 500
+const LONG_TEXT = 256
+
+export interface Fingerprint {
+  /** The format, which includes how the checksum is computed. A program ignores any other. */
+  readonly fingerprint: 1
+  readonly version: number
+  /** Those of `initial`. If the state lacks one, `apply` has removed it. */
+  readonly fields: readonly string[]
+  readonly offset: number
+  /** Identifies the record before `offset`: a truncated or restored log uses its offsets again. */
+  readonly lastRecord: string
+  /** Of the state at `offset`; null if none was computed. */
+  readonly checksum: number | null
+}
+
+/** Null if the bytes are something else, or damaged. */
+export function decodeFingerprint(bytes: Buffer | null): Fingerprint | null {
+  const { crc, ...stored } = parseObject(String(bytes)) as Fingerprint & { crc: unknown }
+  return stored.fingerprint === 1 && crc === crcOf(stored) ? stored : null
+}
+
+export function encodeFingerprint(fingerprint: Fingerprint): string {
+  return JSON.stringify({ ...fingerprint, crc: crcOf(fingerprint) })
+}
+
+function crcOf(fingerprint: Fingerprint): number {
+  return crc32c(Buffer.from(JSON.stringify(fingerprint)))
+}
+
+/** The paths of a state's fields, such as `totals.refunded`, the outer ones first. */
+export function fieldsOf(state: object): string[] {
+  const found: Array<readonly [path: string, value: unknown]> = [['', state]]
+  for (const [path, value] of found) {
+    const keys = hasFields(value) ? Object.keys(value) : []
+    if (keys.length > KEYS_MAX || found.length > FIELDS_MAX) continue
+    for (const key of keys.sort().filter((name) => /^[^.]{1,64}$/.test(name))) {
+      found.push([path === '' ? key : `${path}.${key}`, Reflect.get(value as object, key)])
+    }
+  }
+  return found.slice(1).map(([path]) => path)
+}
+
+/** The fields that the state lacks, although it has the object to which they belong. */
+export function missingFields(state: object, fields: readonly string[]): string[] {
+  return fields.filter((field) => {
+    const keys = field.split('.')
+    const last = keys.pop() ?? ''
+    let parent: unknown = state
+    for (const key of keys) parent = hasFields(parent) ? parent[key] : null
+    return hasFields(parent) && parent[last] === undefined
+  })
+}
+
+function hasFields(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !(Symbol.iterator in value)
+}
+
+/**
+ * A checksum that does not depend on the order of keys, nor of the entries of a Map or Set. A
+ * property that is undefined counts as absent. Null for a state with a cycle, or a very deep one.
+ */
+export function checksumOf(state: object): number | null {
+  try {
+    return hash(state, 0, new Map())
+  } catch (error) {
+    if (error instanceof RangeError) return null
+    throw error
+  }
+}
+
+/** Null while an object is being visited. */
+type Visited = Map<object, number | null>
+
+const float = new DataView(new ArrayBuffer(8))
+
+function hash(value: unknown, depth: number, visited: Visited): number {
+  if (typeof value === 'string') return hashText(value)
+  if (typeof value === 'number') {
+    if ((value | 0) === value) return mix(1, value)
+    if (Number.isNaN(value)) return 2
+    float.setFloat64(0, value)
+    return mix(mix(2, float.getInt32(0)), float.getInt32(4))
+  }
+  if (typeof value === 'boolean') return value ? 3 : 4
+  if (typeof value === 'bigint') return mix(5, hashText(String(value)))
+  if (typeof value !== 'object' || value === null) return 6
+  if (depth <= PLAIN_DEPTH) return hashObject(value, depth + 1, visited)
+  let result = visited.get(value)
+  if (result === null || depth > DEPTH_MAX) throw new RangeError('The state is too deep')
+  if (result !== undefined) return result
+  visited.set(value, null)
+  result = hashObject(value, depth + 1, visited)
+  visited.set(value, result)
+  return result
+}
+
+function hashObject(value: object, depth: number, visited: Visited): number {
+  let sum = 0
+  if (Array.isArray(value)) {
+    for (const item of value) sum = mix(sum, hash(item, depth, visited))
+    return mix(7, sum)
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) {
+    if (types.isDate(value)) return mix(8, hash(value.getTime(), depth, visited))
+    if (ArrayBuffer.isView(value))
+      return crc32c(Buffer.from(value.buffer, value.byteOffset, value.byteLength))
+    if (types.isMap(value) || types.isSet(value)) {
+      for (const entry of value) sum = (sum + mix(9, hash(entry, depth, visited))) | 0
+    }
+  }
+  for (const key of Object.keys(value)) {
+    const child = (value as Record<string, unknown>)[key]
+    if (child !== undefined) sum = (sum + mix(hashText(key), hash(child, depth, visited))) | 0
+  }
+  return mix(10, sum)
+}
+
+function hashText(text: string): number {
+  if (text.length > LONG_TEXT) return crc32c(Buffer.from(text))
+  let result = 11
+  for (let index = 0; index < text.length; index++) {
+    result = Math.imul(result ^ text.charCodeAt(index), 0x1000193)
+  }
+  return result
+}
+
+function mix(first: number, second: number): number {
+  let bits = (Math.imul(first + 1, 0x9e3779b1) + second) | 0
+  bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
+  bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35)
+  return bits ^ (bits >>> 16)
+}

@@ -1,0 +1,134 @@
+/** `openStateMachine` and `checkStateMachine` of the embedded log. */
+import { machineIo, openForReading, openForWriting, validateOpenArguments } from '../open-log.ts'
+import type { OpenLogOptions } from '../options.ts'
+import type {
+  ReadOnlyMachineOptions,
+  ReadOnlyOptions,
+  ReadOnlyStateMachine,
+} from '../read-only/contracts.ts'
+import { ReadOnlyMachine } from '../read-only/state-machine.ts'
+import { emitOrWarn } from '../warnings.ts'
+import type { OptionNames } from '../warnings.ts'
+import { AppliedState } from './applied-state.ts'
+import type { MachineCheck, StateMachine, StateMachineOptions, StateOf } from './contracts.ts'
+import { MachineDefinition } from './definition.ts'
+import { readFingerprint } from './fingerprint-file.ts'
+import { RuleCheck } from './rule-check.ts'
+import { OpenedMachine } from './state-machine.ts'
+
+const MACHINE_OPTIONS: OptionNames<
+  Omit<StateMachineOptions<object, unknown, unknown>, keyof OpenLogOptions>
+> = {
+  initial: true,
+  apply: true,
+  changeFormat: true,
+  stateFormat: true,
+  snapshotBytes: true,
+  version: true,
+  previous: true,
+  migrate: true,
+  schema: true,
+  autoUpgrade: true,
+  acceptDifference: true,
+  skip: true,
+}
+
+/** Loads the state without a lock, and writes nothing. Another process may be the writer. */
+export function openStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+  AutoUpgrade extends boolean = true,
+>(
+  path: string,
+  options: ReadOnlyMachineOptions<State, Change, Result, Previous, Input> & {
+    readonly autoUpgrade?: AutoUpgrade | undefined
+  },
+): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>>>
+/**
+ * Opens the log in the directory `path` as `openLog` does. Then loads its newest uncorrupted
+ * snapshot, applies the changes after it, and upgrades the log if the program has a newer version.
+ *
+ * Rejects with the errors of `openLog`, and with LogError CORRUPT if records that the state needs are
+ * corrupt, FAILED if `apply` or a serializer throws on a stored record or snapshot, OUTDATED if the
+ * log has a newer version, DIVERGED if the rules have changed within a version, and INVALID if
+ * `migrate` throws or `previous` is missing. Nothing is removed then.
+ */
+export function openStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+  AutoUpgrade extends boolean = true,
+>(
+  path: string,
+  options: StateMachineOptions<State, Change, Result, Previous, Input> & {
+    readonly autoUpgrade?: AutoUpgrade | undefined
+  },
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result>>
+export async function openStateMachine(
+  path: string,
+  options: OpenLogOptions | ReadOnlyOptions,
+): Promise<StateMachine<object, unknown, unknown> | ReadOnlyStateMachine<object>> {
+  const applied = new AppliedState(new MachineDefinition(path, options))
+  validateOpenArguments(path, options, MACHINE_OPTIONS)
+  if (options.readOnly === true) return openReadOnly(applied, options)
+  const log = await openForWriting(path, options)
+  try {
+    applied.check = ruleCheckOf(applied.definition, options)
+    const machine = new OpenedMachine(log, applied, options)
+    await machine.start()
+    return machine
+  } catch (error) {
+    // Ignore an error from `close`, so that it does not mask the original error.
+    await log.close().catch(() => undefined)
+    throw error
+  }
+}
+
+/**
+ * Tries a program on a log, which may be in use, and writes nothing: replays it, and migrates the
+ * state in memory. Rejects as opening and upgrading would, and as `openLog` with `readOnly` does.
+ */
+export async function checkStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+>(
+  path: string,
+  options: StateMachineOptions<State, Change, Result, Previous, Input>,
+): Promise<MachineCheck<State>> {
+  const applied = new AppliedState(new MachineDefinition(path, { ...options, autoUpgrade: true }))
+  validateOpenArguments(path, options, MACHINE_OPTIONS)
+  const machine = await openReadOnly(applied, { ...options, readOnly: true })
+  await machine.close()
+  if (options.autoUpgrade !== false && applied.version < machine.version)
+    applied.refuseHiddenUpgrade('stateFormat')
+  return { logVersion: applied.version, state: machine.state as State, appliedEnd: applied.end }
+}
+
+async function openReadOnly(
+  applied: AppliedState,
+  options: ReadOnlyOptions,
+): Promise<ReadOnlyMachine> {
+  const machine = new ReadOnlyMachine(
+    await openForReading(applied.definition.path, options),
+    applied,
+  )
+  applied.check = ruleCheckOf(applied.definition, options)
+  await machine.sync()
+  return machine
+}
+
+function ruleCheckOf(
+  definition: MachineDefinition,
+  { io = machineIo, onEvent }: OpenLogOptions | ReadOnlyOptions,
+): RuleCheck {
+  const stored = readFingerprint(io.disk, definition.path)
+  return new RuleCheck(definition, stored, (event) => emitOrWarn(event, onEvent))
+}

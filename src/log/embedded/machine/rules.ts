@@ -1,0 +1,177 @@
+/** Calls the user's functions of one version. Whatever they throw becomes the cause of a LogError. */
+import { LogError } from '../../errors.ts'
+import type { LogErrorCode } from '../../errors.ts'
+import type { Bytes, RecordInput } from '../encoding.ts'
+import type { MachineVersion, SchemaResult, Serializer } from './contracts.ts'
+import { fieldsOf } from './fingerprint.ts'
+import { changeRecordsOf } from './format.ts'
+import { losslessJson } from './json.ts'
+
+const ISSUES_SHOWN = 5
+
+export type AnyVersion = MachineVersion<object, unknown, unknown>
+
+export interface EncodedChange {
+  readonly version: number
+  readonly record: RecordInput
+  /** The record's value. */
+  readonly bytes: Buffer
+  /**
+   * Decoded from those bytes, exactly as a replay will see it. So a change that cannot be decoded
+   * never enters the log, and the caller may continue to modify its own object.
+   */
+  readonly copy: unknown
+}
+
+export class Rules {
+  readonly version: number
+  /** Those of the initial state. */
+  readonly fields: readonly string[]
+  readonly #path: string
+  readonly #options: AnyVersion
+  readonly #changeFormat: Serializer<unknown>
+  readonly #stateFormat: Serializer<object>
+  readonly #recordOf: (value: Buffer) => RecordInput
+  readonly #initial: Buffer
+
+  /** Throws LogError INVALID. An unsuitable `stateFormat` fails now, and not at the first snapshot. */
+  constructor(path: string, options: AnyVersion) {
+    this.version = options.version ?? 1
+    this.#path = path
+    this.#options = options
+    this.#changeFormat = options.changeFormat ?? losslessJson('allow')
+    this.#stateFormat = options.stateFormat ?? losslessJson('reject')
+    this.#recordOf = changeRecordsOf(this.version)
+    const create = (): object => requireObject(options.initial())
+    this.#initial = Buffer.from(
+      this.encodeState(this.#call('INVALID', 'create the initial state', create)),
+    )
+    this.fields = fieldsOf(this.initial())
+  }
+
+  initial(): object {
+    return this.#decodeState('INVALID', 'the initial state', Buffer.from(this.#initial))
+  }
+
+  encodeState(state: object): Buffer {
+    const encode = (): Buffer => toBuffer(this.#stateFormat.encode(state))
+    return this.#call('INVALID', 'encode the state (see stateFormat)', encode)
+  }
+
+  decodeState(bytes: Buffer): object {
+    return this.#decodeState('FAILED', 'the snapshot', bytes)
+  }
+
+  /** The state as a snapshot would restore it. It shares nothing with `state`. */
+  copyState(state: object): object {
+    return this.#decodeState('INVALID', 'the state', Buffer.from(this.encodeState(state)))
+  }
+
+  /** Without what a snapshot leaves out, such as a cache. The default format leaves out nothing. */
+  storedPartOf(state: object): object {
+    return this.#options.stateFormat === undefined ? state : this.copyState(state)
+  }
+
+  /** Takes the state of the previous version, and may change it. Throws LogError INVALID. */
+  migrate(state: object): object {
+    const options = this.#options
+    const migrate = (): object => {
+      const migrated = options.migrate === undefined ? state : options.migrate(state)
+      if (migrated instanceof Promise) throw new TypeError('migrate returned a promise')
+      return requireObject(migrated)
+    }
+    return this.copyState(
+      this.#call('INVALID', `migrate the state to version ${this.version}`, migrate),
+    )
+  }
+
+  /** Returns a refusal as LogError INVALID, and a promise only if the schema does. */
+  encodeChange(change: unknown): EncodedChange | LogError | Promise<EncodedChange | LogError> {
+    const { schema } = this.#options
+    if (schema === undefined) return this.#encodeChange(change)
+    const refuse = (error: unknown) => this.#error('INVALID', 'check a change (see schema)', error)
+    try {
+      const result = schema['~standard'].validate(change)
+      if (!('then' in result)) return this.#encodeChecked(result)
+      return Promise.resolve(result)
+        .then((checked) => this.#encodeChecked(checked))
+        .catch(refuse)
+    } catch (error) {
+      return refuse(error)
+    }
+  }
+
+  decodeChange(bytes: Buffer | null, offset: number): unknown {
+    try {
+      // A custom format gets a copy: the bytes are a view on a large read buffer, which a state
+      // that references them would keep alive.
+      const isCopied = bytes === null || this.#options.changeFormat !== undefined
+      return this.#changeFormat.decode(isCopied ? Buffer.from(bytes ?? []) : bytes)
+    } catch (error) {
+      throw this.#error('FAILED', `decode the change at offset ${offset}`, error)
+    }
+  }
+
+  apply(state: object, change: unknown, offset: number): unknown {
+    try {
+      const result = this.#options.apply(state, change, offset)
+      if (result instanceof Promise) throw new TypeError('apply returned a promise')
+      return result
+    } catch (error) {
+      throw this.#error('FAILED', `apply the stored change at offset ${offset}`, error)
+    }
+  }
+
+  #encodeChecked({ value, issues }: SchemaResult): EncodedChange | LogError {
+    if (!issues) return this.#encodeChange(value)
+    const reasons = [...issues].slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
+      const keys = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step))
+      return keys.length === 0 ? message : `${keys.join('.')}: ${message}`
+    })
+    const message = `Cannot commit to ${this.#path}: the change does not match the schema of version ${this.version}. ${reasons.join('; ')}`
+    return new LogError('INVALID', message, { issues })
+  }
+
+  #encodeChange(change: unknown): EncodedChange | LogError {
+    try {
+      const encoded = this.#changeFormat.encode(change)
+      // The commit may have to wait, while the format reuses its buffer.
+      const bytes =
+        typeof encoded === 'string' ? Buffer.from(encoded) : Buffer.from(toBuffer(encoded))
+      const isCopied = this.#options.changeFormat !== undefined
+      const copy = this.#changeFormat.decode(isCopied ? Buffer.from(bytes) : bytes)
+      return { version: this.version, record: this.#recordOf(bytes), bytes, copy }
+    } catch (error) {
+      return this.#error('INVALID', 'encode a change (see changeFormat)', error)
+    }
+  }
+
+  #decodeState(code: LogErrorCode, what: string, bytes: Buffer): object {
+    return this.#call(code, `decode ${what}`, () => requireObject(this.#stateFormat.decode(bytes)))
+  }
+
+  #call<T>(code: LogErrorCode, action: string, work: () => T): T {
+    try {
+      return work()
+    } catch (error) {
+      throw this.#error(code, action, error)
+    }
+  }
+
+  #error(code: LogErrorCode, action: string, cause: unknown): LogError {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    return new LogError(code, `Cannot ${action} in ${this.#path}: ${reason}`, cause)
+  }
+}
+
+function requireObject(state: unknown): object {
+  if (typeof state === 'object' && state !== null) return state
+  throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
+}
+
+/** Encodes a string as UTF-8, or wraps a Uint8Array without copying it. */
+function toBuffer(bytes: Bytes): Buffer {
+  if (typeof bytes === 'string') return Buffer.from(bytes)
+  if (bytes instanceof Uint8Array) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  throw new TypeError(`encode returned ${typeof bytes}, need a string or a Uint8Array`)
+}
