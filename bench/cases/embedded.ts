@@ -1,14 +1,23 @@
 /** The embedded log beside the floor and the libraries that a Node program would take, each in a process of its own. */
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { Child, projectRoot, temporaryFolder } from '../../test/harness/processes.ts'
 import type { Appended } from '../lib/embedded-program.ts'
 import { median } from '../lib/figures.ts'
+import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { installPeers } from '../lib/peers.ts'
 import { ratioText } from '../lib/ratio.ts'
 import { inTurns } from '../lib/rounds.ts'
-import { BLOCKING_STORE, DEFAULT_STORE, ownStores, peerStores } from '../lib/stores.ts'
+import {
+  BLOCKING_STORE,
+  DEFAULT_STORE,
+  ownStores,
+  peerStores,
+  SQLITE_STORE,
+  THREAD_STORE,
+  ZSTD_STORE,
+} from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
 
 /** The measured program of this checkout, or of another one that is built. */
@@ -18,17 +27,29 @@ export function embeddedProgram(checkout: string | null = null): string {
 
 interface Load {
   readonly name: string
-  readonly inFlight: number
-  /** Records of one append. */
-  readonly together: number
-  readonly recordBytes: number
+  /** A command of the measured program, and its line of input without the last number. */
+  readonly command: 'append' | 'machine' | 'history'
+  readonly line: string
 }
 
-const LOADS: readonly Load[] = [
-  { name: 'one durable record at a time', inFlight: 1, together: 1, recordBytes: 200 },
-  { name: '64 durable records in flight', inFlight: 64, together: 1, recordBytes: 200 },
-  { name: 'durable batches of 100 records', inFlight: 1, together: 100, recordBytes: 1024 },
+const BRIEF_LOADS: readonly Load[] = [
+  { name: 'one durable record at a time', command: 'append', line: '1 1 200' },
+  { name: '64 durable records in flight', command: 'append', line: '64 1 200' },
+  { name: '512 durable records in flight', command: 'append', line: '512 1 200' },
+  { name: 'a state machine with 64 callers', command: 'machine', line: '64' },
+  { name: 'history', command: 'history', line: 'write 64' },
 ]
+const BATCHES: Load = {
+  name: 'durable batches of 100 records',
+  command: 'append',
+  line: '1 100 1024',
+}
+const STORES = {
+  machine: [DEFAULT_STORE, BLOCKING_STORE, SQLITE_STORE, THREAD_STORE],
+  history: [DEFAULT_STORE, ZSTD_STORE, SQLITE_STORE],
+}
+/** The size of the history that is read and replayed, for each millisecond of a turn. */
+const CHANGES_PER_MS = 1000
 
 /** Long enough for V8 to optimize the code of a commit, which runs a few thousand times a second. */
 const WARM_UP_MS = 1500
@@ -51,15 +72,26 @@ export async function embeddedCase(table: Table, options: BenchOptions): Promise
   } else {
     table.note('better-sqlite3, classic-level and lmdb are installed by --peers')
   }
-  const entrants = [
+  const loads = [...BRIEF_LOADS, ...(options.brief ? [] : [BATCHES])]
+  for (const load of chosen(loads, options.loads)) {
+    const entrants = entrantsOf(load.command === 'append' ? stores : STORES[load.command], options)
+    const compare = load.command === 'history' ? compareHistories : compareStores
+    await compare(table, entrants, load, options)
+  }
+}
+
+function entrantsOf(stores: readonly string[], { against }: BenchOptions): Entrant[] {
+  const ours = stores.filter((store) => store.startsWith(DEFAULT_STORE))
+  return [
     ...stores.map((store) => ({ name: store, store, checkout: projectRoot })),
-    ...options.against.flatMap((checkout) => [
-      { name: checkout, store: DEFAULT_STORE, checkout },
-      { name: `${checkout}, blockingFlush`, store: BLOCKING_STORE, checkout },
-    ]),
+    ...against.flatMap((checkout) =>
+      ours.map((store) => ({
+        name: checkout + store.slice(DEFAULT_STORE.length),
+        store,
+        checkout,
+      })),
+    ),
   ]
-  const loads = options.brief ? LOADS.filter(({ together }) => together === 1) : LOADS
-  for (const load of loads) await compareStores(table, entrants, load, options)
 }
 
 /**
@@ -74,27 +106,67 @@ async function compareStores(
 ): Promise<void> {
   const running: RunningStore[] = []
   for (const entrant of entrants) {
-    const store = new RunningStore(entrant)
+    const store = new RunningStore(load.command, entrant)
     try {
-      await store.measure(load, WARM_UP_MS)
+      await store.measure(`${load.line} ${WARM_UP_MS}`)
       running.push(store)
     } catch (error) {
       if (!(entrant.store in peerStores)) throw error
       table.note(`${entrant.name} cannot run here: ${(error as Error).message}`)
     }
   }
-  const all = await inTurns(running, rounds, (store) => store.measure(load, durationMs))
+  const all = await inTurns(running, rounds, (store) => store.measure(`${load.line} ${durationMs}`))
   for (const store of running) await store.close()
-  const [ours = [], blocking = []] = all.values()
+  report(table, load.name, all, 'with blockingFlush')
+}
+
+/** Each store gets the same changes from 64 callers, and then reads them from the page cache. */
+async function compareHistories(
+  table: Table,
+  entrants: readonly Entrant[],
+  load: Load,
+  options: BenchOptions,
+): Promise<void> {
+  const count = Math.ceil(options.durationMs * CHANGES_PER_MS)
+  const running = entrants.map((entrant) => new RunningStore(load.command, entrant))
+  for (const store of running) await store.measure(`${load.line} ${count}`)
+  const [plain = NaN, zstd = NaN] = running.map(({ sizeBytes }) => sizeBytes)
+  for (const { name, sizeBytes } of running) {
+    table.row({
+      case: 'on disk',
+      store: name,
+      'bytes/record': (sizeBytes / count).toFixed(1),
+      'highwater/log to it': (plain / sizeBytes).toFixed(2),
+      'with zstd': (zstd / sizeBytes).toFixed(2),
+    })
+  }
+  // Another checkout may have compressed each record alone, and would take minutes to read them.
+  const readers = running.filter(({ name }) => name === ZSTD_STORE || !name.endsWith('zstd'))
+  for (const action of ['read', 'replay']) {
+    for (const store of readers) await store.measure(action)
+    const all = await inTurns(readers, options.rounds, (store) => store.measure(action))
+    report(table, action, all, 'with zstd')
+  }
+  for (const store of running) await store.close()
+}
+
+/** Holds the first two stores against each. `variant` is the column of the second. */
+function report(
+  table: Table,
+  load: string,
+  all: ReadonlyMap<RunningStore, Appended[]>,
+  variant: string,
+): void {
+  const [ours = [], second = []] = all.values()
   for (const [{ name }, runs] of all) {
     const cpuSeconds = median(runs.map((run) => (run.cpuSeconds / run.records) * 1e6))
     table.row({
-      case: load.name,
+      case: load,
       store: name,
       'records/s': Math.round(median(runs.map(rateOf))),
       'CPU-s per million': cpuSeconds.toFixed(1),
       'highwater/log to it': ratioText(ours.map(rateOf), runs.map(rateOf)),
-      'with blockingFlush': ratioText(blocking.map(rateOf), runs.map(rateOf)),
+      [variant]: ratioText(second.map(rateOf), runs.map(rateOf)),
     })
   }
 }
@@ -110,18 +182,25 @@ class RunningStore {
   readonly #child: Child
   #onLine = (_line: string): void => {}
 
-  constructor({ name, store, checkout }: Entrant) {
+  constructor(command: string, { name, store, checkout }: Entrant) {
     this.name = name
-    const args = [embeddedProgram(), 'append', store, this.#folder, checkout]
+    const args = [embeddedProgram(), command, store, this.#folder, checkout]
     this.#child = new Child(process.execPath, args)
     this.#child.onLine((line) => this.#onLine(line))
   }
 
-  measure({ inFlight, together, recordBytes }: Load, forMs: number): Promise<Appended> {
+  /** Of all its files. */
+  get sizeBytes(): number {
+    const names = readdirSync(this.#folder, { recursive: true, encoding: 'utf8' })
+    const stats = names.map((name) => statSync(join(this.#folder, name)))
+    return stats.reduce((sum, stat) => sum + (stat.isFile() ? stat.size : 0), 0)
+  }
+
+  measure(input: string): Promise<Appended> {
     return new Promise((resolve, reject) => {
       this.#onLine = (line) => resolve(JSON.parse(line) as Appended)
       void this.#child.ended.then(() => reject(new Error(this.#child.lastWords())))
-      this.#child.write(`${inFlight} ${together} ${recordBytes} ${forMs}\n`)
+      this.#child.write(`${input}\n`)
     })
   }
 

@@ -3,14 +3,18 @@
  *
  *     append STORE FOLDER [CHECKOUT]              opens the store; for each line `IN_FLIGHT TOGETHER BYTES MS` of its input,
  *                                                 runs so many appends at a time, with so many records in each, and prints a line
+ *     machine STORE FOLDER [CHECKOUT]             the same with a ledger, for each line `IN_FLIGHT MS`
+ *     history STORE FOLDER [CHECKOUT]             the line `write IN_FLIGHT COUNT` fills a ledger; `read` and `replay` go through it
  *     fill FOLDER BYTES                           a log of so many bytes, closed in order
  *     segments FOLDER COUNT                       a log of so many small segments, closed in order
  *     crash FOLDER                                opens the log, appends a record, makes it durable, and is gone
  *     open FOLDER                                 opens the log, and closes it
  */
+import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
+import { changeAt, ledgers } from './ledgers.ts'
+import type { Ledger } from './ledgers.ts'
 import { openBuiltLog, ownStores, peerStores } from './stores.ts'
-import type { Store } from './stores.ts'
 
 const RECORD_BYTES = 1024
 const FILL_TOGETHER = 512
@@ -30,6 +34,8 @@ export interface Opened {
 const [command = '', ...args] = process.argv.slice(2)
 const commands: Readonly<Record<string, (args: readonly string[]) => Promise<object>>> = {
   append,
+  machine,
+  history,
   fill,
   segments,
   crash,
@@ -44,29 +50,73 @@ async function append([name = '', folder = '', checkout]: readonly string[]): Pr
   const open = { ...ownStores, ...peerStores }[name]
   if (open === undefined) throw new Error(`no such store: ${name}`)
   const store = await open(folder, checkout)
-  for await (const line of createInterface(process.stdin)) {
-    console.log(JSON.stringify(await appendFor(store, line.split(' ').map(Number))))
-  }
+  await measureEachLine(async (words) => {
+    const [inFlight = 0, together = 0, bytes = 0, forMs = 0] = words.map(Number)
+    const records = Array.from({ length: together }, () => Buffer.alloc(bytes, 'wal '))
+    return together * (await repeat({ inFlight, forMs }, () => store.append(records)))
+  })
   await store.close()
   return {}
 }
 
-async function appendFor(store: Store, load: readonly number[]): Promise<Appended> {
-  const [inFlight = 0, together = 0, bytes = 0, forMs = 0] = load
-  const records = Array.from({ length: together }, () => Buffer.alloc(bytes, 'wal '))
-  const startMs = performance.now()
-  const cpu = process.cpuUsage()
+async function machine(args: readonly string[]): Promise<object> {
+  const writer = await ledgerOf(args).open(false)
+  await measureEachLine((words) => {
+    const [inFlight = 0, forMs = 0] = words.map(Number)
+    return repeat({ inFlight, forMs }, (index) => writer.commit(changeAt(index)))
+  })
+  await writer.close()
+  return {}
+}
+
+async function history(args: readonly string[]): Promise<object> {
+  const ledger = ledgerOf(args)
+  let count = 0
+  await measureEachLine(async ([action, ...words]) => {
+    if (action === 'read' || action === 'replay') {
+      assert.equal(await ledger[action](), count)
+      return count
+    }
+    const [inFlight = 0, countMax = 0] = words.map(Number)
+    const writer = await ledger.open(true)
+    count = await repeat({ inFlight, countMax }, (index) => writer.commit(changeAt(index)))
+    await writer.close()
+    return count
+  })
+  return {}
+}
+
+function ledgerOf([name = '', folder = '', checkout]: readonly string[]): Ledger {
+  const ledger = ledgers[name]?.(folder, checkout)
+  if (ledger === undefined) throw new Error(`no such ledger: ${name}`)
+  return ledger
+}
+
+/** `run` returns its number of records. */
+async function measureEachLine(run: (words: string[]) => Promise<number>): Promise<void> {
+  for await (const line of createInterface(process.stdin)) {
+    const startMs = performance.now()
+    const cpu = process.cpuUsage()
+    const records = await run(line.split(' '))
+    const seconds = (performance.now() - startMs) / 1000
+    const { user, system } = process.cpuUsage(cpu)
+    const measured: Appended = { records, seconds, cpuSeconds: (user + system) / 1e6 }
+    console.log(JSON.stringify(measured))
+  }
+}
+
+/** Returns the number of calls. */
+async function repeat(
+  { inFlight = 1, forMs = Infinity, countMax = Infinity },
+  call: (index: number) => Promise<unknown>,
+): Promise<number> {
+  const endMs = performance.now() + forMs
   let count = 0
   const loop = async (): Promise<void> => {
-    while (performance.now() < startMs + forMs) {
-      await store.append(records)
-      count += together
-    }
+    while (count < countMax && performance.now() < endMs) await call(count++)
   }
   await Promise.all(Array.from({ length: inFlight }, loop))
-  const seconds = (performance.now() - startMs) / 1000
-  const { user, system } = process.cpuUsage(cpu)
-  return { records: count, seconds, cpuSeconds: (user + system) / 1e6 }
+  return count
 }
 
 async function fill([folder = '', bytes]: readonly string[]): Promise<object> {

@@ -2,33 +2,40 @@
  * What a Node program can take to make records durable: the embedded log, what any program must do at least, and the libraries it is compared with. Each is
  * set so that a record that was acknowledged survives a power cut, and otherwise as its makers set it.
  */
+import { once } from 'node:events'
 import { closeSync, fdatasync, openSync, writevSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { Worker } from 'node:worker_threads'
 import { nodeDisk } from '../../src/io/index.ts'
 import type * as embedded from '../../src/log/embedded/index.ts'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { peersFolder } from './peers.ts'
 
-export interface Store {
+export type Value = Buffer | string
+
+export interface Store<V extends Value = Buffer> {
   /** Resolves when the records survive a power cut. */
-  append(records: readonly Buffer[]): Promise<unknown>
+  append(records: readonly V[]): Promise<unknown>
   close(): Promise<void>
 }
 
 /** `checkout` has the build of `highwater/log` to measure. The other stores ignore it. */
 type OpenStore = (folder: string, checkout?: string) => Promise<Store>
 
-/** Opens `highwater/log` as it is built in this checkout, or in another one. */
+/** `highwater/log` as it is built in this checkout, or in another one. */
+export function builtLibrary(checkout = projectRoot): Promise<typeof embedded> {
+  const built = pathToFileURL(join(checkout, 'dist', 'log', 'index.js')).href
+  return import(built) as Promise<typeof embedded>
+}
+
 export async function openBuiltLog(
   folder: string,
   options: embedded.OpenLogOptions = {},
   checkout = projectRoot,
 ): Promise<embedded.Log> {
-  const built = pathToFileURL(join(checkout, 'dist', 'log', 'index.js')).href
-  const { openLog } = (await import(built)) as typeof embedded
-  return openLog(folder, options)
+  return (await builtLibrary(checkout)).openLog(folder, options)
 }
 
 function highwater(options: embedded.OpenLogOptions): OpenStore {
@@ -91,11 +98,11 @@ function rawRing(isBlocking: boolean): OpenStore {
 }
 
 /** A store whose appends are collected while its last commit runs; `write` is called with each append, `commit` for all that were written. */
-function gathered(
-  write: (records: readonly Buffer[]) => void,
+function gathered<V extends Value = Buffer>(
+  write: (records: readonly V[]) => void,
   commit: () => Promise<unknown>,
-  close: () => void,
-): Store {
+  close: () => unknown,
+): Store<V> {
   let running: Promise<unknown> | null = null
   let next: Promise<void> | null = null
   const start = async (after: Promise<unknown>): Promise<void> => {
@@ -110,40 +117,42 @@ function gathered(
       next ??= start(running ?? new Promise<void>((resolve) => setImmediate(resolve)))
       return next
     },
-    close: async () => close(),
+    close: async () => void (await close()),
   }
 }
 
 /** What is used of better-sqlite3 and of `node:sqlite`. */
 interface Sqlite {
   exec(text: string): unknown
-  prepare(text: string): { run(...values: unknown[]): unknown }
+  prepare(text: string): { run(...values: unknown[]): unknown; iterate(): Iterable<unknown> }
   close(): void
 }
 
 type SqliteClass = new (path: string) => Sqlite
 
 const betterSqlite = (): SqliteClass => requirePeer('better-sqlite3') as SqliteClass
-const nodeSqlite = (): SqliteClass => process.getBuiltinModule('node:sqlite').DatabaseSync
+export const nodeSqlite = (): SqliteClass => process.getBuiltinModule('node:sqlite').DatabaseSync
 
-function openSqlite(
+export function openSqlite(
   Database: SqliteClass,
   folder: string,
-): { commit(records: readonly Buffer[]): void; close(): void } {
+): { commit(records: readonly Value[]): void; rows(): Iterable<{ value: Value }>; close(): void } {
   const database = new Database(join(folder, 'log.db'))
   database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
   // On macOS only this empties the drive's cache, as Node's fdatasync does.
   database.exec('PRAGMA fullfsync = ON')
-  database.exec('CREATE TABLE log (id INTEGER PRIMARY KEY, value BLOB NOT NULL)')
+  database.exec('CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, value BLOB NOT NULL)')
   const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
   const [begin, end] = [database.prepare('BEGIN'), database.prepare('COMMIT')]
-  const commit = (records: readonly Buffer[]): void => {
+  const commit = (records: readonly Value[]): void => {
     // A single statement is a transaction by itself.
     if (records.length > 1) begin.run()
     for (const record of records) insert.run(record)
     if (records.length > 1) end.run()
   }
-  return { commit, close: () => database.close() }
+  const select = database.prepare('SELECT id, value FROM log ORDER BY id')
+  const rows = () => select.iterate() as Iterable<{ value: Value }>
+  return { commit, rows, close: () => database.close() }
 }
 
 /** Each append is a transaction. */
@@ -158,16 +167,32 @@ function sqlite(load: () => SqliteClass): OpenStore {
 }
 
 /** What is appended in one turn of the loop is one transaction, as a careful program would do it. */
-function sqliteGathered(load: () => SqliteClass): OpenStore {
-  return async (folder) => {
+export function sqliteGathered(load: () => SqliteClass) {
+  return async (folder: string): Promise<Store<Value>> => {
     const database = openSqlite(load(), folder)
-    const waiting: Buffer[] = []
-    return gathered(
+    const waiting: Value[] = []
+    return gathered<Value>(
       (records) => void waiting.push(...records),
       async () => database.commit(waiting.splice(0)),
       () => database.close(),
     )
   }
+}
+
+/** The same in a worker thread. Like `highwater/log` by default, it leaves the event loop free. */
+export async function sqliteInThread(folder: string): Promise<Store<Value>> {
+  const thread = new Worker(new URL('sqlite-thread.ts', import.meta.url), { workerData: folder })
+  const waiting: Value[] = []
+  const commit = (): Promise<unknown> => {
+    thread.postMessage(waiting.splice(0))
+    return once(thread, 'message')
+  }
+  await commit()
+  return gathered<Value>(
+    (records) => void waiting.push(...records),
+    commit,
+    () => thread.terminate(),
+  )
 }
 
 /** What is used of classic-level. */
@@ -253,13 +278,17 @@ function requirePeer(name: string): unknown {
 export const DEFAULT_STORE = 'highwater/log'
 /** Like SQLite, it waits for the disk on the event loop. */
 export const BLOCKING_STORE = 'highwater/log, blockingFlush'
+export const ZSTD_STORE = 'highwater/log, zstd'
+export const SQLITE_STORE = 'node:sqlite, a transaction a turn'
+export const THREAD_STORE = 'node:sqlite, in a thread'
 
 /** By name. These need nothing but Node. */
 export const ownStores: Readonly<Record<string, OpenStore>> = {
   [DEFAULT_STORE]: highwater({}),
   [BLOCKING_STORE]: highwater({ blockingFlush: true }),
   'node:sqlite, WAL, FULL': sqlite(nodeSqlite),
-  'node:sqlite, a transaction a turn': sqliteGathered(nodeSqlite),
+  [SQLITE_STORE]: sqliteGathered(nodeSqlite),
+  [THREAD_STORE]: sqliteInThread,
   'floor: append, fdatasync': rawFile,
   'floor: overwrite': rawRing(false),
   'floor: overwrite, blocking': rawRing(true),

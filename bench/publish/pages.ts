@@ -166,14 +166,31 @@ function pairTable(pairs: readonly Labelled[]): string[] {
 function embeddedParagraphs({ embedded }: Selection): string[] {
   if (embedded === undefined) return []
   const cell = (pair: Pair): string => `${numberText(pair.ours)} (${ratioText(ratioOf(pair))}×)`
-  const rows = embedded.map(({ label, reference, byDefault, blocking }) => [
+  const rows = embedded.commits.map(({ label, reference, byDefault, blocking, inThread }) => [
     label,
     cell(byDefault),
     cell(blocking),
     `${numberText(byDefault.theirs)} (${reference})`,
+    numberText(inThread),
+  ])
+  const history = embedded.history.map(({ label, plain, zstd }) => [
+    label,
+    cell(plain),
+    cell(zstd),
+    numberText(plain.theirs),
   ])
   return [
-    table(['durable records/s', '`highwater/log`', 'with `blockingFlush`', 'reference'], rows),
+    table(
+      [
+        'durable records/s',
+        '`highwater/log`',
+        'with `blockingFlush`',
+        'reference',
+        'node:sqlite in a thread',
+      ],
+      rows,
+    ),
+    table(['small JSON changes', '`highwater/log`', 'with zstd', 'node:sqlite'], history),
   ]
 }
 

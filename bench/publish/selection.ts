@@ -124,16 +124,32 @@ function embedded(results: Results, name: string) {
       reference: best?.store.split(',')[0] ?? '',
       byDefault: { ours: rate('highwater/log'), theirs },
       blocking: { ours: rate('highwater/log, blockingFlush'), theirs },
+      inThread: rate('node:sqlite, in a thread'),
     }
   }
-  return [
-    load('one at a time', 'one durable record at a time', /^(better-sqlite3|node:sqlite), WAL/),
-    load(
-      '64 in flight',
-      '64 durable records in flight',
-      /^(better-sqlite3|node:sqlite|classic-level|lmdb)/,
-    ),
-  ]
+  const history = (label: string, row: string, column: string) => {
+    const of = (store: Pattern): number => results.figure(name, { case: row, store }, column)
+    const theirs = of(/^node:sqlite/)
+    return {
+      label,
+      plain: { ours: of('highwater/log'), theirs },
+      zstd: { ours: of('highwater/log, zstd'), theirs },
+    }
+  }
+  const anyPeer = /^(better-sqlite3|node:sqlite|classic-level|lmdb)/
+  return {
+    commits: [
+      load('one at a time', 'one durable record at a time', /^(better-sqlite3|node:sqlite), WAL/),
+      load('64 in flight', '64 durable records in flight', anyPeer),
+      load('512 in flight', '512 durable records in flight', anyPeer),
+      load('state machine, 64 in flight', 'a state machine with 64 callers', anyPeer),
+    ],
+    history: [
+      history('read, records/s', 'read', 'records/s'),
+      history('replayed, records/s', 'replay', 'records/s'),
+      history('bytes on disk for each', 'on disk', 'bytes/record'),
+    ],
+  }
 }
 
 /** Each row has one figure for each of {@link QUEUES}. */

@@ -48,7 +48,13 @@ function limitRows(server: string): Row[] {
 }
 
 const SERVERS = ['Highwater', 'Apache Kafka']
-const STORES = ['highwater/log', 'highwater/log, blockingFlush', 'better-sqlite3, WAL, FULL']
+const STORES = [
+  'highwater/log',
+  'highwater/log, blockingFlush',
+  'highwater/log, zstd',
+  'better-sqlite3, WAL, FULL',
+  'node:sqlite, in a thread',
+]
 const ROWS: Record<string, Row[]> = {
   day: SERVERS.flatMap((server) =>
     ['day', 'day-flush'].map((load) => ({ load, server, 'CPU µs': 300 })),
@@ -59,8 +65,16 @@ const ROWS: Record<string, Row[]> = {
     { case: 'exec to first acknowledged produce', 'Highwater, ms': 1, 'Apache Kafka, ms': 2 },
   ],
   memory: SERVERS.map((server) => ({ case: 'memory, idle', server, MB: '70' })),
-  embedded: ['one durable record at a time', '64 durable records in flight'].flatMap((name) =>
-    STORES.map((store) => ({ case: name, store, 'records/s': 1000 })),
+  embedded: [
+    'one durable record at a time',
+    '64 durable records in flight',
+    '512 durable records in flight',
+    'a state machine with 64 callers',
+    'read',
+    'replay',
+    'on disk',
+  ].flatMap((name) =>
+    STORES.map((store) => ({ case: name, store, 'records/s': 1000, 'bytes/record': 70 })),
   ),
   queue: [
     ...[100, 1].flatMap((count) => [`jobs/s, concurrency ${count}`, `adds/s, ${count} in flight`]),
