@@ -39,6 +39,8 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
   if (pointId === undefined) return
   const node = readRestoreNode([{ origin: 'file', properties }])
   await restoreNode(io, reader, { pointId, node, brokers: [{ id }] })
+  // The program below repeats no call.
+  Object.assign(world.network.options, { cutChance: 0, stallChance: 0 })
   site.start()
   await scene.until(() => (site.isUp ? null : 'the restored node is down'))
 
