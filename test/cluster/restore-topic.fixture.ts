@@ -2,7 +2,7 @@
 import { ArchiveReader, ArchiveWriter } from '../../src/archive/index.ts'
 import type { ArchivedLog, Extent, Point } from '../../src/archive/index.ts'
 import { encodeMetadataFile, logNameOf, METADATA_FILE } from '../../src/backup/index.ts'
-import { restoreTopic } from '../../src/backup/topic/index.ts'
+import { restoreTopic, restoreTopics } from '../../src/backup/topic/index.ts'
 import type { RestoredTopic, RestoreTopicOptions } from '../../src/backup/topic/index.ts'
 import { present } from '../../src/base/index.ts'
 import { describeTopics } from '../../src/client/admin/index.ts'
@@ -122,6 +122,15 @@ export class RestoreScene extends TestWorld {
     const reader = await ArchiveReader.open(this.io, this.#store, {})
     const onWarning = (message: string): void => void this.warnings.push(message)
     return restoreTopic(client, reader, { topic: 'orders', onWarning, ...options })
+  }
+
+  async restoreAll(
+    topics: readonly string[],
+    options: Partial<RestoreTopicOptions> = {},
+  ): Promise<RestoredTopic[]> {
+    const reader = await ArchiveReader.open(this.io, this.#store, {})
+    const onWarning = (message: string): void => void this.warnings.push(message)
+    return restoreTopics(this.client, reader, topics, { onWarning, ...options })
   }
 
   /** Ends a restore when it has created the topic, or when that share of the bytes is committed. */

@@ -431,3 +431,52 @@ scenario('names the gaps of its point, and needs no later one to be whole', 1, a
   expect((await scene.restore({ pointId: id })).sequel.kind).toBe('unknown')
   expect(scene.warnings.join()).toContain('offsets 1 to 3 of partition 0')
 })
+
+describe('several topics', () => {
+  const old = (name: string, letter: string, count = 1): OldTopic => {
+    const batches = Array.from({ length: count }, (_, offset) => batch(offset, name))
+    return { ...orders(...batches), name, topicId: idOf(letter) }
+  }
+  const visible = async ({ client }: RestoreScene) =>
+    (await client.metadata(null)).topics.map(({ name }) => String(name)).sort()
+
+  scenario('come back together from one point, also after an interruption', 1, async (scene) => {
+    const point = await scene.archive(old('a', 'B'), old('b', 'C'))
+    await scene.archive(old('b', 'C', 2))
+    await scene.archive(old('a', 'D', 2))
+    const interrupted = scene.restoreAll(['a', 'b'], {
+      onStart({ name }) {
+        if (name === 'b') throw new Error('Interrupted')
+      },
+    })
+    await expect(interrupted).rejects.toThrow('Interrupted')
+    expect(await visible(scene)).toEqual([])
+    await scene.archive(old('a', 'D', 3), old('b', 'E', 3))
+    const restored = await scene.restoreAll(['b', 'a'])
+    expect(restored.map(({ plan }) => plan.point.id)).toEqual([point.id, point.id])
+    expect(await visible(scene)).toEqual(['a', 'b'])
+    for (const name of ['a', 'b']) expect(scene.bytesOn(1, `${name}-0`)).toEqual(batch(0, name))
+  })
+
+  scenario('are all refused if one is', 1, async (scene) => {
+    await scene.archive(old('early', 'D'))
+    const { id: pointId } = await scene.archive(old('a', 'B'), old('b', 'C'))
+    await createTopic(scene.client, { name: 'b' })
+    await scene.sleep(100)
+    await expect(scene.restoreAll(['a', 'b'])).rejects.toMatchObject({ code: 'TOPIC_EXISTS' })
+    await expect(scene.restoreAll(['a', 'early'])).rejects.toThrow("together with 'early'")
+    await expect(scene.restoreAll(['a', 'early'], { pointId })).rejects.toThrow('does not have it')
+    await expect(scene.restoreAll(['a', 'typo'])).rejects.toThrow(/'typo'.*no point/)
+    await expect(scene.state('a')).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  })
+
+  scenario('of a queue warn of a state that is later than their jobs', 1, async (scene) => {
+    await scene.archive(old('q', 'B'), old('q.delayed', 'C'), old('dlq.q', 'D'))
+    await scene.restoreAll(['q', 'q.delayed'], { dryRun: true })
+    expect(scene.warnings.join()).not.toContain('q.queue-state')
+    await createTopic(scene.client, { name: 'q.queue-state' })
+    await scene.sleep(100)
+    await scene.restoreAll(['q', 'q.delayed'], { dryRun: true })
+    expect(scene.warnings.join()).toContain('q.queue-state')
+  })
+})

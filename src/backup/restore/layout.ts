@@ -9,6 +9,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/i
 import { RestoreError } from './error.ts'
 import { isBroker } from './options.ts'
 import type { NewBroker, RestoreTarget, VoterFlags } from './options.ts'
+import { votingMembers } from './voters.ts'
 
 export interface Layout {
   /** By id. */
@@ -67,8 +68,9 @@ function replicasAfterMove({ replicas, removingReplicas }: PartitionImage): read
 }
 
 /**
- * The brokers of the new cluster, as far as one node's configuration tells: those of the old one if
- * the voters are the same, else the voters if they are brokers too.
+ * The brokers of the new cluster, as far as one node's configuration tells: the machines of
+ * `cluster.join`, else those of the old one if the voters are the same, else the voters if they are
+ * brokers too.
  *
  * @throws RestoreError if it cannot tell
  */
@@ -78,6 +80,7 @@ export function defaultBrokers(
   flags: VoterFlags,
 ): NewBroker[] {
   if (node.standsAlone) return [{ id: node.nodeId }]
+  if (votingMembers(node, flags).length > 0) return node.members.map(({ id }) => ({ id }))
   const brokers = idsOf(image.cluster.brokers.values())
   const controllers = idsOf(image.cluster.controllers.values())
   const listed =
@@ -112,6 +115,8 @@ export interface Agreement {
   readonly suspendsRetention: boolean
   /** Of the extents that are left out. Null if none is. */
   readonly holesChecksum: number | null
+  /** Empty unless `cluster.join` decides them. */
+  readonly voters: RestoreTarget['members']
 }
 
 const CHECKSUM_POSITION = 12
@@ -128,6 +133,7 @@ export function clusterIdFor(random: Uuid, { layout, ...rest }: Agreement): Uuid
     idsOf(layout.brokers),
     layout.topics.map(({ replicas }) => replicas),
     ...(rest.holesChecksum === null ? [] : [rest.holesChecksum]),
+    ...rest.voters,
   ])
   bytes.writeUInt32BE(crc32c(Buffer.from(text)), CHECKSUM_POSITION)
   return uuidFromBytes(bytes)

@@ -10,7 +10,8 @@ import type { MetadataImage, MetadataRecord, RecordValue } from '../../metadata/
 import type { Layout, PlacedTopic } from './layout.ts'
 
 const { BROKER, TOPIC } = configResourceTypes
-const MIN_IN_SYNC = 'min.insync.replicas'
+/** The settings that count replicas. Above the number of brokers, they refuse new topics or writes. */
+const REPLICA_COUNT = /^min\.insync\.replicas$|\.replication\.factor$|\.min\.isr$/
 export const RETENTION_SUSPENDED = 'retention.suspended'
 
 /** These describe the old cluster: its archive, and its moves of replicas. */
@@ -101,7 +102,7 @@ function* configRecords(
   const isOfOneBroker = resourceType === BROKER && resourceName !== ''
   // The registry reads the reservations of all brokers, whether they exist or not.
   if ((isOfOneBroker && name !== RESERVED_IDS_KEY) || DROPPED_SETTINGS.has(name)) return
-  const isMinInSync = name === MIN_IN_SYNC && (resourceType === TOPIC || resourceType === BROKER)
-  const isTooHigh = isMinInSync && Number(value) > brokerCount
+  const isCount = REPLICA_COUNT.test(name) && (resourceType === TOPIC || resourceType === BROKER)
+  const isTooHigh = isCount && Number(value) > brokerCount
   yield { type: 'config', value: isTooHigh ? { ...config, value: String(brokerCount) } : config }
 }

@@ -7,6 +7,8 @@ export interface RestoreTarget extends FormatNode {
   /** It is configured without roles and voters: a cluster of one. */
   readonly standsAlone: boolean
   readonly settings: BrokerSettings
+  /** The machines of `cluster.join`, each with its controller's `host:port`. */
+  readonly members: ReadonlyArray<{ readonly id: number; readonly controller: string }>
 }
 
 export interface NewBroker {

@@ -21,6 +21,7 @@ import type { Agreement, Layout } from './layout.ts'
 import { restoredRecords } from './metadata.ts'
 import { isBroker } from './options.ts'
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
+import { voterFlagsOf, votingMembers } from './voters.ts'
 import { layoutWarnings, pointWarnings, retentionWarnings, unfinishedWarnings } from './warnings.ts'
 
 export type RestoreDeps = Pick<Io, 'clock' | 'disk' | 'entropy'>
@@ -65,11 +66,20 @@ export async function planRestore(
   const suspendsRetention = options.suspendsRetention === true
   const damage = await damageOf(reader, point, options, earlier)
   const holesChecksum = damage.salvage.checksumOf()
-  const agreement = { archiveId, pointId: point.id, layout, suspendsRetention, holesChecksum }
+  const voters = votingMembers(first, options)
+  const agreement = {
+    archiveId,
+    pointId: point.id,
+    layout,
+    suspendsRetention,
+    holesChecksum,
+    voters,
+  }
   const clusterId = chooseClusterId(deps, agreement, options, earlier)
   const nowMs = deps.clock.wallMs()
   const records = [...restoredRecords(image, { layout, suspendsRetention, nowMs })]
-  const formats = nodes.map((node) => ({ ...formatOf(node, image, clusterId, options), records }))
+  const flags = voters.length > 0 ? voterFlagsOf(first, voters, clusterId) : options
+  const formats = nodes.map((node) => ({ ...formatOf(node, image, clusterId, flags), records }))
   const directories = nodes.flatMap((node) => {
     const shares = spread(replicasOf(node, point, image, layout), node.dirs)
     const paths = pathsOf(node)
@@ -178,7 +188,7 @@ function chooseClusterId(
   }
   throw new RestoreError(
     'INVALID',
-    `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers, this retention and the same damage has made it. Leave it out on the first node, and run on the others the command which that one prints`,
+    `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers, ${agreement.voters.length > 0 ? 'this --join, ' : ''}this retention and the same damage has made it. Leave it out on the first node, and run on the others the command which that one prints`,
   )
 }
 

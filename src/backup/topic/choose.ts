@@ -1,7 +1,7 @@
 /** Finds the point from which a topic comes back. */
 import { isDamage } from '../../archive/index.ts'
 import type { ArchiveReader, Point } from '../../archive/index.ts'
-import { isoTime } from '../../base/index.ts'
+import { isoTime, someOf } from '../../base/index.ts'
 import { nearestName } from '../../client/admin/index.ts'
 import { partitionOfLog } from '../names.ts'
 import { TopicRestoreError } from './error.ts'
@@ -68,6 +68,30 @@ export async function choosePoint(
       ? `only inexact points${upTo} have it. Add --allow-inexact to take the newest of them`
       : `no point of the backup${upTo} has it`,
   )
+}
+
+/** The point that the query names, or else the newest that has all the topics. */
+export async function chooseCommonPoint(
+  reader: ArchiveReader,
+  topics: readonly string[],
+  query: Omit<PointQuery, 'topic'>,
+): Promise<Point> {
+  const newest: Point[] = []
+  for (const topic of topics) newest.push(await choosePoint(reader, { ...query, topic }, null))
+  let point = newest.reduce((a, b) => (b.timeMs < a.timeMs ? b : a))
+  // `findNewest` skips by the names that come and go, so it can look for only one at a time.
+  for (;;) {
+    const lacking = topics.find((topic) => topicIdIn(point, topic) === null)
+    if (lacking === undefined) return point
+    const wish = { mayBeInexact: query.mayBeInexact ?? false, timeMs: point.timeMs - 1 }
+    const older = await reader.findNewest((it) => topicIdIn(it, lacking) !== null, wish)
+    if (older === null) {
+      const others = someOf(topics.filter((it) => it !== lacking).map((it) => `'${it}'`))
+      const why = `no point has it together with ${others}. Restore it with a command of its own`
+      throw new TopicRestoreError('NOT_IN_BACKUP', lacking, why)
+    }
+    point = older
+  }
 }
 
 /** The last point of a topic of the same name that was deleted in the day before `point`. */

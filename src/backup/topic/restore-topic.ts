@@ -1,17 +1,17 @@
 /**
- * Brings one topic back from an archive into a running cluster, as a client:
+ * Brings topics back from an archive into a running cluster, as a client. For each topic:
  *
  * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
  * 2. Append the archived batches, end the open transactions, and set the log starts.
  * 3. Commit the groups' offsets.
- * 4. Remove the mark.
+ * 4. Remove the mark, when all topics have come so far.
  *
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
  * restore goes on when it is run again, and two of the same point do no harm to each other.
  */
 import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
-import { isoTime } from '../../base/index.ts'
+import { isoTime, present } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
@@ -19,7 +19,7 @@ import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
 import type { DamageOptions, MissingRange } from '../damage.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
-import { choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
+import { chooseCommonPoint, choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
 import type { Sequel, PointQuery } from './choose.ts'
 import { queueWarnings, readCommitting, readOffsets } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
@@ -27,6 +27,7 @@ import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
+import { laterStateWarnings } from './queue-state.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
 import type { Target } from './target.ts'
 
@@ -39,7 +40,7 @@ export interface RestoreTopicOptions extends PointQuery, DamageOptions {
   readonly suspendRetention?: boolean | undefined
   /** Checks all that can be checked, and changes nothing. */
   readonly dryRun?: boolean | undefined
-  /** Called once, before the first batch is sent. */
+  /** Called for each topic, before its first batch is sent. */
   readonly onStart?: (start: RestoreStart) => void | Promise<void>
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   readonly onWarning?: (message: string) => void
@@ -64,24 +65,48 @@ export interface RestoredTopic extends RestoreStart {
   readonly damagedPacks: readonly string[]
 }
 
-/** Rejects with TopicRestoreError, the client's errors, ArchiveError or StoreError. */
+/** {@link restoreTopics} for one topic. */
 export async function restoreTopic(
   client: ClusterClient,
   reader: ArchiveReader,
   options: RestoreTopicOptions,
 ): Promise<RestoredTopic> {
-  const { topic, as: name = topic, onWarning = () => {} } = options
-  const internal = [topic, name].find((it) => COORDINATOR_TOPICS.includes(it))
-  if (internal !== undefined) {
+  const [restored] = await restoreTopics(client, reader, [options.topic], options)
+  return present(restored, 'Each topic has a result')
+}
+
+/**
+ * Restores all topics from one point, and shows them to clients together. Rejects with
+ * TopicRestoreError, the client's errors, ArchiveError or StoreError.
+ *
+ * @param topics different names; only one if the options have `as`
+ */
+export async function restoreTopics(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  topics: readonly string[],
+  options: Omit<RestoreTopicOptions, 'topic'>,
+): Promise<RestoredTopic[]> {
+  const { onWarning = () => {}, dryRun, suspendRetention } = options
+  const wishes = topics.map((topic) => ({ ...options, topic, as: options.as ?? topic, onWarning }))
+  for (const { topic, as: name } of wishes) {
+    const internal = [topic, name].find((it) => COORDINATOR_TOPICS.includes(it))
+    if (internal === undefined) continue
     const why = `${internal} belongs to the coordinators, and comes back only with the whole cluster`
     throw new TopicRestoreError('INTERNAL_TOPIC', topic, why)
   }
   // A cluster that is not there at all is reported at once.
   await client.metadata([])
-  await checkBrokers(client, topic)
+  await checkBrokers(client, present(topics[0], 'There is a topic'))
   const hold = await reader.hold(onWarning)
   try {
-    return await restoreHeld(client, reader, { ...options, as: name, onWarning })
+    const pointId =
+      wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : options.pointId
+    const restored: RestoredTopic[] = []
+    for (const wish of wishes) restored.push(await fill(client, reader, { ...wish, pointId }))
+    const names = restored.map(({ name }) => name)
+    if (!dryRun) await handOver(client, names, suspendRetention ? NO_RETENTION : [])
+    return restored
   } finally {
     await hold.release()
   }
@@ -92,7 +117,8 @@ type Options = RestoreTopicOptions & {
   readonly onWarning: (message: string) => void
 }
 
-async function restoreHeld(
+/** Leaves the topic complete, and still marked. */
+async function fill(
   client: ClusterClient,
   reader: ArchiveReader,
   options: Options,
@@ -136,6 +162,7 @@ async function restoreHeld(
     ...warningsOf(client, plan, target, options),
     ...damageWarnings(damage, () => isCompacted),
     ...aboutQueues,
+    ...(name === topic ? await laterStateWarnings(client, point, topic) : []),
   ]
   for (const warning of warnings) options.onWarning(warning)
   if (dryRun) return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks }
@@ -149,7 +176,6 @@ async function restoreHeld(
     onProgress,
   })
   for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
-  await handOver(client, name, options.suspendRetention === true ? NO_RETENTION : [])
   return { ...start, markerCount, missing: missingRanges(damage), damagedPacks }
 }
 
@@ -195,13 +221,45 @@ async function findPoint(
   const live = name === topic ? existing : await describeTarget(client, topic)
   const point = await choosePoint(reader, options, live?.topicId ?? null)
   if (existing?.mark === null) throw alreadyExists(options, point, existing)
-  const namesake = isOpen ? await findNamesake(reader, point, topic) : null
-  if (namesake !== null) {
-    options.onWarning(
-      `An earlier topic '${topic}' was deleted after ${isoTime(namesake.timeMs)}. If you want that one, add --point ${namesake.id}`,
-    )
-  }
+  if (isOpen) await warnOfNamesake(reader, point, options)
   return point
+}
+
+/** Returns the point's id. It refuses a name that is taken, or in no point, before any topic is created. */
+async function findCommonPoint(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  wishes: readonly Options[],
+): Promise<string> {
+  const query = present(wishes[0], 'There is a topic')
+  const isOpen = query.timeMs === undefined && query.pointId === undefined
+  const marks = new Map<Options, RestoreMark>()
+  let { pointId } = query
+  for (const wish of wishes) {
+    const existing = await describeTarget(client, wish.topic)
+    if (existing === null) continue
+    // This refuses a topic without a mark.
+    const point = await findPoint(client, reader, wish, existing)
+    if (isOpen) pointId ??= point.id
+    marks.set(wish, present(existing.mark, 'It is being restored'))
+  }
+  const topics = wishes.map(({ topic }) => topic)
+  const point = await chooseCommonPoint(reader, topics, { ...query, pointId })
+  for (const [wish, mark] of marks) if (pointIdOf(mark) !== point.id) throw otherRestore(wish, mark)
+  if (isOpen && marks.size === 0) for (const it of wishes) await warnOfNamesake(reader, point, it)
+  return point.id
+}
+
+async function warnOfNamesake(
+  reader: ArchiveReader,
+  point: Point,
+  { topic, onWarning }: Options,
+): Promise<void> {
+  const namesake = await findNamesake(reader, point, topic)
+  if (namesake === null) return
+  onWarning(
+    `An earlier topic '${topic}' was deleted after ${isoTime(namesake.timeMs)}. If you want that one, add --point ${namesake.id}`,
+  )
 }
 
 function warningsOf(

@@ -1,6 +1,6 @@
 /** The topic in the running cluster: looks at it, creates it, and hands it over. */
 import {
-  alterConfigs,
+  alterTopicConfigs,
   createTopics,
   deleteTopics,
   describeTopicConfigs,
@@ -97,16 +97,20 @@ export function discard(client: ClusterClient, name: string, { topicId }: Target
   })
 }
 
-/** Removes the mark together with the other changes, and waits until a broker serves the topic. */
+/** Removes the marks and makes the other changes in one request, and waits until the topics are served. */
 export function handOver(
   client: ClusterClient,
-  name: string,
+  names: readonly string[],
   changes: readonly ConfigChange[],
 ): Promise<void> {
   return withRestoreRetries(client, async () => {
     const all = [...changes, { name: RESTORE_KEY, value: null }]
-    await alterConfigs(client, { kind: 'topic', name }, all, false)
-    await client.topic(name)
+    const targets = names.map((name) => ({ kind: 'topic', name }) as const)
+    await alterTopicConfigs(
+      client,
+      targets.map((target) => ({ target, changes: all })),
+    )
+    for (const name of names) await client.topic(name)
   })
 }
 

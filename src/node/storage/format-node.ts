@@ -3,6 +3,8 @@ import { checkBrokerConfigs, planListeners } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import type { FormatNode } from '../../quorum/index.ts'
 import { CONTROLLER_ALONE, NODE_ID_ALONE } from './identity.ts'
+import { showAddress } from '../config/host-port.ts'
+import { controllerOf, readMembers } from '../config/join.ts'
 import { controllerEndpoints, directoriesOf, isAlone } from '../config/node-config.ts'
 import { allProperties, ConfigError, variablesOf } from '../config/server-properties.ts'
 import type { PropertySource } from '../config/server-properties.ts'
@@ -25,11 +27,18 @@ export function readFormatNode(
  *
  * @throws ConfigError
  */
-export function readRestoreNode(
-  sources: readonly PropertySource[],
-): FormatNode & { readonly standsAlone: boolean; readonly settings: BrokerSettings } {
+export function readRestoreNode(sources: readonly PropertySource[]): FormatNode & {
+  readonly standsAlone: boolean
+  readonly settings: BrokerSettings
+  readonly members: ReadonlyArray<{ readonly id: number; readonly controller: string }>
+} {
   const settings = readSettings(sources)
-  return { ...nodeOf(settings, isAlone(allProperties(sources))), settings }
+  const properties = allProperties(sources)
+  const members = readMembers(properties).map((member) => ({
+    id: member.id,
+    controller: showAddress(controllerOf(member)),
+  }))
+  return { ...nodeOf(settings, isAlone(properties)), settings, members }
 }
 
 /** Checks each key, but not whether a node could start with them. @throws ConfigError */

@@ -62,7 +62,11 @@ function refuseClearedDirectory(disk: Disk, dir: string): void {
 export function refuseUnrestoredBroker({ io, config, identity, logs, metadata }: NodeCore): void {
   const { clusterId, nodeId } = identity
   const { cluster, topics } = metadata.image
-  if (!isRestoredClusterId(clusterId) || cluster.broker(nodeId) !== undefined) return
+  const isPrepared = isRestoredClusterId(clusterId)
+  if (!(isPrepared || config.members.length > 0) || cluster.broker(nodeId) !== undefined) return
+  const advice = isPrepared
+    ? RESTORE_HERE
+    : "Empty its directories, and run the 'highwater backup restore' that the first machine's has printed"
   if (config.logDirs.some((dir) => io.disk.exists(`${dir}/${RESTORED_MARKER_FILE}`))) return
   for (const { name, partitions } of topics) {
     for (const { index, isr, elr, replicas, directories } of partitions) {
@@ -70,7 +74,7 @@ export function refuseUnrestoredBroker({ io, config, identity, logs, metadata }:
       const mayLead = isr.includes(nodeId) || elr.includes(nodeId)
       if (!isUnplaced || !mayLead || logs.get(name, index) !== null) continue
       throw new ConfigError(
-        `Cannot join the restored cluster ${clusterId}: it expects ${partitionName(name, index)} on broker ${nodeId}, which is not restored. ${RESTORE_HERE}`,
+        `Cannot join the restored cluster ${clusterId}: it expects ${partitionName(name, index)} on broker ${nodeId}, which is not restored. ${advice}`,
       )
     }
   }

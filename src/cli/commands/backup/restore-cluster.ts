@@ -28,6 +28,8 @@ export interface ClusterRestoreOptions extends PreparedRestoreOptions, SkipOptio
   readonly suspendRetention?: true
   readonly data?: string
   readonly nodes?: number
+  readonly join?: string
+  readonly nodeId?: string
   readonly brokers?: readonly NewBroker[]
   readonly standalone?: true
   /** Commander's name for `--no-initial-controllers` and `--initial-controllers` together. */
@@ -99,13 +101,20 @@ export async function restoreCluster(
     printText(`Retention is suspended. To resume it in the running cluster:\n  ${RESUME}`)
   if (preparedIdOf(options) === null) printText(`Start it with:\n  ${commands.start}`)
   else printText('Start the nodes when all of them are restored')
+  if (nodes.some(({ members }) => members.length >= 3))
+    printText("When all machines run, 'highwater cluster grow' adds any replicas that are missing")
   if (nodes.some(({ settings }) => settings.get('backup.url') === '')) {
     note('warning: The new cluster has no backup. Start it with the backup.* settings to get one')
   }
 }
 
 function nodesOf(io: Io, options: ClusterRestoreOptions): RestoreTarget[] {
-  const { config, data, nodes, set = [] } = options
+  const { config, data, nodes, join, nodeId } = options
+  const set = [
+    ...(options.set ?? []),
+    ...(join === undefined ? [] : [`cluster.join=${join}`]),
+    ...(nodeId === undefined ? [] : [`node.id=${nodeId}`]),
+  ]
   const read = (settings: readonly string[]): RestoreTarget =>
     readRestoreNode(
       withProvidedValues(nodeSources(config, fromCommandLine([...settings, ...set])), io),
@@ -133,7 +142,7 @@ function brokerOf({ nodeId, settings }: RestoreTarget): NewBroker {
 
 function printPlan(
   plan: RestoreReport,
-  { time, prepare }: ClusterRestoreOptions,
+  { time, prepare, join }: ClusterRestoreOptions,
   forOthers: string | null,
 ): void {
   const { point, archiveId, clusterId, brokers, topicCount, partitionCount } = plan
@@ -148,14 +157,19 @@ function printPlan(
     printText('Replacing what another restore has left unfinished')
   for (const warning of plan.warnings) note(`warning: ${oneLine(warning)}`)
   if (forOthers === null) return
+  const lines = forOthers.replaceAll('\n', '\n  ')
+  const which = join === undefined ? 'this' : 'the line with its --node-id'
   printText(
     prepare
-      ? `Stop all nodes, and give them this id from now on:\n  CLUSTER_ID=${clusterId}\nThen run this on each of them, controllers too:\n  ${forOthers}`
-      : `On each other node, controllers too, run this with the node's own configuration:\n  ${forOthers}`,
+      ? `Stop all nodes, and give them this id from now on:\n  CLUSTER_ID=${clusterId}\nThen run ${which} on each of them, controllers too:\n  ${lines}`
+      : `On each other node, controllers too, run ${which} with the node's own configuration:\n  ${lines}`,
   )
 }
 
-/** Null if there is no other node, or this one is not the first. With `--prepare`, it is for all. */
+/**
+ * Null if there is no other node, or this one is not the first. With `--prepare`, it is for all. With
+ * `--join`, it has a line for each machine.
+ */
 function commandForOthers(
   { archiveId, point, clusterId, brokers, damagedPacks }: RestoreReport,
   url: string,
@@ -165,7 +179,7 @@ function commandForOthers(
   const isFirst = options.clusterId === undefined && preparedIdOf(options) === null
   if (!options.prepare && (isWholeCluster(nodes, options) || !isFirst || options.dryRun))
     return null
-  const { initialControllers: voters } = options
+  const { initialControllers: voters, join } = options
   const named = (options.brokers ?? brokers.map(({ id }): NewBroker => ({ id }))).map(
     ({ id, rack }) => (rack === undefined ? id : `${id}:${rack ?? ''}`),
   )
@@ -174,7 +188,7 @@ function commandForOthers(
   const cluster = options.prepare
     ? ['--brokers', named.join(), '--old-data', 'keep']
     : ['--cluster-id', clusterId, '--brokers', named.join()]
-  return commandLine([
+  const words = [
     'backup',
     'restore',
     ...source,
@@ -185,19 +199,33 @@ function commandForOthers(
     ...(typeof voters === 'string' ? ['--initial-controllers', voters] : []),
     ...(options.standalone ? ['--no-initial-controllers'] : []),
     ...(options.config === undefined ? [] : ['--config', options.config]),
-    ...(options.prepare && options.data !== undefined ? ['--data', options.data] : []),
-  ])
+    ...((options.prepare || join) && options.data !== undefined ? ['--data', options.data] : []),
+  ]
+  if (join === undefined) return commandLine(words)
+  const lines = nodes
+    .flatMap(({ members, nodeId }) => members.filter(({ id }) => options.prepare || id !== nodeId))
+    .map(({ id }) => commandLine([...words, '--join', join, '--node-id', String(id)]))
+  return lines.join('\n') || null
 }
 
 function isWholeCluster([node]: readonly RestoreTarget[], options: ClusterRestoreOptions): boolean {
   return node === undefined || node.standsAlone || options.nodes !== undefined
 }
 
-function startCommand({ config, data, nodes, set = [] }: ClusterRestoreOptions): string {
+function startCommand({
+  config,
+  data,
+  nodes,
+  join,
+  nodeId,
+  set = [],
+}: ClusterRestoreOptions): string {
   return commandLine([
     'start',
     ...(config === undefined ? [] : ['--config', config]),
     ...(nodes === undefined ? [] : ['--nodes', String(nodes)]),
+    ...(join === undefined ? [] : ['--join', join]),
+    ...(nodeId === undefined ? [] : ['--node-id', nodeId]),
     ...(data === undefined ? [] : ['--data', data]),
     ...parsePairs(set).flatMap(([key, value]) => [
       '--set',

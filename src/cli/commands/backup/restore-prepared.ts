@@ -8,7 +8,8 @@ import {
   restoreNodes,
   restorePrepared,
 } from '../../../backup/restore/index.ts'
-import { manualPage } from '../../../base/index.ts'
+import type { RestoreTarget } from '../../../backup/restore/index.ts'
+import { isUuid, manualPage } from '../../../base/index.ts'
 import { fromEnvironment, isInImage } from '../../../node/index.ts'
 import { isRestoredClusterId } from '../../../quorum/index.ts'
 import { note } from '../../command-kit.ts'
@@ -52,7 +53,12 @@ export async function restorerFor(options: PreparedRestoreOptions): Promise<type
   const { oldData } = options
   const clusterId = preparedIdOf(options)
   if (clusterId === null) {
-    if (oldData === undefined) return (...args) => restoreNodes(...args).catch(withHint)
+    if (oldData === undefined) {
+      return async (deps, reader, nodes, rest) => {
+        for (const node of nodes) await refuseMemberThatRan(node, options)
+        return restoreNodes(deps, reader, nodes, rest).catch(withHint)
+      }
+    }
     throw new UsageError(
       "Cannot use --old-data without the new cluster's id: run this command with --prepare in its place, and give every node the CLUSTER_ID that it prints",
     )
@@ -61,6 +67,20 @@ export async function restorerFor(options: PreparedRestoreOptions): Promise<type
   const onNote = (message: string): void => note(oneLine(message))
   const own = { clusterId, oldData, startedIds, onNote }
   return (deps, reader, nodes, rest) => restorePrepared(deps, reader, nodes, { ...rest, ...own })
+}
+
+/** A second restore would give it the directory id of its lost disk, without that disk's votes. */
+async function refuseMemberThatRan(
+  { nodeId, members }: RestoreTarget,
+  options: PreparedRestoreOptions,
+): Promise<void> {
+  const { clusterId } = options
+  if (members.length === 0 || clusterId === undefined || !isUuid(clusterId)) return
+  if (!(await startedIdsOf(clusterId, options)).includes(nodeId)) return
+  throw new RestoreError(
+    'INVALID',
+    `Cannot restore node ${nodeId}: it has run in the restored cluster ${clusterId} already. If it has lost its data, start it with an empty directory (${manualPage('docs/operations/grow.md', 'Replace a lost machine')})`,
+  )
 }
 
 /** A node that has lost its disk has no other trace of its past than the new cluster's archive. */

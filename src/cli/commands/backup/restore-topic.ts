@@ -1,6 +1,6 @@
 /** `backup restore --topic`: what it tells the user. */
 import { ArchiveError } from '../../../archive/index.ts'
-import { restoreTopic, TopicRestoreError } from '../../../backup/topic/index.ts'
+import { restoreTopics, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import { note, printJson, printText, useClient } from '../../command-kit.ts'
@@ -12,7 +12,7 @@ import { OFFER_TO_SKIP, printMissing, showSearch } from './restore-damage.ts'
 import type { SkipOptions } from './restore-damage.ts'
 
 export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions, SkipOptions {
-  readonly topic: string
+  readonly topic: readonly string[]
   readonly as?: string
   readonly time?: number
   readonly point?: string
@@ -23,19 +23,25 @@ export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions, Ski
 
 const MIB = 1024 * 1024
 
-export async function restoreOneTopic(
+export async function restoreNamedTopics(
   { io, reader }: OpenArchive,
   options: TopicRestoreOptions,
 ): Promise<void> {
-  const { topic, as, time: timeMs, point: pointId, suspendRetention, dryRun = false } = options
+  const {
+    topic: topics,
+    as,
+    time: timeMs,
+    point: pointId,
+    suspendRetention,
+    dryRun = false,
+  } = options
   const isText = options.format === 'text'
   const startedMs = io.clock.monotonicMs()
   const warnings: string[] = []
   let progress = null as Progress | null
   let shownMib = 0
   const restored = await useClient(options, (client) =>
-    restoreTopic(client, reader, {
-      topic,
+    restoreTopics(client, reader, topics, {
       as,
       timeMs,
       pointId,
@@ -45,6 +51,8 @@ export async function restoreOneTopic(
       skipDamaged: options.skipDamaged,
       onSearch: showSearch(),
       async onStart(start) {
+        progress?.stop()
+        shownMib = 0
         if (isText) printStart(start)
         progress = await Progress.start('MiB', Math.floor(start.plan.sizeBytes / MIB), !dryRun)
       },
@@ -62,7 +70,7 @@ export async function restoreOneTopic(
     progress?.stop()
     if (progress !== null && !(error instanceof TopicRestoreError)) {
       note(
-        'The restore is not finished, and clients do not see the topic. Run the command again to go on.',
+        `The restore is not finished, and clients do not see the topic${topics.length > 1 ? 's' : ''}. Run the command again to go on.`,
       )
     }
     if (!(error instanceof ArchiveError) || error.object === null) throw error
@@ -75,10 +83,13 @@ export async function restoreOneTopic(
     throw new ArchiveError(error.code, `${error.message}. ${advice}`, error.object)
   })
   progress?.stop()
-  if (!isText) return printJson({ ...jsonOf(restored), isDryRun: dryRun, warnings })
-  printMissing(restored.missing)
+  if (!isText) {
+    const all = restored.map(jsonOf)
+    return printJson({ ...(all.length > 1 ? { topics: all } : all[0]), isDryRun: dryRun, warnings })
+  }
+  for (const { missing } of restored) printMissing(missing)
   if (dryRun) return printText('Nothing was changed (--dry-run)')
-  printEnd(restored, io.clock.monotonicMs() - startedMs, options)
+  for (const one of restored) printEnd(one, io.clock.monotonicMs() - startedMs, options)
 }
 
 function printStart(start: RestoreStart): void {

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import type { NewBroker } from '../../../backup/restore/index.ts'
+import { collect } from '../../collect.ts'
 import {
   countArgument,
   examples,
@@ -14,14 +15,22 @@ import { restoreCluster } from './restore-cluster.ts'
 import type { ClusterRestoreOptions } from './restore-cluster.ts'
 import { skipOption } from './restore-damage.ts'
 import { preparedOptions } from './restore-prepared.ts'
-import { restoreOneTopic } from './restore-topic.ts'
+import { restoreNamedTopics } from './restore-topic.ts'
 import type { TopicRestoreOptions } from './restore-topic.ts'
 import { waitOption } from './waiting.ts'
 
 type RestoreOptions = ClusterRestoreOptions &
-  Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: string }
+  Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: readonly string[] }
 
-const ONLY_FOR_NODES = ['nodes', 'brokers', 'clusterId', 'standalone', 'initialControllers']
+const ONLY_FOR_NODES = [
+  'nodes',
+  'join',
+  'nodeId',
+  'brokers',
+  'clusterId',
+  'standalone',
+  'initialControllers',
+]
 
 const NOTES = `
 Run it on each node in place of 'highwater format'. The first prints the command for the others. It writes only into empty
@@ -29,14 +38,14 @@ directories. If it is interrupted, run it again, and it goes on. Until it is com
 
 Under compose or Kubernetes, begin with --prepare. It changes nothing, and prints the new CLUSTER_ID and one command for all nodes.
 
-With --topic it is a client of a running cluster, and brings one topic back. It never overwrites a topic, and can be run again too.
+With --topic it is a client of a running cluster, and brings topics back, all from one point. It never overwrites a topic, and can be run again too.
 `
 
 export function register(backup: Command): void {
   const command = withArchive(
     backup
       .command('restore')
-      .description("Build a node's directories from the backup, or bring one topic back"),
+      .description("Build a node's directories from the backup, or bring topics back"),
   )
     .addOption(timeOption('the newest point at or before this time').conflicts('point'))
     .option('--point <id>', "a point of 'highwater backup list' (default: the newest)")
@@ -48,10 +57,12 @@ export function register(backup: Command): void {
     .addOption(
       new Option(
         '--topic <name>',
-        'only this topic, into a running cluster (default point: the newest that has it)',
-      ).conflicts(ONLY_FOR_NODES),
+        'only this topic, into a running cluster; may be repeated (default point: the newest that has them all)',
+      )
+        .argParser(collect)
+        .conflicts(ONLY_FOR_NODES),
     )
-    .option('--as <name>', 'with --topic: the name that the topic gets')
+    .option('--as <name>', 'with one --topic: the name that the topic gets')
     .option(
       '--data <directory>',
       'where the data is to be kept, as for start (default: ./data); with --topic, the directory of a running node',
@@ -61,9 +72,21 @@ export function register(backup: Command): void {
       "all nodes of a cluster for 'highwater start --nodes'",
       countArgument(1),
     )
+    .addOption(
+      new Option(
+        '--join <host[:port],...>',
+        'the machines of the new cluster, as for start; the first three become its voters (cluster.join)',
+      ).conflicts('nodes'),
+    )
+    .addOption(
+      new Option(
+        '--node-id <id>',
+        "with --join: this machine's position in that list, from 1 (node.id)",
+      ).conflicts('nodes'),
+    )
     .option(
       '--brokers <id[:rack],...>',
-      'all brokers of the new cluster (default: as before if the voters are, else the voters)',
+      'all brokers of the new cluster (default: those of --join, else as before if the voters are, else the voters)',
       brokersArgument,
     )
     .option(
@@ -80,6 +103,7 @@ export function register(backup: Command): void {
       'after',
       examples(
         'highwater backup restore --from file:///backups --data ./data',
+        'highwater backup restore --from s3://backups/prod --join one,two,three --node-id 1',
         'highwater backup restore --config server.properties --time 2027-01-31T12:00Z',
         'highwater backup restore --from file:///backups --data ./copy --nodes 3 --time -1h --suspend-retention',
         'highwater backup restore --from s3://backups/prod --topic orders --bootstrap kafka-1:9092',
@@ -91,10 +115,19 @@ export function register(backup: Command): void {
 function restore(options: RestoreOptions): Promise<void> {
   const { topic, as, bootstrap, context, commandConfig } = options
   if (topic !== undefined) {
+    const topics = [...new Set(topic)]
+    if (as !== undefined && topics.length > 1)
+      throw new UsageError(
+        'Cannot use --as with several topics: restore each with the same --point',
+      )
     if (options.data !== undefined && (bootstrap ?? context) !== undefined)
       throw new UsageError('Cannot use --data with --bootstrap or --context: each names a cluster')
     const ownId = () => useClient(options, async (client) => (await client.metadata([])).clusterId)
-    return useArchive(options, (archive) => restoreOneTopic(archive, { ...options, topic }), ownId)
+    return useArchive(
+      options,
+      (archive) => restoreNamedTopics(archive, { ...options, topic: topics }),
+      ownId,
+    )
   }
   if ((as ?? bootstrap ?? context ?? commandConfig) !== undefined) {
     throw new UsageError(
