@@ -34,6 +34,7 @@ import { isKeptByRichJson, plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
 import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
+import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { newDedupClaim, newJob } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
@@ -109,7 +110,10 @@ export class JobQueue<T> implements Queue<T> {
         )
       }
       const limits = await setUpQueue(client, layout, options, CONNECT_MS, warn)
-      return new JobQueue(new JobStore(client, layout, limits), options)
+      const { topic, report } = options
+      const source =
+        topic === undefined ? null : await SourceLog.open(client, layout, topic, report, warn)
+      return new JobQueue(new JobStore(client, layout, limits, source), options)
     } catch (error) {
       await client.end()
       throw error
@@ -260,6 +264,7 @@ export class JobQueue<T> implements Queue<T> {
     if (await within(client.io.clock, timeoutMs, isClosed)) return
     for (const worker of this.#workers) worker.requeueRunningJobs()
     if (await within(client.io.clock, REQUEUE_TIMEOUT_MS, isClosed)) return
+    this.#store.source?.close()
     void this.#sharedState.close(0)
     void client.end()
     this.#closeTimedOut.resolve()
@@ -275,6 +280,7 @@ export class JobQueue<T> implements Queue<T> {
     // After this timeout, a job that is still unacknowledged is redelivered, and a pending `add` is
     // rejected.
     const isFinished = (await within(client.io.clock, CLOSE_TIMEOUT_MS, finished)) !== null
+    this.#store.source?.close()
     await this.#sharedState.close(isFinished ? undefined : 0)
     await client.end()
     await finished

@@ -3,6 +3,7 @@ import type { ConnectionOptions } from '../client/options/index.ts'
 import type {
   LogEvent,
   LogRecord,
+  MachineHistory,
   MachineOptions,
   ReadOptions as EmbeddedReadOptions,
   RecordInput,
@@ -153,8 +154,11 @@ export interface UpgradeOptions extends EmbeddedUpgradeOptions, CallOptions {}
  * Each copy applies all confirmed changes in the order of the log, as they arrive. It stops with
  * LogError FAILED if `apply` throws, with DIVERGED if its state differs from another copy's, and with
  * OUTDATED if the log is upgraded to a version that it does not have.
+ *
+ * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.
  */
-export interface StateMachine<State extends object, Change, Result = void> extends AsyncDisposable {
+export interface StateMachine<State extends object, Change, Result = void, Stored = unknown>
+  extends MachineHistory<Stored>, AsyncDisposable {
   /**
    * The live state: read it, but change it only in `apply`. It may lag: see {@link sync}. It becomes
    * another object with a snapshot or an upgrade. Throws LogError if the machine has stopped.
@@ -181,7 +185,8 @@ export interface StateMachine<State extends object, Change, Result = void> exten
   waitFor(condition: (state: Readonly<State>) => boolean, options?: CallOptions): Promise<void>
   /**
    * Stores the state, with at least the changes that were applied before the call. Then removes the
-   * records that the previous snapshot covers. Commits go on meanwhile. Other copies do not compare
+   * records that the previous snapshot covers, unless `keepChangesMs` or a reader keeps them.
+   * Commits go on meanwhile. Other copies do not compare
    * their state with this snapshot; a difference shows at the next one that is due.
    */
   snapshot(options?: CallOptions): Promise<void>

@@ -51,7 +51,12 @@ async function openExisting(
       `Cannot check the log '${name}': the cluster has none of that name`,
     )
   }
-  return openStore(client, name, { ...settings, exclusive: false })
+  return openStore(client, name, {
+    ...settings,
+    exclusive: false,
+    mustExist: true,
+    keepsReaders: true,
+  })
 }
 
 async function replay(store: Store, definition: MachineDefinition): Promise<AppliedState> {

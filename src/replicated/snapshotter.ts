@@ -82,7 +82,12 @@ export class Snapshotter {
     if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
     if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
-      const message = `This copy of '${records.topic.name}' has another state at offset ${snapshot.offset} than the copy that stored the snapshot there. Either apply is not deterministic, or the copies run different versions of it. Open it again to take over the stored state`
+      // Store this first, because the program may exit as soon as it hears of the failure.
+      const held = await this.#store.retention.holdForDispute().then(
+        () => `No copy trims the log until you call removeReader('highwater.diverged')`,
+        (error: Error) => `Other copies may still trim the log. ${error.message}`,
+      )
+      const message = `This copy of '${records.topic.name}' has another state at offset ${snapshot.offset} than the copy that stored the snapshot there. Either apply is not deterministic, or the copies run different versions of it. Open it again to take over the stored state. ${held}`
       this.#failure = new LogError('DIVERGED', message)
       this.#onDiverged(this.#failure)
       throw this.#failure

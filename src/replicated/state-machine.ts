@@ -9,6 +9,7 @@ import { within } from '../io/index.ts'
 import {
   AppliedState,
   CommitQueue,
+  History,
   LogError,
   MachineDefinition,
   NOT_APPLIED,
@@ -16,7 +17,13 @@ import {
   upgradeOf,
   versionAt,
 } from '../log/embedded/machine/index.ts'
-import type { Commit, EncodedChange, LogRecord } from '../log/embedded/machine/index.ts'
+import type {
+  ChangesOptions,
+  Commit,
+  EncodedChange,
+  LogRecord,
+  OpenReaderOptions,
+} from '../log/embedded/machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import type {
   CallOptions,
@@ -37,11 +44,12 @@ import { upgradeLog } from './upgrader.ts'
 /** Closing waits no longer for its fingerprint to be stored. */
 const FINGERPRINT_MS = 2000
 
-export class ReplicatedMachine<State extends object, Change, Result> implements StateMachine<
-  State,
+export class ReplicatedMachine<
+  State extends object,
   Change,
-  Result
-> {
+  Result,
+  Stored = Change,
+> implements StateMachine<State, Change, Result, Stored> {
   /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint. */
   static readonly TRUSTED_RULES = Symbol('trusted rules')
 
@@ -49,6 +57,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   readonly #store: Store
   readonly #applied: AppliedState
   readonly #commits: CommitQueue<CommitOptions>
+  readonly #history: History<Stored>
   readonly #snapshotter: Snapshotter
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
@@ -75,6 +84,16 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     this.#store = store
     this.#applied = new AppliedState(definition)
     this.#snapshotter = new Snapshotter(store, definition, (error) => this.#fail(error))
+    this.#history = new History(
+      {
+        log: this.log,
+        applied: this.#applied,
+        checkOptions: store.checkOptions,
+        sync: () => this.sync(),
+        waitFor: (offset, signal) => this.#until(() => this.appliedEnd > offset, signal),
+      },
+      store.retention,
+    )
     this.#commits = new CommitQueue(this.#applied, {
       blocker: () => this.#blocker(),
       send: (commit, change) => void this.#send(commit, change),
@@ -91,15 +110,17 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     settings: MachineSettings<State, Change, Result, Previous, Input> & {
       readonly [ReplicatedMachine.TRUSTED_RULES]?: true
     },
-  ): Promise<ReplicatedMachine<State, Input, Result>> {
+  ): Promise<ReplicatedMachine<State, Input, Result, Change>> {
     const definition = new MachineDefinition(`'${name}'`, settings)
     const store = await openStore(client, name, { ...settings, exclusive: false })
-    const machine = new ReplicatedMachine<State, Input, Result>(store, definition)
+    const machine = new ReplicatedMachine<State, Input, Result, Change>(store, definition)
     try {
-      await abortable(settings.signal, async () => {
-        await machine.#replay(ReplicatedMachine.TRUSTED_RULES in settings)
-        await machine.#becomeWriter(settings.exclusive === true)
-      })
+      await abortable(settings.signal, () =>
+        store.retention.configureAround(definition.history, async () => {
+          await machine.#replay(ReplicatedMachine.TRUSTED_RULES in settings)
+          await machine.#becomeWriter(settings.exclusive === true)
+        }),
+      )
       return machine
     } catch (error) {
       await machine.close()
@@ -164,6 +185,22 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     })
   }
 
+  changes(options?: ChangesOptions) {
+    return this.#history.changes(options)
+  }
+
+  openReader(name: string, options?: OpenReaderOptions) {
+    return this.#history.openReader(name, options)
+  }
+
+  readers() {
+    return this.#history.readers()
+  }
+
+  removeReader(name: string) {
+    return this.#history.removeReader(name)
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close())
   }
@@ -173,6 +210,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
   }
 
   async #close(): Promise<void> {
+    await this.#history.close()
     await this.#upgraded
     await this.#commits.idle()
     this.#isClosed = true

@@ -31,11 +31,19 @@ it(
 )
 
 it(
-  'opening warns of a topic that is a replicated log',
+  'opening warns of a replicated log only if the queue may not become its reader',
   inWorld(async (world) => {
     const warnings = processWarnings()
     await ReplicatedLog.open(world.client(), 'shop')
     await world.open('q', { topic: 'shop' })
+    expect(warnings).toEqual([])
+    const creations = ['DESCRIBE TOPIC', 'DESCRIBE_CONFIGS TOPIC', 'DESCRIBE_CONFIGS GROUP'].map(
+      (right) =>
+        grant('alice', right, { resourceName: '*', resourcePatternType: patternTypes.LITERAL }),
+    )
+    await ask(await world.admin(), 'CreateAcls', { creations })
+    await world.sleep(100)
+    await world.open('q', { topic: 'shop' }, world.client('alice'))
     expect(warnings).toEqual([expect.stringContaining("replicated log 'shop'")])
   }),
 )

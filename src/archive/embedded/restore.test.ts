@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
-import { openLog } from '../../log/embedded/index.ts'
+import { openLog, openStateMachine } from '../../log/embedded/index.ts'
 import { restoreLog, startBackup, verifyArchive } from './index.ts'
 
 /** An archive with one pack for each of the records a, b and c, and then one for a snapshot. */
@@ -42,6 +42,29 @@ async function contentOf(path: string): Promise<unknown[]> {
   await log.close()
   return found
 }
+
+it('a restored state machine has its readers, and keeps changes as before', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'highwater-restore-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  mkdirSync(join(root, 'store'))
+  const url = pathToFileURL(join(root, 'store')).href
+  const rules = { initial: () => ({}), apply() {} }
+  const machine = await openStateMachine(join(root, 'log'), { ...rules, keepChangesMs: Infinity })
+  const backup = await startBackup(machine.log, { url })
+  await Promise.all([machine.commit('a'), machine.commit('b')])
+  await machine.snapshot()
+  await backup.archiveNow()
+  await machine.openReader('reader', { from: 1 })
+  await backup.close()
+  await machine.close()
+  await restoreLog(join(root, 'restored'), { url })
+  const restored = await openStateMachine(join(root, 'restored'), rules)
+  await restored.commit('c')
+  await restored.snapshot()
+  const found = [restored.log.start, await restored.readers()]
+  await restored.close()
+  expect(found).toEqual([0, [{ name: 'reader', offset: 1, lag: 2, isLost: false }]])
+})
 
 it('a second restore does not read what the first has written', async () => {
   const { options, flip, path } = await archived()

@@ -24,6 +24,14 @@ export type {
   UpgradeOptions,
 } from './machine/contracts.ts'
 export { checkStateMachine, openStateMachine } from './machine/open.ts'
+export type {
+  ChangeReader,
+  ChangesOptions,
+  FollowOptions,
+  OpenReaderOptions,
+  ReaderStatus,
+  StoredChange,
+} from './history/contracts.ts'
 // `machineIo` is the host's real file system, clock and random source.
 export { machineIo, openLog } from './open-log.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.

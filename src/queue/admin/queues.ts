@@ -13,6 +13,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { DELAY_LEVEL_COUNT } from '../storage/delay-levels.ts'
+import { removeReadersOf } from '../state/source-log.ts'
 import { layoutOf, findQueueNames, topicsOf } from '../storage/layout.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 
@@ -104,6 +105,7 @@ export async function runQueueDeletion(
   const groups = await findEmptyGroupsOrThrow(client, layout)
   // Delete the topics before the groups: without the offsets, finished jobs would run again.
   for (const name of topics) if (name !== layout.delayed) await deleteTopic(client, name)
+  await removeReadersOf(client, layout)
   for (const group of groups) {
     const { errorCode, errorMessage } = await deleteGroup(client, group)
     if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue

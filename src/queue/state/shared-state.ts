@@ -6,9 +6,8 @@
  */
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { repeat, within } from '../../io/index.ts'
+import { repeat } from '../../io/index.ts'
 import type {
-  LogError,
   LogSettings,
   ReplicatedLog,
   ReplicatedMachine,
@@ -16,6 +15,8 @@ import type {
 import { QueueError } from '../errors.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
+import { LazyHandle, toQueueErrorCode } from './lazy-handle.ts'
+import type { Closable } from './lazy-handle.ts'
 import { apply, initialState, toJobRef } from './machine.ts'
 import type {
   QueueCommand,
@@ -68,6 +69,10 @@ export class SharedState {
     this.layout = layout
     this.#topicFinder = new TopicExistenceChecker(client, layout.state)
     const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
+      // No user can open this machine to settle a dispute, and its log must not grow for ever.
+      if (event === 'log.trim.disputed') {
+        return void this.#machine.value?.removeReader('highwater.diverged').catch(() => {})
+      }
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
       if (event !== 'log.machine.stopped') onSnapshotError?.(new QueueError('REFUSED', message))
@@ -247,62 +252,5 @@ export class SharedState {
     } finally {
       timer.cancel()
     }
-  }
-}
-
-function toQueueErrorCode({ code }: LogError): QueueError['code'] {
-  // Both error types have these codes: access is denied (NOT_ALLOWED), or the topic's configuration
-  // or the broker's version is incompatible (UNSUITABLE).
-  if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
-  return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
-}
-
-interface Closable {
-  close(): Promise<void>
-}
-
-/** Holds a log or a state machine that is opened lazily, and reopened after {@link drop}. */
-class LazyHandle<T extends Closable> {
-  value: T | null = null
-  readonly #parent: ClusterClient
-  readonly #open: (client: ClusterClient) => Promise<T>
-  readonly #onChange: (() => void) | undefined
-  /** A separate client, because closing it is the only way to abort all calls in flight. */
-  #client: ClusterClient | null = null
-  #opening: Promise<T> | null = null
-
-  constructor(
-    parent: ClusterClient,
-    open: (client: ClusterClient) => Promise<T>,
-    onChange?: () => void,
-  ) {
-    this.#parent = parent
-    this.#open = open
-    this.#onChange = onChange
-  }
-
-  open(): Promise<T> {
-    return (this.#opening ??= this.#open((this.#client = this.#parent.fork()))
-      .then((value) => {
-        this.value = value
-        this.#onChange?.()
-        return value
-      })
-      .finally(() => (this.#opening = null)))
-  }
-
-  /** Closes `value`. Does nothing if it has already been replaced. */
-  drop(value: T): void {
-    if (this.value !== value) return
-    this.value = null
-    void this.#client?.end()
-    void value.close()
-    this.#onChange?.()
-  }
-
-  async close(graceMs: number): Promise<void> {
-    const client = this.#client
-    if (this.value !== null) await within(this.#parent.io.clock, graceMs, this.value.close())
-    void client?.end()
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
+import type { SourceLog } from '../state/source-log.ts'
 import { delayLevelFor } from './delay-levels.ts'
 import { batchBytesOf, newJob, encodeJob, withWaitHeader } from './job-record.ts'
 import type { JobFailure, JobRecord } from './job-record.ts'
@@ -18,14 +19,22 @@ export class JobStore {
   readonly client: ClusterClient
   readonly layout: QueueLayout
   readonly limits: QueueLimits
+  /** Null unless the queue is a reader of a replicated log. */
+  readonly source: SourceLog | null
   readonly #dueWriter: TopicWriter
   readonly #delayedWriter: TopicWriter
   readonly #deadLetterWriter: TopicWriter
 
-  constructor(client: ClusterClient, layout: QueueLayout, limits: QueueLimits) {
+  constructor(
+    client: ClusterClient,
+    layout: QueueLayout,
+    limits: QueueLimits,
+    source: SourceLog | null = null,
+  ) {
     this.client = client
     this.layout = layout
     this.limits = limits
+    this.source = source
     this.#dueWriter = new TopicWriter(client, layout.name, limits.jobBytesMax)
     this.#delayedWriter = new TopicWriter(client, layout.delayed, limits.jobBytesMax)
     this.#deadLetterWriter = new TopicWriter(client, layout.dead, limits.deadLetterBytesMax)

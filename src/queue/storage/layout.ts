@@ -16,7 +16,7 @@ export interface QueueLayout {
 }
 
 const DEAD_PREFIX = 'dlq.'
-const STATE_SUFFIX = '.queue-state'
+export const STATE_SUFFIX = '.queue-state'
 
 function isQueueName(name: string): boolean {
   const isLegal = typeof name === 'string' && /^[a-z\d][\w.-]{0,199}$/i.test(name)

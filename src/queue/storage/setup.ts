@@ -118,12 +118,6 @@ export async function setUpQueue(
       const groupConfigs = await setUpGroup(client, layout)
       const limits = await setUpTopics(client, layout, options, topics)
       const remedy = await enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion)
-      if (options.topic !== undefined && warn && (await isReplicatedLog(client, options.topic))) {
-        warn(
-          'TOPIC_IS_LOG',
-          `Queue '${layout.name}' reads the replicated log '${options.topic}', whose snapshots can delete records before they have run. onError then gets RECORDS_DELETED`,
-        )
-      }
       if (remedy !== null) {
         warn?.(
           'JOBS_CAN_BE_DROPPED',
@@ -168,11 +162,6 @@ async function checkVersions(client: ClusterClient, layout: QueueLayout): Promis
     )
   }
   return featureLevels.get('share.version') ?? 0
-}
-
-/** Also false if the user may not describe the topic that marks a log. */
-async function isReplicatedLog(client: ClusterClient, topic: string): Promise<boolean> {
-  return (await tryOptional(() => findTopics(client, [`${topic}.meta`])))?.size === 1
 }
 
 function topicNames({ name, delayed, dead }: QueueLayout, { topic }: SetupOptions): string[] {

@@ -4,6 +4,8 @@
  * - In the main topic, the finished jobs below the share group's start offsets.
  * - In the topic of delayed jobs, those below the consumer group's committed offsets. They have
  *   been promoted to the main topic, or written again to wait for the rest of their delay.
+ *
+ * A replicated log in the option `topic` trims itself, so it is only told how far the queue has come.
  */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
@@ -73,37 +75,37 @@ export class ConsumedRecordDeleter {
    * notices that and resets it.
    */
   async #trim(): Promise<void> {
-    const { client } = this.#context.store
+    const { client, source } = this.#context.store
     const offsets = await this.#readOffsets()
-    const deletions = offsets
-      .map(({ topic, partition, offset }) => {
-        const newStart = Math.min(
-          offset,
-          this.#lastOffsets.get(partitionName(topic, partition)) ?? 0,
-        )
-        return { topic, partition, newStart }
-      })
-      .filter(
-        (deletion) =>
-          deletion.newStart > 0 &&
-          deletion.newStart !== this.#logStartOffsets.get(partitionName(deletion)),
-      )
+    const consumed = offsets.map(({ topic, partition, offset }) => {
+      const newStart = Math.min(offset, this.#lastOffsets.get(partitionName(topic, partition)) ?? 0)
+      return { topic, partition, newStart }
+    })
+    const deletions = consumed.filter(
+      (deletion) =>
+        deletion.topic !== source?.topic &&
+        deletion.newStart > 0 &&
+        deletion.newStart !== this.#logStartOffsets.get(partitionName(deletion)),
+    )
     this.#lastOffsets = new Map(offsets.map((it) => [partitionName(it), it.offset]))
-    if (deletions.length === 0 || this.#stop.signal.aborted) return
-    for (const { errorCode, topic } of await deleteRecords(client, deletions)) {
+    if (this.#stop.signal.aborted) return
+    const results = deletions.length === 0 ? [] : await deleteRecords(client, deletions)
+    for (const { errorCode, topic } of results) {
       checkError(errorCode, `delete records of topic '${topic}'`)
     }
     for (const deletion of deletions)
       this.#logStartOffsets.set(partitionName(deletion), deletion.newStart)
+    const inSource = consumed.find(({ topic }) => topic === source?.topic)
+    if (inSource !== undefined) await source?.advance(inSource.newStart)
   }
 
   async #readOffsets(): Promise<CommittedPartitionOffset[]> {
-    const { client, layout } = this.#context.store
+    const { client, layout, source } = this.#context.store
     const { name, delayed } = layout
     const shareOffsets = await groupOffsets(client, { group: name, kind: 'share' })
     const delayedOffsets = await groupOffsets(client, { group: delayed, kind: 'consumer' })
     return [
-      ...shareOffsets.filter(({ topic }) => topic === name),
+      ...shareOffsets.filter(({ topic }) => topic === name || topic === source?.topic),
       ...delayedOffsets.filter(({ topic }) => topic === delayed),
     ]
   }

@@ -17,6 +17,7 @@ import { QueueError } from '../errors.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
+import type { SourceLog } from '../state/source-log.ts'
 import { decodeJob } from '../storage/job-record.ts'
 import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
@@ -161,6 +162,28 @@ export class Worker<T> {
   }
 
   readonly #receive = (deliveries: readonly Delivery[]): void => {
+    const { source } = this.#context.store
+    // Each subscription has one topic.
+    if (source === null || deliveries[0]?.partition.topic !== source.topic) this.#take(deliveries)
+    else void this.#takeFromLog(source, deliveries)
+  }
+
+  /** Accepts the records that are no jobs. That comes first, because a copy has another offset. */
+  async #takeFromLog(source: SourceLog, deliveries: readonly Delivery[]): Promise<void> {
+    const jobs = new Set<Delivery>()
+    const classify = async (delivery: Delivery): Promise<void> => {
+      const { record, partition, decodeError } = delivery
+      if (decodeError !== null || (await source.isJob(record, partition.topicId)))
+        jobs.add(delivery)
+    }
+    await Promise.all(deliveries.map((it) => this.#writeCheck.write(it, () => classify(it))))
+    for (const delivery of deliveries.filter((it) => !jobs.has(it))) {
+      this.#startTask({ delivery, job: this.#jobOf(delivery) }, false, () => Promise.resolve())
+    }
+    this.#take(deliveries.filter((it) => jobs.has(it)))
+  }
+
+  #take(deliveries: readonly Delivery[]): void {
     const tasks: DeliveredJob[] = []
     for (const delivery of deliveries) {
       const task = { delivery, job: this.#jobOf(delivery) }

@@ -3,15 +3,21 @@ export type { SaslOptions, TlsOptions } from '../../client/options/index.ts'
 export { LogError } from '../../log/embedded/machine/index.ts'
 export type {
   Bytes,
+  ChangeReader,
+  ChangesOptions,
+  FollowOptions,
   LogErrorCode,
   LogEvent,
   LogRecord,
   MachineCheck,
   MachineVersion,
+  OpenReaderOptions,
+  ReaderStatus,
   RecordInput,
   RecordParts,
   Serializer,
   StateAt,
+  StoredChange,
 } from '../../log/embedded/machine/index.ts'
 export type {
   CallOptions,

@@ -51,7 +51,7 @@ export async function openStateMachine<
   options: StateMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result>> {
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result, Change>> {
   checkOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
@@ -59,7 +59,8 @@ export async function openStateMachine<
   return machine as StateMachine<object, Input, Result> as StateMachine<
     StateOf<State, Previous, AutoUpgrade>,
     Input,
-    Result
+    Result,
+    Change
   >
 }
 

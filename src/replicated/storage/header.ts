@@ -53,10 +53,14 @@ export class StoredHeader {
 
   /** Stores the next step of a move. Rejects with LogError CONFLICT if another one came first. */
   async change(move: Move): Promise<void> {
-    const at = this.#readEnd
-    const offset = await new Writer(this.#partition).commit([JSON.stringify({ ...move, at })])
-    await this.#readSteps()
-    if (offset === at) return
+    const stepCount = this.#moves.length
+    // The entries of readers share the partition, and are no conflict.
+    while (this.#moves.length === stepCount) {
+      const at = this.#readEnd
+      const offset = await new Writer(this.#partition).commit([JSON.stringify({ ...move, at })])
+      await this.#readSteps()
+      if (offset === at) return
+    }
     const message = `Cannot go on with the move: another command has written to '${this.#partition.topic.name}'. Run this one again`
     throw new LogError('CONFLICT', message)
   }

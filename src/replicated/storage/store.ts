@@ -25,6 +25,16 @@ import { META, setUpTopics, unsuitable } from './topics.ts'
 
 export const TIMEOUT_MS = 30_000
 
+/** Another program may have created a log's topics, and be about to write its header. */
+const HEADER_WAIT = { count: 8, ms: 250 }
+
+interface StoreSettings extends LogSettings {
+  /** Creates nothing, and rejects with UNSUITABLE if the topics are not those of a log. */
+  readonly mustExist?: boolean
+  /** Leaves the readers of a restored log to the next program that opens it. */
+  readonly keepsReaders?: boolean
+}
+
 export interface Store {
   readonly header: StoredHeader
   readonly records: Partition
@@ -46,7 +56,7 @@ export interface Store {
 export async function openStore(
   client: ClusterClient,
   name: string,
-  settings: LogSettings,
+  settings: StoreSettings,
   forMove?: Omit<Header, 'format'>,
 ): Promise<Store> {
   try {
@@ -60,7 +70,7 @@ export async function openStore(
 async function open(
   client: ClusterClient,
   name: string,
-  settings: LogSettings,
+  settings: StoreSettings,
   forMove: Omit<Header, 'format'> | undefined,
 ): Promise<Store> {
   const { timeoutMs = TIMEOUT_MS, batchBytesMax = DEFAULTS.batchBytesMax, onEvent } = settings
@@ -73,8 +83,21 @@ async function open(
   }
   // A command tells its user at once that no broker answers.
   const connectMs = forMove === undefined ? Math.min(CONNECT_MS, timeoutMs) : 0
-  const topics = await setUpTopics(client, name, { timeoutMs, connectMs, batchBytesMax, wasOpened })
+  const { mustExist = false } = settings
+  const topics = await setUpTopics(client, name, {
+    timeoutMs,
+    connectMs,
+    batchBytesMax,
+    wasOpened,
+    mustExist,
+  })
   const { meta } = topics
+  if (mustExist) {
+    for (let count = 0; !(await wasOpened(meta)); count++) {
+      if (count === HEADER_WAIT.count) throw unsuitable(name, `topic '${meta.name}' has no header`)
+      await client.sleep(HEADER_WAIT.ms)
+    }
+  }
   const proposed = { format: FORMAT, base: 0, ...forMove }
   const headerPartition = part(meta, 'header')
   const header = await StoredHeader.open(name, headerPartition, proposed)
@@ -96,7 +119,7 @@ async function open(
   const storage = new ClusterRetention({ ...partitions, header: headerPartition }, report)
   const retention = new Retention(storage)
   await storage.readHeader()
-  if (retention.hasReaders) await retention.rewindToEnd()
+  if (retention.hasReaders && !settings.keepsReaders) await retention.rewindToEnd()
   const snapshots = new Snapshots(partitions, retention, report)
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
   const fingerprints = new Fingerprints(partitions.manifests)

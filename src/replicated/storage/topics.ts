@@ -41,6 +41,7 @@ export interface TopicOptions {
   /** How long to retry while no broker answers. */
   readonly connectMs: number
   readonly batchBytesMax: number
+  readonly mustExist: boolean
   /** True if the log was ever opened, so that a missing topic of records has been deleted. */
   readonly wasOpened: (meta: Topic) => Promise<boolean>
 }
@@ -62,7 +63,7 @@ export async function setUpTopics(
 async function setUpOnce(
   client: ClusterClient,
   name: string,
-  { batchBytesMax, wasOpened }: TopicOptions,
+  { batchBytesMax, mustExist, wasOpened }: TopicOptions,
 ): Promise<Topics> {
   const metaName = `${name}.meta`
   const metaCount = Object.keys(META).length
@@ -84,6 +85,7 @@ async function setUpOnce(
       `topic '${name}' belongs to no log, because '${metaName}' is missing. Choose another name, or restore that topic too`,
     )
   }
+  if (mustExist && records === undefined) throw unsuitable(name, 'its topic is missing')
   if (meta === undefined) {
     await create(client, metaName, metaCount, MIB)
   } else if (records !== undefined) {

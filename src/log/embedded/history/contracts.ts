@@ -81,7 +81,8 @@ export interface MachineHistory<Change> {
   /**
    * The kept changes in order, decoded, with all that were confirmed before the iteration begins.
    * The state includes each change when it is yielded. Throws LogError OUT_OF_RANGE if the next
-   * change is deleted, FAILED if it cannot be decoded, and the errors of `log.read`.
+   * change is deleted, FAILED if it cannot be decoded, INVALID if `previous` lacks its version, and
+   * the errors of `log.read`.
    */
   changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
   /**

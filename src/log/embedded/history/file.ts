@@ -24,6 +24,8 @@ export function retentionFile(
   /** After a failed write, the file may hold either table. */
   let isInDoubt = false
   const append = async (entries: readonly Entry[]): Promise<void> => {
+    // This throws once the log is closed, when another process may own the directory.
+    void partition.logStart
     const next = new RetentionTable([...table.entries, ...entries])
     const bytes = encodeSnapshot({ offset: 0, data: Buffer.from(JSON.stringify(next.entries)) })
     isInDoubt = true

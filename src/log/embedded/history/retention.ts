@@ -48,8 +48,17 @@ export class Retention {
     return this.storage.table.readers.size > 0
   }
 
-  /** Stores the options that are given, and that differ from the stored ones. */
-  async configure(options: HistoryOptions, { onlyHigher = false } = {}): Promise<void> {
+  /**
+   * Stores a program's options. Higher values count before `open` can trim. Lower ones count only
+   * if it succeeds, so that a program which is refused causes no deletion.
+   */
+  async configureAround(options: HistoryOptions, open: () => Promise<void>): Promise<void> {
+    await this.#configure(options, { onlyHigher: true })
+    await open()
+    await this.#configure(options)
+  }
+
+  async #configure(options: HistoryOptions, { onlyHigher = false } = {}): Promise<void> {
     const changes = SETTING_NAMES.flatMap((name) => {
       const stored = this.storage.table.settings[name]
       // JSON has no Infinity.
@@ -175,7 +184,7 @@ export class Retention {
   /** Takes over the settings and readers of the log that is moving here. */
   async copyFrom(source: Retention): Promise<void> {
     const { settings, readers } = await source.#withTable(async (table) => table)
-    await this.configure(settings)
+    await this.#configure(settings)
     for (const { name } of await this.list()) if (!readers.has(name)) await this.remove(name)
     for (const { name, offset } of readers.values()) await this.register(name, () => offset)
   }

@@ -134,6 +134,16 @@ export class AppliedState implements CheckedState {
     return result
   }
 
+  /** Decodes a record below {@link end}. Null if `apply` has not got it. */
+  changeOf(record: LogRecord): { readonly version: number; readonly change: unknown } | null {
+    const { offset, value } = record
+    const version = versionAt(this.upgrades, offset)
+    if (upgradeOf(record) !== null || versionOf(record) !== version) return null
+    if (this.definition.skip.has(offset)) return null
+    const rules = this.definition.rulesOf(version, `the change at offset ${offset}`)
+    return { version, change: rules.decodeChange(value, offset) }
+  }
+
   /** For a log's only writer, which has just stored this change at {@link end}. */
   applyOwn({ version, copy, bytes }: EncodedChange): unknown {
     assert(version === this.version, 'A change is applied by the version for which it was written')

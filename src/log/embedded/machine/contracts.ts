@@ -1,6 +1,7 @@
 /** The public API of a state machine that is persisted in an embedded log. */
 import type { Log } from '../contracts.ts'
 import type { Bytes } from '../encoding.ts'
+import type { HistoryOptions, MachineHistory } from '../history/contracts.ts'
 import type { OpenLogOptions } from '../options.ts'
 
 /** Turns a value into bytes and back. Text is stored as UTF-8. */
@@ -113,7 +114,8 @@ export interface MachineOptions<
   Result,
   Previous = State,
   Input = Change,
-> extends MachineVersion<State, Change, Result, Previous, Input> {
+>
+  extends MachineVersion<State, Change, Result, Previous, Input>, HistoryOptions {
   /**
    * By default, opening upgrades the log to `version`, and older programs get OUTDATED from then on.
    * With false, the machine runs the log's version, with its state and its results, until an
@@ -165,8 +167,11 @@ export interface MachineCheck<State> {
  *
  * It is always the result of applying the log's changes in order, and includes only those that
  * survive a power cut. Any number of callers may commit at once.
+ *
+ * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.
  */
-export interface StateMachine<State extends object, Change, Result = void> extends AsyncDisposable {
+export interface StateMachine<State extends object, Change, Result = void, Stored = unknown>
+  extends MachineHistory<Stored>, AsyncDisposable {
   /**
    * The live state: read it, but change it only in `apply`. An upgrade replaces the object. Throws
    * LogError if `apply` has failed.
@@ -190,7 +195,8 @@ export interface StateMachine<State extends object, Change, Result = void> exten
   commit(change: Change): Promise<Result>
   /**
    * Stores a snapshot of the state, with at least the changes that were applied before the call.
-   * Then removes the records that the previous snapshot covers. Commits go on in the meantime.
+   * Then removes the records that the previous snapshot covers, unless `keepChangesMs` or a reader
+   * keeps them. Commits go on in the meantime.
    * Rejects with LogError; nothing is lost then.
    */
   snapshot(): Promise<void>

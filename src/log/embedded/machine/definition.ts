@@ -1,5 +1,7 @@
 /** Checks the options that define a state machine, and holds the rules of each of its versions. */
 import { LogError } from '../../errors.ts'
+import type { HistoryOptions } from '../history/contracts.ts'
+import { SETTING_NAMES } from '../history/table.ts'
 import { RECORD_DELETING_OPTIONS } from './contracts.ts'
 import type { MachineOptions } from './contracts.ts'
 import { splitSnapshot, versionAt } from './format.ts'
@@ -22,6 +24,7 @@ export class MachineDefinition {
   readonly acceptDifference: boolean
   readonly skip: ReadonlySet<number>
   readonly snapshotBytes: number
+  readonly history: HistoryOptions
 
   /** Takes {@link MachineOptions}. Throws LogError INVALID. */
   constructor(path: string, unchecked: object) {
@@ -34,6 +37,7 @@ export class MachineDefinition {
     this.namesVersion = options.version !== undefined
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
+    this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
     this.skip = new Set(options.skip)
     this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
   }
@@ -104,6 +108,11 @@ function validateOptions(options: Unchecked): string | null {
   if (typeof snapshotBytes !== 'number' || !(snapshotBytes >= 1)) {
     return `snapshotBytes is ${String(snapshotBytes)}, need a number of at least 1`
   }
+  for (const name of SETTING_NAMES) {
+    const value = options[name]
+    if (value === undefined || (typeof value === 'number' && value >= 0)) continue
+    return `${name} is ${typeof value === 'number' ? value : typeof value}, need a number of at least 0, or Infinity`
+  }
   if (!Array.isArray(skip) || !skip.every(Number.isSafeInteger))
     return 'skip must be an array of offsets'
   for (const name of ['autoUpgrade', 'acceptDifference']) {
@@ -112,7 +121,7 @@ function validateOptions(options: Unchecked): string | null {
   }
   const forbiddenOption = RECORD_DELETING_OPTIONS.find((name) => options[name] !== undefined)
   if (forbiddenOption === undefined) return null
-  return `${forbiddenOption} would remove changes that a replay needs. Snapshots are automatic: see snapshotBytes`
+  return `${forbiddenOption} would remove changes that a replay needs. Snapshots are automatic: see snapshotBytes and keepChangesMs`
 }
 
 function hasFunction(value: unknown, name: string): boolean {

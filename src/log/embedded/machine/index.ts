@@ -8,10 +8,20 @@ export { CoalescingTask } from '../../tasks/coalescing-task.ts'
 export type { ReadOptions, SaveSnapshotOptions } from '../contracts.ts'
 export { encodeRecords } from '../encoding.ts'
 export type { Bytes, RecordInput, RecordParts } from '../encoding.ts'
+export type {
+  ChangeReader,
+  ChangesOptions,
+  FollowOptions,
+  MachineHistory,
+  OpenReaderOptions,
+  ReaderStatus,
+  StoredChange,
+} from '../history/contracts.ts'
+export { History } from '../history/history.ts'
 export { Retention } from '../history/retention.ts'
 export type { RetentionStorage } from '../history/retention.ts'
 export { RetentionTable } from '../history/table.ts'
-export type { Entry } from '../history/table.ts'
+export type { Entry, ReaderPosition } from '../history/table.ts'
 export { hasEmbeddedLog } from '../internals.ts'
 export type { OpenedLog as EmbeddedLog } from '../log.ts'
 export { describeMove, readMoveMarker, writeMoveMarker } from '../move-marker.ts'
@@ -39,6 +49,7 @@ export type {
 export { MachineDefinition } from './definition.ts'
 export { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
-export { encodeUpgrade, splitSnapshot, upgradeOf, versionAt } from './format.ts'
+export { encodeUpgrade, splitSnapshot, upgradeOf, versionAt, versionOf } from './format.ts'
+export type { Upgrade } from './format.ts'
 export { RuleCheck } from './rule-check.ts'
 export type { EncodedChange } from './rules.ts'

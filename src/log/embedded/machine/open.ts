@@ -31,6 +31,8 @@ const MACHINE_OPTIONS: OptionNames<
   autoUpgrade: true,
   acceptDifference: true,
   skip: true,
+  keepChangesMs: true,
+  readerLagMax: true,
 }
 
 /** Loads the state without a lock, and writes nothing. Another process may be the writer. */
@@ -46,7 +48,7 @@ export function openStateMachine<
   options: ReadOnlyMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>>>
+): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change>>
 /**
  * Opens the log in the directory `path` as `openLog` does. Then loads its newest uncorrupted
  * snapshot, applies the changes after it, and upgrades the log if the program has a newer version.
@@ -68,7 +70,7 @@ export function openStateMachine<
   options: StateMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result>>
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result, Change>>
 export async function openStateMachine(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
@@ -119,6 +121,7 @@ async function openReadOnly(
   const machine = new ReadOnlyMachine(
     await openForReading(applied.definition.path, options),
     applied,
+    options.onEvent,
   )
   applied.check = ruleCheckOf(applied.definition, options)
   await machine.sync()

@@ -74,7 +74,7 @@ test('the types of a state machine are inferred from its options', async () => {
     io,
   })
   const words = await settle(opening)
-  expectTypeOf(words).toEqualTypeOf<StateMachine<Map<string, number>, string, number>>()
+  expectTypeOf(words).toEqualTypeOf<StateMachine<Map<string, number>, string, number, string>>()
   await settle(words.commit('a'))
   expect(words.state.get('a')).toBe(1)
 })

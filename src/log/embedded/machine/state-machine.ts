@@ -11,9 +11,12 @@ import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { COMMIT_OPTIONS } from '../call-options.ts'
-import type { Log } from '../contracts.ts'
+import type { ChangesOptions, OpenReaderOptions } from '../history/contracts.ts'
+import { History } from '../history/history.ts'
+import type { OpenedLog } from '../log.ts'
 import { machineIo } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
+import { ChangeWaiters } from '../reader.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { AppliedState } from './applied-state.ts'
@@ -29,9 +32,12 @@ const NO_OPTIONS = {}
 const REPLAY_READ = { maxBytes: 64 * 1024 }
 
 export class OpenedMachine implements StateMachine<object, unknown, unknown> {
-  readonly log: Log
+  readonly log: OpenedLog
   readonly #applied: AppliedState
   readonly #commits: CommitQueue<object>
+  readonly #history: History<unknown>
+  /** Woken when a change is applied, or the machine fails. */
+  readonly #waiters = new ChangeWaiters()
   readonly #disk: Disk
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #checkOptions: OptionCheck
@@ -46,12 +52,25 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #closing: Promise<void> | null = null
 
   /** Call {@link start} next. */
-  constructor(log: Log, applied: AppliedState, { io = machineIo, onEvent }: OpenLogOptions) {
+  constructor(log: OpenedLog, applied: AppliedState, { io = machineIo, onEvent }: OpenLogOptions) {
     this.log = log
     this.#applied = applied
     this.#disk = io.disk
     this.#onEvent = onEvent
     this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
+    this.#history = new History(
+      {
+        log,
+        applied,
+        checkOptions: this.#checkOptions,
+        sync: async () => this.#checkOpen('read'),
+        waitFor: async (_, signal) => {
+          this.#checkOpen('read')
+          await this.#waiters.wait(signal)
+        },
+      },
+      log.retention,
+    )
     this.#commits = new CommitQueue(applied, {
       blocker: () => this.#blocker(),
       send: (commit, change) => this.#send(commit, change),
@@ -87,7 +106,9 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     // The log was truncated, and will give that offset to another state.
     if (stored && stored.offset > end)
       await writeFingerprint(this.#disk, path, { ...stored, offset: 0 })
-    await this.#upgradeTo(applied.versionAtOpening, false)
+    await this.log.retention.configureAround(applied.definition.history, () =>
+      this.#upgradeTo(applied.versionAtOpening, false),
+    )
     if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
   }
 
@@ -116,6 +137,22 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     await upgrade
   }
 
+  changes(options?: ChangesOptions) {
+    return this.#history.changes(options)
+  }
+
+  openReader(name: string, options?: OpenReaderOptions) {
+    return this.#history.openReader(name, options)
+  }
+
+  readers() {
+    return this.#history.readers()
+  }
+
+  removeReader(name: string) {
+    return this.#history.removeReader(name)
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close())
   }
@@ -126,6 +163,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   async #close(): Promise<void> {
     try {
+      await this.#history.close()
       await this.#upgrading
       await this.#commits.idle()
       await this.#snapshotTask.idle()
@@ -184,6 +222,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
     this.#maybeSnapshot()
     this.#commits.resolve(commit, result)
+    this.#waiters.wake()
   }
 
   /** After one failure the machine applies nothing more. */
@@ -195,6 +234,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   }
 
   #fail(error: unknown): LogError {
+    this.#waiters.wake()
     const isFailure = error instanceof LogError && error.code === 'FAILED'
     return (this.#failure ??= isFailure
       ? error

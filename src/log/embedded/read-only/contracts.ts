@@ -1,5 +1,6 @@
 /** The public API for read-only access to an embedded log and its state machine. */
 import type { ReadOptions } from '../contracts.ts'
+import type { MachineHistory } from '../history/contracts.ts'
 import type { MachineOptions } from '../machine/contracts.ts'
 import type { OpenLogOptions, StateAt } from '../options.ts'
 import type { LogRecord } from '../reading.ts'
@@ -73,9 +74,10 @@ export interface ReadOnlyLog extends AsyncDisposable {
 
 /**
  * The state of a state machine that another process may be writing. It changes only during
- * {@link sync}.
+ * {@link sync} and `changes`.
  */
-export interface ReadOnlyStateMachine<State extends object> extends AsyncDisposable {
+export interface ReadOnlyStateMachine<State extends object, Change = unknown>
+  extends Pick<MachineHistory<Change>, 'changes'>, AsyncDisposable {
   /**
    * Do not keep a reference: if the writer has deleted changes that this reader has not applied
    * yet, {@link sync} replaces the object with one decoded from a snapshot.

@@ -5,13 +5,17 @@
  */
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
+import { ChangeFeed } from '../history/changes.ts'
+import type { ChangesOptions } from '../history/contracts.ts'
 import type { AppliedState } from '../machine/applied-state.ts'
-import type { ReadOnlyLog, ReadOnlyStateMachine } from './contracts.ts'
+import { optionCheckFor } from '../warnings.ts'
+import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
 import { disableWriteMethods } from './log.ts'
 
 export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   readonly log: ReadOnlyLog
   readonly #applied: AppliedState
+  readonly #feed: ChangeFeed<unknown>
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
   /** The applied state, or a migrated copy if the program is ahead of the log. */
   #shown: Pick<AppliedState, 'state' | 'end' | 'version'>
@@ -21,11 +25,28 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   #failure: LogError | null = null
 
   /** Call {@link sync} next. */
-  constructor(log: ReadOnlyLog, applied: AppliedState) {
+  constructor(log: ReadOnlyLog, applied: AppliedState, onEvent: ReadOnlyOptions['onEvent']) {
     this.log = log
     this.#applied = applied
     this.#shown = applied
-    disableWriteMethods(this, ['commit', 'snapshot', 'upgrade'])
+    this.#feed = new ChangeFeed({
+      label: log.path,
+      log,
+      applied,
+      checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
+      sync: () => this.sync(),
+      waitFor: async (offset, signal) => {
+        await log.tail(offset, { signal }).next()
+        await this.sync()
+      },
+      // The time index belongs to the writer.
+      async offsetAt(timeMs) {
+        const { end } = applied
+        for await (const it of log.iterate()) if (it.timestampMs >= timeMs) return it.offset
+        return end
+      },
+    })
+    disableWriteMethods(this, ['commit', 'snapshot', 'upgrade', 'openReader', 'removeReader'])
   }
 
   get state(): object {
@@ -45,7 +66,12 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
     return this.#syncTask.request()
   }
 
+  changes(options?: ChangesOptions) {
+    return this.#feed.changes(options)
+  }
+
   close(): Promise<void> {
+    this.#feed.close()
     return this.#syncTask.idle().then(() => this.log.close())
   }
 

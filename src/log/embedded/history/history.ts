@@ -1,0 +1,130 @@
+/** Implements {@link MachineHistory}, where the members are documented. */
+import { LogError } from '../../errors.ts'
+import type { OptionNames } from '../warnings.ts'
+import { ChangeFeed, checkIsObject, deletedError, isOffset } from './changes.ts'
+import type { ChangeSource } from './changes.ts'
+import type {
+  ChangeReader,
+  ChangesOptions,
+  MachineHistory,
+  OpenReaderOptions,
+  ReaderStatus,
+  StoredChange,
+} from './contracts.ts'
+import { NamedReader } from './named-reader.ts'
+import type { Retention } from './retention.ts'
+import type { ReaderPosition } from './table.ts'
+
+const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = { from: true, after: true }
+/** The names that Highwater itself uses begin with `highwater.` or have a colon. */
+const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
+
+export class History<Change> implements MachineHistory<Change> {
+  readonly #feed: ChangeFeed<Change>
+  readonly #retention: Retention
+  /** The readers that are open or opening. Null if the opening has failed. */
+  readonly #readers = new Map<string, Promise<NamedReader<Change> | null>>()
+
+  constructor(source: Omit<ChangeSource, 'label' | 'offsetAt'>, retention: Retention) {
+    const { storage } = retention
+    const offsetAt = (timeMs: number) => storage.offsetAt(timeMs)
+    this.#feed = new ChangeFeed({ ...source, label: storage.label, offsetAt })
+    this.#retention = retention
+  }
+
+  changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined> {
+    return this.#feed.changes(options)
+  }
+
+  async openReader(name: string, options: OpenReaderOptions = {}): Promise<ChangeReader<Change>> {
+    const { source } = this.#feed
+    this.#feed.throwIfOver()
+    checkIsObject('openReader', options)
+    source.checkOptions('openReader', options, OPEN_READER_OPTIONS)
+    const label = `the reader '${name}' of ${source.label}`
+    const problem = problemOf(name, options)
+    if (problem !== null) throw new LogError('INVALID', `Cannot open ${label}: ${problem}`)
+    if (this.#readers.has(name)) throw new LogError('BUSY', `Cannot open ${label}: it is open`)
+    const forget = (): null => {
+      this.#readers.delete(name)
+      return null
+    }
+    const opening = this.#register(name, label, options).then(
+      (position) =>
+        new NamedReader<Change>({ ...source, label }, this.#retention, position, forget),
+    )
+    this.#readers.set(name, opening.catch(forget))
+    return opening
+  }
+
+  async readers(): Promise<ReaderStatus[]> {
+    this.#feed.throwIfOver()
+    return this.#retention.list()
+  }
+
+  async removeReader(name: string): Promise<boolean> {
+    this.#feed.throwIfOver()
+    await this.#closeReader(name)
+    this.#feed.throwIfOver()
+    return this.#retention.remove(name)
+  }
+
+  /** Ends all iterations, and stores the readers' positions. Call it before the log closes. */
+  async close(): Promise<void> {
+    this.#feed.close()
+    await Promise.all(Array.from(this.#readers.keys(), (name) => this.#closeReader(name)))
+    await this.#retention.idle()
+  }
+
+  async #closeReader(name: string): Promise<void> {
+    const reader = await this.#readers.get(name)
+    await reader?.close().catch((error: unknown) => reader.reportFailure(error))
+  }
+
+  async #register(
+    name: string,
+    label: string,
+    { from, after }: OpenReaderOptions,
+  ): Promise<ReaderPosition> {
+    const first = from === undefined ? undefined : await this.#feed.offsetOf(from)
+    const wanted = after === undefined ? undefined : (after?.offset ?? -1) + 1
+    const notInLog = (found: string): LogError => {
+      const message = `Cannot open ${label}: ${found}. If the log was restored or replaced, rebuild what was made from its changes`
+      return new LogError('OUT_OF_RANGE', message)
+    }
+    if (after?.timestampMs !== undefined) {
+      const timestampMs = await this.#timestampAt(after.offset)
+      if ((timestampMs ?? after.timestampMs) !== after.timestampMs) {
+        throw notInLog(`the log has another change at offset ${after.offset}`)
+      }
+    }
+    return this.#retention.register(name, (stored, { start, end }) => {
+      const offset = wanted ?? stored ?? first ?? start
+      if (offset > end) throw notInLog(`it wants offset ${offset}, and the log ends at ${end}`)
+      if (offset >= start) return offset
+      const advice = `. To go on without them, open it with after: { offset: ${start - 1} }`
+      throw deletedError(label, offset, start, advice)
+    })
+  }
+
+  /** Undefined if the log has no record there. */
+  async #timestampAt(offset: number): Promise<number | undefined> {
+    try {
+      return (await this.#feed.source.log.read(offset))[0]?.timestampMs
+    } catch (error) {
+      if (error instanceof LogError && error.code === 'OUT_OF_RANGE') return undefined
+      throw error
+    }
+  }
+}
+
+function problemOf(name: unknown, { from, after }: OpenReaderOptions): string | null {
+  if (typeof name !== 'string' || !READER_NAME.test(name)) {
+    return `its name needs 1 to 200 letters, digits, '.', '_' and '-', and must not begin with 'highwater.'`
+  }
+  if (after === undefined) return null
+  if (from !== undefined) return 'it takes either from or after'
+  const isValid =
+    after === null || (isOffset(after.offset) && Number.isInteger(after.timestampMs ?? 0))
+  return isValid ? null : 'after needs null, or the offset and timestampMs of a change as numbers'
+}

@@ -1,0 +1,107 @@
+/** A queue whose `topic` is a replicated state machine. */
+import { expect, it } from 'vitest'
+import { createTopic, deleteGroup, deleteTopics } from '../client/admin/index.ts'
+import { fill } from '../replicated/history-suite.fixture.ts'
+import { ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
+import { LIST } from '../replicated/log-world.fixture.ts'
+import type { List } from '../replicated/log-world.fixture.ts'
+import { openStore } from '../replicated/storage/store.ts'
+import { deleteQueue } from './admin/queues.ts'
+import { inWorld } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
+import { layoutOf } from './storage/layout.ts'
+
+const V2 = { version: 2, previous: LIST, migrate: (state: List) => state }
+
+function openShop(world: QueueWorld, options: object = {}) {
+  return ReplicatedMachine.open(world.client(), 'shop', { ...LIST, onEvent() {}, ...options })
+}
+
+async function work(world: QueueWorld, jobs: string[], name = 'q') {
+  const queue = await world.open<string>(name, { topic: 'shop' })
+  queue.work(({ value }) => void jobs.push(value))
+  return queue
+}
+
+it(
+  'a log that has moved here waits for a queue from its opening until its deletion',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const moved = new ReplicatedLog(await openStore(world.client(), 'shop', {}, { base: 100 }))
+    await moved.saveSnapshot({ offset: 100, data: Buffer.from('{"items":[]}') })
+    const shop = await openShop(world)
+    for (const name of ['q', 'unused']) await (await world.open(name, { topic: 'shop' })).close()
+    await deleteQueue(world.client(), layoutOf('unused'))
+    await fill(shop, 'abcd')
+    const jobs: string[] = []
+    const queue = await work(world, jobs)
+    await world.sleep(45_000)
+    await queue.close()
+    await fill(shop, 'efg')
+    expect([jobs.join(''), shop.log.start, world.reports]).toEqual(['abcd', 104, []])
+    await deleteQueue(world.client(), layoutOf('q'))
+    expect(await shop.readers()).toEqual([])
+  }),
+)
+
+it(
+  'neither an upgrade nor a late write of the old version becomes a job',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const old = await openShop(world, { keepChangesMs: Infinity })
+    const [live, later]: [string[], string[]] = [[], []]
+    await Promise.all([work(world, live), work(world, live)])
+    await fill(old, 'ab')
+    await world.sleep(6_000)
+    await old.close()
+    const shop = await openShop(world, V2)
+    await (await ReplicatedLog.open(world.client(), 'shop')).commitAll(['"x"', '"y"', '"z"'])
+    await fill(shop, 'cd')
+    await work(world, later, 'later')
+    await world.sleep(6_000)
+    expect([live.sort(), later, world.reports]).toEqual([
+      shop.state.items,
+      ['a', 'b', 'c', 'd'],
+      [],
+    ])
+  }),
+)
+
+it(
+  'the position outlasts the group, but does not count for a new log of that name',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const shop = await openShop(world, { keepChangesMs: Infinity })
+    await fill(shop, 'ab')
+    const jobs: string[] = []
+    const queue = await work(world, jobs)
+    await world.sleep(45_000)
+    await queue.close()
+    expect(await deleteGroup(world.client(), 'q')).toMatchObject({ errorCode: 0 })
+    await fill(shop, 'c')
+    await work(world, jobs)
+    await world.until(() => jobs.includes('c'))
+    await shop.close()
+    await deleteTopics(world.client(), [{ name: 'shop' }, { name: 'shop.meta' }])
+    await world.sleep(100)
+    await fill(await openShop(world, { keepChangesMs: Infinity }), 'xyz')
+    await world.until(() => jobs.includes('z'))
+    expect(jobs.join('')).toBe('abcxyz')
+  }),
+)
+
+it(
+  'a queue writes nothing to topics that only look like a log',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const configs = { 'retention.ms': '-1', 'flush.before.ack': 'true' }
+    await createTopic(world.client(), { name: 'shop', partitions: 1, configs })
+    await createTopic(world.client(), { name: 'shop.meta', partitions: 4, configs })
+    await world.sleep(100)
+    await world.produce('shop', '"a"')
+    const jobs: string[] = []
+    await work(world, jobs)
+    await world.until(() => jobs.length === 1)
+    expect(await world.countRecords('shop.meta')).toBe(0)
+  }),
+)

@@ -1,0 +1,62 @@
+/** How a queue holds a replicated log, and translates its errors. */
+import type { ClusterClient } from '../../client/index.ts'
+import { within } from '../../io/index.ts'
+import type { LogError } from '../../replicated/client/index.ts'
+import type { QueueError } from '../errors.ts'
+
+export function toQueueErrorCode({ code }: LogError): QueueError['code'] {
+  // Both error types have these codes: access is denied (NOT_ALLOWED), or the topic's configuration
+  // or the broker's version is incompatible (UNSUITABLE).
+  if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
+  return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
+}
+
+export interface Closable {
+  close(): Promise<void>
+}
+
+/** Holds a log or a state machine that is opened lazily, and reopened after {@link drop}. */
+export class LazyHandle<T extends Closable> {
+  value: T | null = null
+  readonly #parent: ClusterClient
+  readonly #open: (client: ClusterClient) => Promise<T>
+  readonly #onChange: (() => void) | undefined
+  /** A separate client, because closing it is the only way to abort all calls in flight. */
+  #client: ClusterClient | null = null
+  #opening: Promise<T> | null = null
+
+  constructor(
+    parent: ClusterClient,
+    open: (client: ClusterClient) => Promise<T>,
+    onChange?: () => void,
+  ) {
+    this.#parent = parent
+    this.#open = open
+    this.#onChange = onChange
+  }
+
+  open(): Promise<T> {
+    return (this.#opening ??= this.#open((this.#client = this.#parent.fork()))
+      .then((value) => {
+        this.value = value
+        this.#onChange?.()
+        return value
+      })
+      .finally(() => (this.#opening = null)))
+  }
+
+  /** Closes `value`. Does nothing if it has already been replaced. */
+  drop(value: T): void {
+    if (this.value !== value) return
+    this.value = null
+    void this.#client?.end()
+    void value.close()
+    this.#onChange?.()
+  }
+
+  async close(graceMs: number): Promise<void> {
+    const client = this.#client
+    if (this.value !== null) await within(this.#parent.io.clock, graceMs, this.value.close())
+    void client?.end()
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * A named reader for a program that gets a log's records by other means, and has no state machine:
+ * a job queue. Its offsets are those of the topic, without the log's `base`.
+ */
+import type { Uuid } from '../base/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+import {
+  CoalescingTask,
+  splitSnapshot,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from '../log/embedded/machine/index.ts'
+import type { LogRecord, ReaderPosition, Upgrade } from '../log/embedded/machine/index.ts'
+import type { LogSettings } from './api.ts'
+import { hasCode } from './errors.ts'
+import { Reader } from './partition/reader.ts'
+import { openStore } from './storage/store.ts'
+import type { Store } from './storage/store.ts'
+
+/**
+ * How many records before the first delivered one are searched for upgrades. A state machine stores
+ * a snapshot right after an upgrade, but a plain log may be long, and have no snapshot.
+ */
+const LOOKBACK_MAX = 100_000
+
+/** It owns its client. Its calls reject with LogError. */
+export class TopicReader {
+  readonly topicId: Uuid
+  readonly openedAtMs: number
+  readonly #store: Store
+  readonly #scanTask = new CoalescingTask(() => this.#scan())
+  /** The stored position at the opening. */
+  readonly #first: ReaderPosition
+  #storedOffset: number
+  /** All below `#scannedEnd`, which is -1 until a snapshot is loaded. */
+  #upgrades: Upgrade[] = []
+  #scannedEnd = -1
+  #wantedEnd = 0
+
+  private constructor(store: Store, position: ReaderPosition) {
+    this.topicId = store.records.topicId
+    this.openedAtMs = store.records.client.nowMs()
+    this.#store = store
+    this.#first = position
+    this.#storedOffset = position.offset
+  }
+
+  /** A new reader begins at the log's start. Rejects with UNSUITABLE if the topic is no log. */
+  static async open(
+    client: ClusterClient,
+    topic: string,
+    name: string,
+    settings: LogSettings,
+  ): Promise<TopicReader> {
+    const store = await openStore(client, topic, { ...settings, mustExist: true })
+    try {
+      return new TopicReader(
+        store,
+        await store.retention.register(name, (stored, { start }) => stored ?? start),
+      )
+    } catch (error) {
+      void client.end()
+      throw error
+    }
+  }
+
+  static async remove(client: ClusterClient, topic: string, name: string): Promise<void> {
+    const { retention } = await openStore(client, topic, { mustExist: true })
+    await retention.remove(name).finally(() => void client.end())
+  }
+
+  /** False for an upgrade, for a write that came too late for its version, and below the position. */
+  async isUnreadChange(delivered: LogRecord): Promise<boolean> {
+    const record = { ...delivered, offset: this.#store.records.base + delivered.offset }
+    if (record.offset < this.#first.offset) return false
+    this.#wantedEnd = Math.max(this.#wantedEnd, record.offset)
+    if (this.#scannedEnd < record.offset) await this.#scanTask.request()
+    this.#note(record)
+    return (
+      upgradeOf(record) === null && versionOf(record) >= versionAt(this.#upgrades, record.offset)
+    )
+  }
+
+  /** Resolves with false if the reader was removed or moved back. */
+  async advance(topicOffset: number): Promise<boolean> {
+    const { records, retention } = this.#store
+    const offset = records.base + topicOffset
+    if (offset <= this.#storedOffset || offset > (await retention.storage.bounds()).end) return true
+    const isStored = await retention.advance({ ...this.#first, offset })
+    this.#storedOffset = offset
+    return isStored
+  }
+
+  async close(): Promise<void> {
+    void this.#store.records.client.end()
+  }
+
+  /** Reads the records that went to other workers, because one may be an upgrade. */
+  async #scan(): Promise<void> {
+    const { records: partition } = this.#store
+    while (this.#scannedEnd < this.#wantedEnd) {
+      if (this.#scannedEnd < partition.start) {
+        await this.#loadSnapshot()
+        continue
+      }
+      const offset = this.#scannedEnd
+      try {
+        for (const { records } of await new Reader(partition, { offset, lastEpoch: -1 }).read()) {
+          for (const record of records) this.#note(record)
+        }
+      } catch (error) {
+        // No machine gets past damage, but the jobs behind it must still run.
+        if (hasCode(error, 'CORRUPT')) this.#scannedEnd += 1
+        else if (!hasCode(error, 'OUT_OF_RANGE')) throw error
+      }
+    }
+  }
+
+  async #loadSnapshot(): Promise<void> {
+    const { records, snapshots } = this.#store
+    const snapshot = await snapshots.load().catch((error: unknown) => {
+      // A plain log may be truncated without a snapshot.
+      if (hasCode(error, 'CORRUPT')) return null
+      throw error
+    })
+    if (snapshot !== null) this.#upgrades = [...splitSnapshot(snapshot.data).upgrades]
+    this.#scannedEnd = Math.max(snapshot?.offset ?? records.start, this.#wantedEnd - LOOKBACK_MAX)
+  }
+
+  #note(record: LogRecord): void {
+    const { offset } = record
+    if (offset !== this.#scannedEnd) return
+    const upgrade = upgradeOf(record)
+    if (upgrade?.at === offset) this.#upgrades.push({ version: upgrade.version, offset })
+    this.#scannedEnd += 1
+  }
+}

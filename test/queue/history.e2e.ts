@@ -1,0 +1,62 @@
+/** History, named readers, and a queue as such a reader, on a real broker. */
+import { describe, expect, test } from 'vitest'
+import type { TestContext } from 'vitest'
+
+import { TEST_CLOCK } from '../../src/client/options/index.ts'
+import { nodeClock } from '../../src/io/index.ts'
+import { fill, HISTORY_STORIES } from '../../src/replicated/history-suite.fixture.ts'
+import type { Place } from '../../src/replicated/history-suite.fixture.ts'
+import { LIST } from '../../src/replicated/log-world.fixture.ts'
+import type { List } from '../../src/replicated/log-world.fixture.ts'
+import { openStateMachine } from '../../src/replicated/package/index.ts'
+import type { LogEvent } from '../../src/replicated/package/index.ts'
+import { sharedBroker, until, whenCount } from './scene.fixture.ts'
+import type { Scene } from './scene.fixture.ts'
+
+const sceneOf = sharedBroker()
+
+function placeIn({ name, broker }: Scene, { onTestFinished }: TestContext): Place {
+  const events: LogEvent[] = []
+  let aheadMs = 0
+  const nowMs = (): number => Date.now() + aheadMs
+  const common = {
+    ...LIST,
+    brokers: broker.bootstrap,
+    onEvent: (event: LogEvent) => events.push(event),
+    [TEST_CLOCK]: { ...nodeClock, wallMs: nowMs },
+  }
+  return {
+    events,
+    nowMs,
+    pass: async (ms) => void (aheadMs += ms),
+    async open(options) {
+      const machine = await openStateMachine(`log-of-${name}`, { ...common, ...options })
+      onTestFinished(() => machine.close())
+      return machine
+    },
+  }
+}
+
+describe.concurrent('a replicated state machine', { tags: 'long' }, () => {
+  for (const [title, story] of Object.entries(HISTORY_STORIES)) {
+    test(title, (context) => story(placeIn(sceneOf(context), context)))
+  }
+
+  test('keeps its changes for a queue without a worker, until they have run', async (context) => {
+    const scene = sceneOf(context)
+    const place = placeIn(scene, context)
+    const old = await place.open()
+    const queue = await scene.open({ topic: `log-of-${scene.name}` })
+    await fill(old, 'ab')
+    await old.close()
+    const list = await place.open({ version: 2, previous: LIST, migrate: (state: List) => state })
+    await fill(list, 'cd')
+    const jobs: string[] = []
+    queue.work(({ value }) => void jobs.push(value))
+    await whenCount(jobs, 4)
+    await until('its position', async () =>
+      expect(await list.readers()).toMatchObject([{ lag: 0 }]),
+    )
+    expect([jobs.join(''), scene.errors]).toEqual(['abcd', []])
+  })
+})
