@@ -5,23 +5,19 @@ import type { StateMachine } from '../../src/log/embedded/index.ts'
 import type { OpenedLog } from '../../src/log/embedded/log.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { SimProcess } from '../index.ts'
+import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import type { MachineShadow } from './machine-shadow.ts'
 import type { EmbeddedProfile, MachineProfile } from './profile.ts'
 import { codeOfTrouble, PATH } from './trouble.ts'
 
-interface Change {
-  readonly number: number
-  readonly padding: string
-}
-
-/** The state lists the numbers of all changes. A commit resolves with the place of its own. */
-type List = StateMachine<number[], Change, number>
+type List = StateMachine<State, Change, Result>
 
 export interface MachineLife {
   readonly process: SimProcess
   readonly profile: EmbeddedProfile
   readonly machine: MachineProfile
   readonly shadow: MachineShadow
+  readonly releases: Releases
   readonly prng: Prng
   /** Counts one operation. Returns false if none is left. */
   readonly take: () => boolean
@@ -30,17 +26,23 @@ export interface MachineLife {
 /** Works until no operation is left or the log fails. Resolves unless the process is killed. */
 export async function runMachine(life: MachineLife): Promise<void> {
   const troubled = (error: unknown): void => void codeOfTrouble(error, life.process, life.profile)
-  const list = await open(life).catch(troubled)
-  if (list === undefined) return
-  life.shadow.opened(list.state)
+  const { releases } = life
+  const opened = await deploy(life).catch(troubled)
+  if (opened === undefined) return
+  const { list, release } = opened
+  life.shadow.opened(list.state.ids)
+  releases.read(list)
   let closing: Promise<void> | null = null
   const caller = async (): Promise<void> => {
     for (;;) {
       await sleep(life.process.io.clock, life.prng.float() * life.profile.thinkMs)
       if (closing !== null || list.log.failure !== null || !life.take()) return
       // The other callers may be in the middle of anything.
-      if (life.prng.chance(0.01)) closing = list.close().catch(troubled)
+      if (life.prng.chance(release.version < releases.newest ? 0.1 : 0.015))
+        closing = list.close().catch(troubled)
       else if (life.prng.chance(0.05)) await list.snapshot().catch(troubled)
+      else if (list.version < release.version && life.prng.chance(0.1))
+        await upgrade(life, list, release).catch(troubled)
       else await commit(life, list)
     }
   }
@@ -48,7 +50,42 @@ export async function runMachine(life: MachineLife): Promise<void> {
   await (closing ?? list.close().catch(troubled))
 }
 
-async function open({ process, profile, machine }: MachineLife): Promise<List> {
+/** Tries releases until the log takes one. */
+async function deploy(life: MachineLife): Promise<{ list: List; release: Release }> {
+  for (;;) {
+    const release = life.releases.draw()
+    try {
+      return { list: await open(life, release), release }
+    } catch (error) {
+      if (!life.releases.explains(release, String(error))) throw error
+      life.process.world.note(`program: version ${release.version} is refused`)
+    }
+  }
+}
+
+/** In a run with faults, half of the upgrades crash at one of their disk calls. */
+async function upgrade(
+  { process, profile, releases, prng }: MachineLife,
+  list: List,
+  release: Release,
+): Promise<void> {
+  if (profile.faults > 0 && prng.chance(0.5)) {
+    const effect = {
+      kind: prng.pick(['kill', 'powerCut'] as const),
+      when: prng.pick(['before', 'midway', 'after'] as const),
+    }
+    process.own({ die: process.machine.volume.inject({ nth: prng.int(1, 30), effect }) })
+  }
+  releases.upgrading(release.version)
+  try {
+    await list.upgrade()
+    releases.read(list, release.version)
+  } catch (error) {
+    if (!releases.explains(release, String(error))) throw error
+  }
+}
+
+async function open({ process, profile, machine }: MachineLife, release: Release): Promise<List> {
   const { segmentBytes, flushMs, compression, journalBytes, blockingFlush } = profile
   const list = await openStateMachine(PATH, {
     segmentBytes,
@@ -56,8 +93,7 @@ async function open({ process, profile, machine }: MachineLife): Promise<List> {
     compression,
     journalBytes,
     blockingFlush,
-    initial: (): number[] => [],
-    apply: (numbers, { number }: Change) => numbers.push(number) - 1,
+    ...release,
     snapshotBytes: machine.snapshotBytes,
     io: process.io,
     onEvent: ({ event }) => process.world.note(`program: ${event}`),
@@ -66,11 +102,15 @@ async function open({ process, profile, machine }: MachineLife): Promise<List> {
   return list
 }
 
-async function commit({ process, profile, shadow, prng }: MachineLife, list: List): Promise<void> {
+async function commit(
+  { process, profile, shadow, releases, prng }: MachineLife,
+  list: List,
+): Promise<void> {
   const number = shadow.trying()
   try {
-    const index = await list.commit({ number, padding: '.'.repeat(prng.pick([0, 60, 400])) })
-    shadow.acknowledged(number, index)
+    const result = await list.commit({ id: number, padding: '.'.repeat(prng.pick([0, 60, 400])) })
+    shadow.acknowledged(number, result.index)
+    releases.compare(number, result)
   } catch (error) {
     if (codeOfTrouble(error, process, profile) !== 'FAILED') shadow.refused(number)
   }

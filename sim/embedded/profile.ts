@@ -9,6 +9,7 @@
  * Records of one append are all there or all gone. A record keeps its offset until the program
  * truncates it, and never comes back afterwards. A restart of the log at a snapshot is atomic.
  * A state machine has each acknowledged change once and in its place, and none that it refused.
+ * Its results outlast upgrades and rollbacks (`../releases.ts`).
  */
 import type { Prng } from '../../src/base/index.ts'
 import type { Codec } from '../../src/records/index.ts'

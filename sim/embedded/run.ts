@@ -7,6 +7,7 @@ import { snapshotOffsetOf } from '../../src/log/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { Trace, World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
+import { Releases } from '../releases.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
@@ -46,6 +47,7 @@ export class EmbeddedRun {
   readonly #prng: Prng
   readonly #clerk: SimProcess
   readonly #machineShadow = new MachineShadow()
+  readonly #releases: Releases
   /** The path of the snapshot that rotted last. */
   #rotten: string | null = null
   #operationsLeft: number
@@ -63,6 +65,7 @@ export class EmbeddedRun {
     this.machine.process('setup').io.disk.makeDirectory('/data')
     this.#prng = this.world.prng('nemesis')
     this.#clerk = this.world.machine('clerk').process('clerk')
+    this.#releases = new Releases(this.world, Math.ceil(profile.operations / 3))
     this.#operationsLeft = profile.operations
     this.#faultsLeft = profile.faults
   }
@@ -111,7 +114,15 @@ export class EmbeddedRun {
     const prng = this.world.prng(`program ${this.starts}`)
     const take = (): boolean => this.#operationsLeft > 0 && this.#operationsLeft-- > 0
     if (machine === null) return new Program(process, profile, this.shadow, prng, take).run()
-    return runMachine({ process, profile, machine, shadow: this.#machineShadow, prng, take })
+    return runMachine({
+      process,
+      profile,
+      machine,
+      shadow: this.#machineShadow,
+      releases: this.#releases,
+      prng,
+      take,
+    })
   }
 
   /** Flips a bit in the newest snapshot, unless the last one that rotted is still there. */

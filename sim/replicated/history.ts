@@ -1,13 +1,10 @@
 /**
  * Checks that the calls of all programs are linearizable. The state is the list of all changes, and
- * `apply` tells each one's offset. So the order is known, and needs no search.
+ * `apply` tells each one's place. So the order is known, and needs no search.
  */
 import { present } from '../../src/base/index.ts'
+import type { Result, State } from '../releases.ts'
 import { Violation } from '../violation.ts'
-
-export interface State {
-  readonly ids: number[]
-}
 
 /** One opening of the log. */
 export interface Writer {
@@ -21,7 +18,7 @@ export interface Change {
   readonly writer: Writer
   readonly ifEnd: number | undefined
   /** The history's end when the commit was called. */
-  readonly offsetMin: number
+  readonly indexMin: number
   offset: number | null
   /** Whether the commit's error said that it may be stored. Null without an error. */
   mayBeStored: boolean | null
@@ -31,7 +28,7 @@ export class History {
   /** Counts an event for the report. */
   readonly count: (what: string) => void
   readonly #changes: Change[] = []
-  /** By offset. */
+  /** In the order of the log, which also has records that are no changes. */
   readonly #ids: number[] = []
   readonly #exclusiveWriters: Writer[] = []
 
@@ -39,27 +36,27 @@ export class History {
     this.count = count
   }
 
-  /** Some copy has applied each change below this offset. */
+  /** Some copy has applied so many changes. */
   get end(): number {
     return this.#ids.length
   }
 
   newChange(writer: Writer, ifEnd: number | undefined): Change {
     const id = this.#changes.length
-    const change = { id, writer, ifEnd, offsetMin: this.end, offset: null, mayBeStored: null }
+    const change = { id, writer, ifEnd, indexMin: this.end, offset: null, mayBeStored: null }
     this.#changes.push(change)
     return change
   }
 
-  applied(id: number, offset: number): void {
+  applied(id: number, { index, offset }: Result): void {
     const change = present(this.#changes[id], 'Only the programs write to the log')
     const what = `change ${id} of ${change.writer.name} is at offset ${offset}`
     if (change.offset === offset) return
     if (change.offset !== null) {
       throw new Violation('applied twice', `${what}, and at ${change.offset}`)
     }
-    if (offset !== this.end) {
-      throw new Violation('disagreement', `${what}, where another copy has ${this.#ids[offset]}`)
+    if (index !== this.end) {
+      throw new Violation('disagreement', `${what}, where another copy has ${this.#ids[index]}`)
     }
     if (change.mayBeStored === false) throw new Violation('refused change', what)
     if (offset !== (change.ifEnd ?? offset)) {
@@ -73,10 +70,12 @@ export class History {
     this.#ids.push(id)
   }
 
-  /** @param result what `apply` has returned: the offset */
-  confirmed({ id, offset, offsetMin }: Change, result: number): void {
-    if (result === offset && offset >= offsetMin) return
-    throw new Violation('wrong result', `change ${id} is at offset ${offset}, not at ${result}`)
+  confirmed({ id, offset, indexMin }: Change, result: Result): void {
+    if (result.offset === offset && result.index >= indexMin) return
+    throw new Violation(
+      'wrong result',
+      `change ${id} is at offset ${offset}, not at ${result.offset}`,
+    )
   }
 
   failed(change: Change, mayBeStored: boolean): void {
@@ -90,9 +89,9 @@ export class History {
     if (ids.length < endMin) {
       throw new Violation('stale read', `${reader} has ${ids.length} of ${endMin} changes`)
     }
-    const offset = ids.findIndex((id, at) => id !== this.#ids[at])
-    if (offset < 0) return
-    throw new Violation('disagreement', `${reader} has change ${ids[offset]} at offset ${offset}`)
+    const index = ids.findIndex((id, at) => id !== this.#ids[at])
+    if (index < 0) return
+    throw new Violation('disagreement', `${reader} has change ${ids[index]} in place ${index}`)
   }
 
   /** Call it before an exclusive writer opens the log, and its result with the end that it has found. */

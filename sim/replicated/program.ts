@@ -10,8 +10,9 @@ import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
+import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import { Violation } from '../violation.ts'
-import type { History, State, Writer } from './history.ts'
+import type { History, Writer } from './history.ts'
 import type { ReplicatedProfile } from './profile.ts'
 
 export const LOG_NAME = 'shop'
@@ -21,7 +22,8 @@ const REQUEST_TIMEOUT_MS = 10_000
 /** One opening of the state machine. */
 interface Copy extends Writer {
   readonly process: SimProcess
-  readonly machine: ReplicatedMachine<State, number, number>
+  readonly machine: ReplicatedMachine<State, Change, Result>
+  readonly release: Release
   shallClose: boolean
 }
 
@@ -36,15 +38,23 @@ export class Program {
   readonly #world: World
   readonly #profile: ReplicatedProfile
   readonly #history: History
+  readonly #releases: Releases
   readonly #prng: Prng
   /** It ends when it has confirmed so many commits. */
   #commitCountMax = Infinity
 
-  constructor(world: World, profile: ReplicatedProfile, history: History, name: string) {
+  constructor(
+    world: World,
+    profile: ReplicatedProfile,
+    history: History,
+    releases: Releases,
+    name: string,
+  ) {
     this.machine = world.machine(name)
     this.#world = world
     this.#profile = profile
     this.#history = history
+    this.#releases = releases
     this.#prng = world.prng(name)
     this.process = this.#start()
   }
@@ -68,7 +78,13 @@ export class Program {
   async #main(process: SimProcess): Promise<void> {
     while (!this.#isOver) {
       await sleep(process.io.clock, this.#prng.int(1, this.#profile.thinkMs))
-      const copy = await this.#open(process).catch((error: unknown) => this.#check(error))
+      const release = this.#releases.draw({
+        onApply: ({ id }, result) => this.#history.applied(id, result),
+        onMigrate: () => this.#maybeCrash(process),
+      })
+      const copy = await this.#open(process, release).catch((error: unknown) =>
+        this.#check(error, { release }),
+      )
       if (copy === undefined) continue
       const writing = Array.from({ length: this.#profile.clients }, () =>
         this.#keepCalling(copy, (signal) => this.#write(copy, signal)),
@@ -80,43 +96,43 @@ export class Program {
     this.hasEnded = true
   }
 
-  async #open(process: SimProcess): Promise<Copy> {
+  /** The next steps of an upgrade take a few requests. */
+  #maybeCrash(process: SimProcess): void {
+    if (this.#profile.faults === 0 || !this.#prng.chance(0.1)) return
+    this.#history.count('crashes in an upgrade')
+    this.#world.schedule(this.#prng.int(0, this.#prng.pick([5, 100])), 'nemesis: kill', () =>
+      process.kill(),
+    )
+  }
+
+  async #open(process: SimProcess, release: Release): Promise<Copy> {
     const history = this.#history
     const { mode, snapshotBytes, timeoutMs } = this.#profile.log
     const exclusive = mode === 'exclusive'
     const writer = { name: process.name, fencedAt: Infinity }
     const noteFence = exclusive ? history.beginFencing(writer) : null
     const endMin = history.end
-    let appliedCount = 0
+    const { versionMin } = this.#releases
     const machine = await ReplicatedMachine.open(this.#clientOn(process), LOG_NAME, {
       exclusive,
       snapshotBytes,
       timeoutMs,
-      initial: (): State => ({ ids: [] }),
-      apply: ({ ids }, id: number, offset) => {
-        appliedCount += 1
-        try {
-          history.applied(id, offset)
-        } catch (violation) {
-          // The machine would catch it.
-          this.#world.fail(violation)
-        }
-        return ids.push(id) - 1
-      },
-      onEvent: (event) => this.#checkEvent(event),
+      ...release,
+      onEvent: (event) => this.#checkEvent(event, release),
     })
     this.#note(`has opened the log at ${machine.appliedEnd}`)
     history.read(writer.name, machine.state, endMin)
     noteFence?.(machine.log.end)
-    if (appliedCount < machine.appliedEnd) history.count('openings from a snapshot')
+    this.#releases.read(machine, release.autoUpgrade ? release.version : versionMin)
+    if (machine.log.start > 0) history.count('openings of a trimmed log')
     const first = machine.state
     void machine
       .waitFor((state) => state !== first)
       .then(
-        () => history.count('snapshots loaded by a running copy'),
+        () => history.count('upgrades and snapshots that a running copy took'),
         () => {},
       )
-    return Object.assign(writer, { process, machine, shallClose: false })
+    return Object.assign(writer, { process, machine, release, shallClose: false })
   }
 
   async #keepCalling(copy: Copy, call: (signal: AbortSignal) => Promise<void>): Promise<void> {
@@ -125,7 +141,7 @@ export class Program {
     while (!copy.shallClose && !this.#isOver) {
       const stop = new AbortController()
       if (prng.chance(0.05)) clock.after(prng.pick([1, 5, 500]), () => stop.abort())
-      await call(stop.signal).catch((error: unknown) => this.#check(error))
+      await call(stop.signal).catch((error: unknown) => this.#check(error, copy))
       await sleep(clock, prng.chance(0.3) ? 0 : prng.int(1, this.#profile.thinkMs))
     }
   }
@@ -133,16 +149,25 @@ export class Program {
   async #read({ name, machine }: Copy, signal: AbortSignal): Promise<void> {
     const history = this.#history
     const endMin = history.end
+    const { versionMin } = this.#releases
     await machine.sync({ signal })
     history.read(name, machine.state, endMin)
+    this.#releases.read(machine, versionMin)
     history.count('syncs')
   }
 
   async #write(copy: Copy, signal: AbortSignal): Promise<void> {
     const prng = this.#prng
-    const { machine } = copy
+    const { machine, release } = copy
     const chance = prng.float()
-    if (chance < 0.9) {
+    if (release.version < this.#releases.newest && prng.chance(0.25)) {
+      copy.shallClose = true
+    } else if (machine.version < release.version && prng.chance(0.3)) {
+      this.#releases.upgrading(release.version)
+      await machine.upgrade({ signal })
+      this.#releases.read(machine, release.version)
+      this.#history.count('calls of upgrade')
+    } else if (chance < 0.9) {
       const isConditional = this.#profile.log.mode !== 'kafka' && prng.chance(0.25)
       const length = prng.pick([1, 1, 1, 3])
       const ifEnd = isConditional ? machine.appliedEnd : undefined
@@ -159,12 +184,12 @@ export class Program {
     const change = history.newChange(copy, ifEnd)
     this.#note(`commits ${change.id}${ifEnd === undefined ? '' : ` if the end is ${ifEnd}`}`)
     try {
-      history.confirmed(change, await copy.machine.commit(change.id, { ifEnd, signal }))
+      const result = await copy.machine.commit({ id: change.id }, { ifEnd, signal })
+      history.confirmed(change, result)
+      this.#releases.compare(change.id, result)
     } catch (error) {
-      this.#check(error)
-      const { code, mayBeStored } = error as LogError
-      history.failed(change, mayBeStored)
-      if (code === 'FENCED') copy.shallClose = true
+      this.#check(error, copy)
+      history.failed(change, (error as LogError).mayBeStored)
       return
     }
     this.#note(`has stored ${change.id} at ${change.offset}`)
@@ -174,18 +199,21 @@ export class Program {
   }
 
   /** Throws the error again unless the run explains it. */
-  #check(error: unknown): undefined {
+  #check(error: unknown, copy: { readonly release: Release; shallClose?: boolean }): undefined {
     if (!(error instanceof LogError)) throw error
     const { code, message, mayBeStored } = error
     this.#note(`is told ${code}: ${message}`)
     this.#history.count(`${code} errors`)
+    if (code === 'FENCED' || code === 'OUTDATED') copy.shallClose = true
+    if (this.#releases.explains(copy.release, message)) return
     if (['UNAVAILABLE', 'ABORTED', 'CONFLICT', 'SNAPSHOT_FAILED'].includes(code)) return
     if (code === 'OUT_OF_RANGE' && mayBeStored) return
     if (code === 'FENCED' && this.#profile.log.mode === 'exclusive') return
     throw new Violation('error', `${code}: ${message}`)
   }
 
-  #checkEvent({ event, message }: LogEvent): void {
+  #checkEvent({ event, message }: LogEvent, release: Release): void {
+    if (event === 'log.machine.stopped' && this.#releases.explains(release, message)) return
     if (event === 'log.snapshot.failed') this.#history.count('failed snapshots')
     else this.#world.fail(new Violation('error', `${event}: ${message}`))
   }

@@ -4,6 +4,7 @@ import { Scenario } from '../cluster/scenario.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { clientOf } from '../cluster/workload.ts'
 import type { Trace } from '../index.ts'
+import { Releases } from '../releases.ts'
 import { History } from './history.ts'
 import { cutOffWithLeader, strikeProgram } from './mishaps.ts'
 import { TICK_MS } from './profile.ts'
@@ -13,6 +14,7 @@ import { LOG_NAME, Program } from './program.ts'
 export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>> {
   readonly #prng = this.world.prng('replicated run')
   readonly #history = new History((what) => this.scene.count(what))
+  readonly #releases = new Releases(this.world, 10)
   readonly #programs: Program[] = []
 
   constructor(profile: ReplicatedProfile, trace: Trace) {
@@ -29,7 +31,13 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
   /** The programs go on until {@link check} ends them. */
   protected async runWorkload(): Promise<void> {
     for (let index = 0; index < this.profile.log.programs; index++) {
-      const program = new Program(this.world, this.profile, this.#history, `app${index}`)
+      const program = new Program(
+        this.world,
+        this.profile,
+        this.#history,
+        this.#releases,
+        `app${index}`,
+      )
       program.onConfirmed = () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id)
       this.#programs.push(program)
     }
@@ -67,9 +75,10 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
       program.endAfterNextCommit()
     }
     await poller.until('a commit of each program', () => programs.every(({ hasEnded }) => hasEnded))
-    const last = new Program(this.world, this.profile, this.#history, 'last')
+    const last = new Program(this.world, this.profile, this.#history, this.#releases, 'last')
     last.endAfterNextCommit()
     await poller.until('a commit after the power cut', () => last.hasEnded)
+    this.scene.count(`logs that end at version ${this.#releases.versionMin}`)
     cluster.kill()
   }
 

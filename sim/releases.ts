@@ -1,0 +1,147 @@
+/**
+ * Three versions of a state machine with different rules, for the embedded and the replicated
+ * profile. It decides which one a program runs, and compares each result with every later replay.
+ */
+import type { Prng } from '../src/base/index.ts'
+import type { MachineVersion } from '../src/log/embedded/index.ts'
+import type { World } from './index.ts'
+import { Violation } from './violation.ts'
+
+const MODULUS = 1_000_003
+const MIGRATE_FAILS = 'this state has no migration'
+
+export interface State {
+  /** Of all changes. */
+  readonly ids: number[]
+  /** It depends on each change, on the version that applied it, and on each migration. */
+  balance: number
+}
+
+export interface Change {
+  readonly id: number
+  readonly padding?: string
+}
+
+export interface Result {
+  /** The change's place in `ids`. */
+  readonly index: number
+  readonly offset: number
+  readonly version: number
+  readonly balance: number
+}
+
+export interface Release extends MachineVersion<State, Change, Result> {
+  readonly version: number
+  readonly autoUpgrade: boolean
+}
+
+export interface ReleaseHooks {
+  readonly onApply?: (change: Change, result: Result) => void
+  readonly onMigrate?: () => void
+}
+
+export class Releases {
+  readonly #world: World
+  readonly #prng: Prng
+  /** After so many changes, versions 2 and 3 come out. */
+  readonly #dates: readonly number[]
+  /** By id: what `apply` has returned the first time. */
+  readonly #results = new Map<number, Result>()
+  /** A program has seen the log at this version. */
+  versionMin = 1
+  /** No program has asked for a later one. */
+  #versionMax = 1
+
+  constructor(world: World, changesPerVersionMax: number) {
+    const prng = (this.#prng = world.prng('releases'))
+    const second = prng.int(0, changesPerVersionMax)
+    this.#world = world
+    this.#dates = [second, second + prng.int(0, changesPerVersionMax)]
+  }
+
+  get newest(): number {
+    return 1 + this.#dates.filter((date) => date <= this.#results.size).length
+  }
+
+  /** Mostly the newest version, and otherwise a rollback. Some have dropped `previous`. */
+  draw(hooks: ReleaseHooks = {}): Release {
+    const prng = this.#prng
+    const version = prng.chance(0.25) ? prng.int(1, this.newest) : this.newest
+    const oldest = prng.chance(0.15) ? prng.int(1, version) : 1
+    const autoUpgrade = prng.chance(0.4)
+    this.upgrading(autoUpgrade ? version : oldest)
+    return { ...this.#rules(version, oldest, hooks), version, autoUpgrade }
+  }
+
+  upgrading(version: number): void {
+    this.#versionMax = Math.max(this.#versionMax, version)
+  }
+
+  /** True if the release explains this message of an error or event. */
+  explains({ version }: Release, message: string): boolean {
+    if (message.includes('it was upgraded to version')) return version < this.#versionMax
+    return message.endsWith(MIGRATE_FAILS) || message.endsWith('in the option previous')
+  }
+
+  /** For a commit's result, and for each call of `apply`. */
+  compare(id: number, result: Result): void {
+    const [first, now] = [this.#results.get(id), result].map((it) => JSON.stringify(it))
+    if (first !== now)
+      throw new Violation('changed result', `change ${id} gave ${first}, and now ${now}`)
+  }
+
+  /** Checks a state, which may come from a snapshot. @param versionMin as it was before the call */
+  read({ state, version }: { state: State; version: number }, versionMin = this.versionMin): void {
+    if (version < versionMin || version > this.#versionMax) {
+      throw new Violation('version', `it is ${version}, not ${versionMin} to ${this.#versionMax}`)
+    }
+    this.versionMin = Math.max(this.versionMin, version)
+    const last = this.#results.get(state.ids.at(-1) ?? -1)
+    if (last === undefined) return
+    let { balance } = last
+    for (let next = last.version + 1; next <= version; next++) balance = migrated(balance, next)
+    if (state.balance === balance) return
+    throw new Violation(
+      'changed result',
+      `the balance after offset ${last.offset} is ${state.balance}, not ${balance}`,
+    )
+  }
+
+  #rules(
+    version: number,
+    oldest: number,
+    hooks: ReleaseHooks,
+  ): MachineVersion<State, Change, Result> {
+    const migrate = (state: State): State => {
+      hooks.onMigrate?.()
+      state.balance = migrated(state.balance, version)
+      if (state.ids.length % 4 === 3) throw new Error(MIGRATE_FAILS)
+      return state
+    }
+    return {
+      version,
+      previous: version > oldest ? this.#rules(version - 1, oldest, hooks) : undefined,
+      migrate: version > 1 ? migrate : undefined,
+      initial: () => ({ ids: [], balance: version }),
+      apply: (state, change, offset) => {
+        const { id } = change
+        // Each version accepts more than the one before.
+        if (id % 4 < version) state.balance = (state.balance * (version + 1) + id) % MODULUS
+        const result = { index: state.ids.push(id) - 1, offset, version, balance: state.balance }
+        if (!this.#results.has(id)) this.#results.set(id, result)
+        try {
+          hooks.onApply?.(change, result)
+          this.compare(id, result)
+        } catch (violation) {
+          // The machine would catch it.
+          this.#world.fail(violation)
+        }
+        return result
+      },
+    }
+  }
+}
+
+function migrated(balance: number, version: number): number {
+  return (balance * 31 + version) % MODULUS
+}
