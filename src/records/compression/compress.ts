@@ -10,6 +10,8 @@ import {
   compressZstd,
   decompressGzip,
   decompressZstd,
+  isGzipAbove,
+  isZstdAbove,
   tryGzip,
   tryZstd,
 } from './zlib.ts'
@@ -28,11 +30,21 @@ interface Implementation {
    * {@link decompressStrictly} would too. Null leaves the input to that.
    */
   tryKept(bytes: Buffer, limitBytes: number): Buffer | null
+  /**
+   * True if the output is known to pass the limit. zlib's own calls find that out by allocating all
+   * of it in small chunks, which malloc does not give back to the system.
+   */
+  isAbove?(bytes: Buffer, limitBytes: number): boolean
 }
 
 const implementations: Readonly<Record<Codec, Implementation>> = {
   uncompressed: { compress: (bytes) => bytes, decompress: (bytes) => bytes, tryKept: () => null },
-  gzip: { compress: compressGzip, decompress: decompressGzip, tryKept: tryGzip },
+  gzip: {
+    compress: compressGzip,
+    decompress: decompressGzip,
+    tryKept: tryGzip,
+    isAbove: isGzipAbove,
+  },
   snappy: { compress: compressSnappy, decompress: decompressSnappy, tryKept: trySnappy },
   lz4: {
     compress: compressLz4,
@@ -45,6 +57,7 @@ const implementations: Readonly<Record<Codec, Implementation>> = {
     decompress: decompressZstd,
     checkPortable: checkZstdWindows,
     tryKept: tryZstd,
+    isAbove: isZstdAbove,
   },
 }
 
@@ -92,7 +105,10 @@ export function decompressStrictly(codec: Codec, bytes: Buffer, limitBytes: numb
  * no new decoder and no new memory.
  */
 export function decompressBriefly(codec: Codec, bytes: Buffer, limitBytes: number): Buffer {
-  return tryKept(codec, bytes, limitBytes) ?? decompressStrictly(codec, bytes, limitBytes)
+  const output = tryKept(codec, bytes, limitBytes)
+  if (output !== null) return output
+  if (implementations[codec].isAbove?.(bytes, limitBytes)) throw tooLarge(codec, limitBytes)
+  return decompressStrictly(codec, bytes, limitBytes)
 }
 
 /** The part of {@link decompressBriefly} that allocates nothing. Null if that does not suffice. */

@@ -20,6 +20,9 @@ interface Decoder extends ZlibDecoder {
 /** The spare byte tells output that ends at the limit from output that goes on. */
 const keptOutput = kept(() => Buffer.allocUnsafeSlow(KEPT_BYTES + 1))
 
+/** Small enough to stay in the processor's cache. */
+const MEASURED_CHUNK_BYTES = 256 * 1024
+
 export class KeptInflater {
   readonly #open: Open
   #decoder: () => Decoder | null
@@ -41,10 +44,32 @@ export class KeptInflater {
     if (!stream.destroyed && freeBytes > 0 && left[1] === 0) {
       return output.subarray(0, limitBytes + 1 - freeBytes)
     }
-    // Nothing of a batch that went wrong may reach the next.
+    this.#discard(stream)
+    return null
+  }
+
+  /** Counts the output without keeping it. Stops at damage, and soon after `limitBytes`. */
+  measure(bytes: Buffer, limitBytes: number): number {
+    const decoder = this.#decoder()
+    if (decoder === null) return 0
+    const { stream, handle, left, finish } = decoder
+    const output = keptOutput() as Buffer
+    handle.reset()
+    let sizeBytes = 0
+    for (let rest = bytes.length; sizeBytes <= limitBytes; rest = left[1] as number) {
+      handle.writeSync(finish, bytes, bytes.length - rest, rest, output, 0, MEASURED_CHUNK_BYTES)
+      if (stream.destroyed) break
+      sizeBytes += MEASURED_CHUNK_BYTES - (left[0] as number)
+      if (left[0] !== 0) break
+    }
+    if (stream.destroyed || left[0] === 0 || left[1] !== 0) this.#discard(stream)
+    return sizeBytes
+  }
+
+  /** Nothing of a batch that went wrong may reach the next. */
+  #discard(stream: Transform): void {
     stream.destroy()
     this.#decoder = kept(() => decoderOf(this.#open))
-    return null
   }
 }
 

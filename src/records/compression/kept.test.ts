@@ -86,6 +86,27 @@ describe.each(codecs)('%s in kept memory', (codec) => {
   })
 })
 
+// The blocks of snappy and lz4 bound their size before they are decoded.
+it.each(['gzip', 'zstd'] as const)(
+  '%s refuses output beyond the limit without allocating it',
+  (codec) => {
+    const prng = new Prng(firstSeed)
+    for (let round = 0; round < 8; round++) {
+      const count = prng.int(1, 3)
+      const bytes = Buffer.alloc(prng.int(1000, MIB), 'abc')
+      const input = Buffer.concat(
+        Array.from({ length: count }, () => compressed(codec, bytes, prng)),
+      )
+      const sizeBytes = count * bytes.length
+      const [outcome, work] = withDecoderWork(() =>
+        outcomeOf(() => decompressBriefly(codec, input, sizeBytes - 1)),
+      )
+      expect([outcome.slice(0, 17), work.outputBytes]).toEqual(['RECORDS_TOO_LARGE', 0])
+      expect(decompressBriefly(codec, input, sizeBytes).length).toBe(sizeBytes)
+    }
+  },
+)
+
 /** Runs `program` in a process of its own, where `roundTrip` decodes with each codec. */
 function outputOf(program: string, ...flags: string[]): string {
   const start = `

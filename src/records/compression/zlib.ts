@@ -103,6 +103,19 @@ export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
   return keptZstd.inflate(frame.bytes, limitBytes)
 }
 
+export function isGzipAbove(bytes: Buffer, limitBytes: number): boolean {
+  return keptGzip.measure(bytes, limitBytes) > limitBytes
+}
+
+export function isZstdAbove(bytes: Buffer, limitBytes: number): boolean {
+  const frames = zstdFrames(bytes)
+  // Frames that declare a size within the limit are not worth decoding twice.
+  const declaredBytes = frames.reduce((sum, it) => sum + (it.declaredBytes || Infinity), 0)
+  if (declaredBytes <= limitBytes) return false
+  let leftBytes = limitBytes
+  return frames.some((it) => (leftBytes -= keptZstd.measure(it.bytes, leftBytes)) < 0)
+}
+
 /** Returns null if the output would exceed `limitBytes`. */
 function inflate(
   codec: string,
