@@ -52,6 +52,8 @@ export class ClusterClient {
   readonly pool: ConnectionPool
   /** Is told when an address leads to another cluster, or is silent at an opening. Must not throw. */
   onWarning: ((message: string) => void) | null = null
+  /** Called by {@link end}. A shared connection stays open then, so nothing else ends a wait on it. */
+  readonly onEnd = new Set<() => void>()
   protected readonly checksClusterId: boolean = true
   readonly #clientId: string
   readonly #bootstrap: Iterable<Address>
@@ -282,6 +284,7 @@ export class ClusterClient {
   /** Closes for good: whatever still sends or retries fails, so that nothing stays alive. */
   end(): Promise<void> {
     this.#ended ??= new UnreachableError('The client was closed before the cluster had answered')
+    for (const handler of this.onEnd) handler()
     void this.#patient?.end()
     return this.close()
   }

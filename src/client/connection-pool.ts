@@ -3,9 +3,11 @@ import { ClusterIdentity } from './cluster-identity.ts'
 
 /**
  * A node answers the requests of a connection in order. So clients share only the connections of
- * these purposes, on which no request waits for long. `watch` has one sender, the `LogWatch`.
+ * these purposes, on which no request waits for long. `watch` has one sender, in `log-watch.ts`.
  */
-const SHARED_PURPOSES = new Set(['', 'group', 'heartbeat', 'interrupt', 'watch'])
+const SHARED_PURPOSES = /^(|metadata|group|heartbeat|interrupt|watch \d|call \d+)$/
+/** How many requests to one broker can wait for its disk or its followers without delaying each other. */
+const CALL_CONNECTIONS_MAX = 12
 
 interface User {
   readonly onWarning: ((message: string) => void) | null
@@ -17,6 +19,8 @@ export class ConnectionPool {
     for (const user of this.#users) user.onWarning?.(message)
   })
   readonly #users = new Set<User>()
+  /** By broker id: the calls in flight on each of its connections. */
+  readonly #callCounts = new Map<number, number[]>()
   readonly #onUnused: () => void
   #connections = new ConnectionCache()
 
@@ -26,9 +30,22 @@ export class ConnectionPool {
 
   /** Null if each client needs its own connection for this purpose. The user must {@link leave}. */
   cacheFor(user: User, purpose: string): ConnectionCache | null {
-    if (!SHARED_PURPOSES.has(purpose)) return null
+    if (!SHARED_PURPOSES.test(purpose)) return null
     this.#users.add(user)
     return this.#connections
+  }
+
+  /** Calls `use` with the purpose of the broker's first idle connection, or else of the least busy. */
+  async borrow<T>(brokerId: number, use: (purpose: string) => Promise<T>): Promise<T> {
+    const counts = this.#callCounts.get(brokerId) ?? Array<number>(CALL_CONNECTIONS_MAX).fill(0)
+    this.#callCounts.set(brokerId, counts)
+    const index = counts.indexOf(Math.min(...counts))
+    counts[index] = (counts[index] ?? 0) + 1
+    try {
+      return await use(`call ${index}`)
+    } finally {
+      counts[index] -= 1
+    }
   }
 
   async leave(user: User): Promise<void> {

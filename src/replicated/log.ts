@@ -32,7 +32,6 @@ export class ReplicatedLog implements Log {
   readonly #store: Store
   readonly #syncs: CoalescingTask
   readonly #tails = new Set<Reader>()
-  #tailCount = 0
   /** Resolves when the snapshots so far have ended, in whichever way. */
   #saved: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | null = null
@@ -120,7 +119,7 @@ export class ReplicatedLog implements Log {
   async *#tail(offset: number, options: TailOptions): AsyncGenerator<LogRecord, void, undefined> {
     const { signal } = options
     const isOver = (): boolean => signal?.aborted === true || this.#closing !== null
-    const reader = this.#reader(offset, { ...options, purpose: `tail ${this.#tailCount++}` })
+    const reader = this.#reader(offset, options)
     this.#tails.add(reader)
     try {
       if (offset > this.end) await this.sync({ signal })

@@ -13,6 +13,7 @@ function batch(baseOffset: number, ...values: string[]): Buffer {
 function fetched(...batches: Buffer[]): FetchedPartition {
   return {
     topic: 't',
+    topicId: '',
     partitionIndex: 1,
     errorCode: 0,
     highWatermark: 9,

@@ -1,6 +1,6 @@
 /** Sends one Fetch request and decodes the batches in its response. */
-import { byTopic, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import { partitionName, ZERO_UUID } from '../../base/index.ts'
+import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import {
   isLogAppendTime,
@@ -10,7 +10,7 @@ import {
   verifyBatch,
   wholeBatches,
 } from '../../records/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
+import type { NodeConnection, SendOptions } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { isolationLevels } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
@@ -23,9 +23,13 @@ const FETCH_BYTES_MAX = 16 * 1024 * 1024
 /** The broker still returns a first batch that exceeds this limit (KIP-74). */
 const PARTITION_BYTES_MAX = 4 * 1024 * 1024
 /** The last version that uses topic names instead of ids. Newer brokers still support it. */
-const VERSION_MAX = 12
+const LAST_VERSION_WITH_NAMES = 12
 
 export interface FetchPosition extends TopicPartition {
+  /** Lets a leader refuse the fetch if another topic has the name now. */
+  readonly topicId?: Uuid
+  /** In place of the request's limit for each partition. */
+  readonly bytesMax?: number
   /** The offset of the next record to read. */
   readonly position: number
   /** A leader of another epoch refuses the fetch (KIP-320). Default: any leader serves it. */
@@ -36,52 +40,84 @@ export interface FetchPosition extends TopicPartition {
 
 export type FetchedPartition = Decoded<
   typeof FetchResponse
->['responses'][number]['partitions'][number] & { readonly topic: string }
+>['responses'][number]['partitions'][number] & { readonly topic: string; readonly topicId: Uuid }
 
 export interface Fetched {
   /** The top-level error code. */
   readonly errorCode: number
+  readonly sessionId: number
+  /** They have either their topic's name or its id, as in the request. */
   readonly partitions: readonly FetchedPartition[]
   /** A quota has emptied the response. The broker delays the next request by itself. */
   readonly isThrottled: boolean
 }
 
-/** Fetches without a session. The broker responds when it has records, or after `maxWaitMs`. */
-export async function fetchOnce(
+interface FetchOptions extends SendOptions {
+  readonly waitMs: number
+  readonly isolation?: Isolation
+  readonly partitionBytesMax?: number
+  readonly session?:
+    | { readonly id: number; readonly epoch: number; readonly forgotten: readonly FetchPosition[] }
+    | undefined
+}
+
+/** Fetches by the topics' names. The broker responds when it has records, or after `maxWaitMs`. */
+export function fetchOnce(
   node: NodeConnection,
   positions: readonly FetchPosition[],
   isolation: Isolation,
   partitionBytesMax = PARTITION_BYTES_MAX,
   maxWaitMs = WAIT_MS,
 ): Promise<Fetched> {
-  const answer = await node.send(
-    FetchRequest,
-    FetchResponse,
-    {
-      maxWaitMs,
-      minBytes: 1,
-      maxBytes: FETCH_BYTES_MAX,
-      isolationLevel: isolationLevels[isolation],
-      topics: byTopic(positions).map(({ topic, items }) => ({
-        topic,
-        partitions: items.map(
-          ({ partition, position, currentLeaderEpoch = -1, lastFetchedEpoch = -1 }) => ({
-            partition,
-            currentLeaderEpoch,
-            lastFetchedEpoch,
-            fetchOffset: position,
-            partitionMaxBytes: partitionBytesMax,
-          }),
-        ),
-      })),
-    },
-    { versionMax: VERSION_MAX },
-  )
-  const partitions = answer.responses.flatMap(({ topic, partitions }) =>
-    partitions.map((partition) => ({ ...partition, topic })),
+  const options = { waitMs: maxWaitMs, isolation, partitionBytesMax }
+  return sendFetch(node, positions, { ...options, versionMax: LAST_VERSION_WITH_NAMES })
+}
+
+/** Fetches by the topics' ids, unless the version has none. */
+export async function sendFetch(
+  node: NodeConnection,
+  positions: readonly FetchPosition[],
+  options: FetchOptions,
+): Promise<Fetched> {
+  const {
+    session,
+    isolation = 'read_uncommitted',
+    partitionBytesMax = PARTITION_BYTES_MAX,
+  } = options
+  const request = {
+    maxWaitMs: options.waitMs,
+    minBytes: 1,
+    maxBytes: Math.max(FETCH_BYTES_MAX, positions[0]?.bytesMax ?? 0),
+    isolationLevel: isolationLevels[isolation],
+    sessionId: session?.id ?? 0,
+    sessionEpoch: session?.epoch ?? -1,
+    topics: topicsOf(positions, (it) => ({
+      partition: it.partition,
+      currentLeaderEpoch: it.currentLeaderEpoch ?? -1,
+      lastFetchedEpoch: it.lastFetchedEpoch ?? -1,
+      fetchOffset: it.position,
+      partitionMaxBytes: it.bytesMax ?? partitionBytesMax,
+    })),
+    forgottenTopicsData: topicsOf(session?.forgotten ?? [], (it) => it.partition),
+  }
+  const answer = await node.send(FetchRequest, FetchResponse, request, options)
+  const partitions = answer.responses.flatMap(({ topic, topicId, partitions }) =>
+    partitions.map((partition) => Object.assign(partition, { topic, topicId })),
   )
   const isThrottled = partitions.length === 0 && answer.throttleTimeMs > 0
-  return { errorCode: answer.errorCode, partitions, isThrottled }
+  return { errorCode: answer.errorCode, sessionId: answer.sessionId, partitions, isThrottled }
+}
+
+function topicsOf<T>(positions: readonly FetchPosition[], describe: (at: FetchPosition) => T) {
+  const topics = new Map<string, { topic: string; topicId: Uuid; partitions: T[] }>()
+  for (const at of positions) {
+    const { topic, topicId = ZERO_UUID } = at
+    const key = topicId === ZERO_UUID ? topic : topicId
+    const entry = topics.get(key) ?? { topic, topicId, partitions: [] }
+    topics.set(key, entry)
+    entry.partitions.push(describe(at))
+  }
+  return [...topics.values()]
 }
 
 /** The records of one batch that a consumer may see, from the wanted offset on. */

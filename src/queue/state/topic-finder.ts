@@ -3,13 +3,10 @@
  * process share the Metadata requests.
  */
 import type { Uuid } from '../../base/index.ts'
-import { checkError, KafkaError } from '../../client/index.ts'
+import { checkError, KafkaError, lookUpTopic } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { within } from '../../io/index.ts'
-import { errorCodes, MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
-import { Batcher } from './batcher.ts'
+import { errorCodes } from '../../protocol/index.ts'
 
 /**
  * With `unauthorized`, the topic may or may not exist: a broker returns TOPIC_AUTHORIZATION_FAILED
@@ -19,8 +16,6 @@ export type TopicPresence = { readonly topicId: Uuid } | 'absent' | 'unauthorize
 
 /** How long to wait for the other brokers after the first has reported the topic as absent. */
 const OTHER_RESPONSES_MS = 500
-
-const batchers = new WeakMap<NodeConnection, Batcher<string, Decoded<typeof MetadataResponse>>>()
 
 export class TopicExistenceChecker {
   readonly #client: ClusterClient
@@ -60,33 +55,20 @@ export class TopicExistenceChecker {
     return this.#brokerIds
   }
 
-  #updateBrokerIds({ brokers }: Decoded<typeof MetadataResponse>): void {
+  #updateBrokerIds({ brokers }: { brokers: ReadonlyArray<{ nodeId: number }> }): void {
     this.#brokerIds = brokers.map(({ nodeId }) => nodeId).sort((one, other) => one - other)
   }
 
   async #queryBroker(brokerId: number): Promise<TopicPresence> {
     const node = await this.#client.node(brokerId)
-    const response = await this.#batcherOf(node).add(this.#topic).outcome
+    const response = await lookUpTopic(this.#client.io.clock, node, this.#topic)
     this.#updateBrokerIds(response)
-    const topic = response.topics.find(({ name }) => name === this.#topic)
+    const { topic } = response
     if (topic === undefined || topic.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
       return 'absent'
     }
     if (topic.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return 'unauthorized'
     checkError(topic.errorCode, `describe topic '${this.#topic}'`)
     return { topicId: topic.topicId }
-  }
-
-  #batcherOf(node: NodeConnection): Batcher<string, Decoded<typeof MetadataResponse>> {
-    const batcher =
-      batchers.get(node) ??
-      new Batcher(this.#client.io.clock, (names: readonly string[]) =>
-        node.send(MetadataRequest, MetadataResponse, {
-          topics: Array.from(new Set(names), (name) => ({ name })),
-          allowAutoTopicCreation: false,
-        }),
-      )
-    batchers.set(node, batcher)
-    return batcher
   }
 }

@@ -14,7 +14,6 @@
  * leader's clock (leader-clocks.ts). The mover drops them.
  */
 import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
 import { committedOffsets, deleteRecords } from '../../client/admin/index.ts'
 import {
   batchesOf,
@@ -23,7 +22,12 @@ import {
   Membership,
   untilLogsChange,
 } from '../../client/consumer/index.ts'
-import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/consumer/index.ts'
+import type {
+  AssignedPartition,
+  Assignment,
+  FetchedBatch,
+  FetchedPartition,
+} from '../../client/consumer/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
@@ -55,7 +59,7 @@ interface DelayedJob {
   readonly exitTimeMs: number
 }
 
-interface DelayLevel extends TopicPartition {
+interface DelayLevel extends AssignedPartition {
   readonly leaderId: number
   readonly currentLeaderEpoch: number
   /** The log start offset when the mover started. */
@@ -224,13 +228,14 @@ class DelayMover {
     // Skip leaderless levels, so that they do not block the others. An election restarts the mover.
     const withLeader = partitions.filter(({ partition }) => leaders.get(partition)?.leaderId !== -1)
     const startAndEndOffsets = await listStartAndEndOffsets(client, withLeader)
-    return partitions.map(({ topic, partition }) => {
+    return partitions.map((assigned) => {
+      const { topic, partition } = assigned
       const { start = 0, end = 0 } = startAndEndOffsets.get(partitionName(topic, partition)) ?? {}
       const offset = commits.find((it) => it.partition === partition)?.offset ?? start
       // A committed offset beyond the log end means that the log has since lost records.
       const position = offset > end ? start : Math.max(offset, start)
       const { leaderId = -1, leaderEpoch: currentLeaderEpoch = -1 } = leaders.get(partition) ?? {}
-      return { topic, partition, leaderId, currentLeaderEpoch, start, bufferedJobs: [], position }
+      return { ...assigned, leaderId, currentLeaderEpoch, start, bufferedJobs: [], position }
     })
   }
 

@@ -65,7 +65,7 @@ export async function limitBatches({ records }: Store, bytesMax: number): Promis
   const change = { name: 'max.message.bytes', value: String(bytesMax) }
   await records.retry(`set ${change.name} of`, async () => {
     await alterConfigs(records.client, topic, [change], false)
-    const configs = await records.atLeader('read', (node) => describeConfigsAt(node, topic))
+    const configs = await records.atLeader((node) => describeConfigsAt(node, topic))
     if (configs.find(({ name }) => name === change.name)?.value === change.value) return
     throw new KafkaError(errorCodes.REQUEST_TIMED_OUT, 'see the new value at the leader')
   })

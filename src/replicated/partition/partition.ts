@@ -1,17 +1,17 @@
 /** One partition as a client sees it: who leads it, how to ask again, and what is known of its ends. */
-import { retryDelayMs } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { deleteRecordsAt } from '../../client/admin/index.ts'
-import { checkError, KafkaError } from '../../client/index.ts'
+import { watchLog } from '../../client/consumer/index.ts'
+import type { FetchedPartition, FetchPosition } from '../../client/consumer/index.ts'
+import { checkError, KafkaError, lookUpTopic, retry } from '../../client/index.ts'
 import type { Address, ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
-import { errorCodes, MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { asLogError, closed, shouldRetry } from '../errors.ts'
 
 /** A request that takes this long may have gone to a broker that no longer leads. */
 const SUSPICION_MS = 1_000
-const RETRY_DELAY_MS_MAX = 500
 
 /** A topic, as it was when the log was opened. */
 export interface Topic {
@@ -45,7 +45,9 @@ export class Partition {
   /** Each of these ends a request that waits for the leader. */
   readonly #interrupts = new Set<() => void>()
   #refreshCount = 0
-  #isReplaced = false
+  /** True once a leader has answered, so that the topic is no longer new to it. */
+  #wasServed = false
+  #isDeleted = false
 
   constructor(client: ClusterClient, topic: Topic, index: number, timeoutMs: number, base = 0) {
     this.client = client
@@ -55,6 +57,7 @@ export class Partition {
     this.base = this.#start = this.#end = base
     this.#brokers = new Map(topic.brokers)
     this.#leadership = this.#leadershipIn(topic.metadata) ?? NO_LEADER
+    client.onEnd.add(() => this.#interruptAll())
   }
 
   get topicId(): Uuid {
@@ -72,6 +75,7 @@ export class Partition {
   }
 
   noteEnds(start: number, end: number): void {
+    this.#wasServed = true
     this.#start = Math.max(this.#start, start)
     this.#end = Math.max(this.#end, this.#start, end)
   }
@@ -89,35 +93,23 @@ export class Partition {
   ): Promise<T> {
     const { client, topic } = this
     try {
-      for (let retryCount = 0; ; retryCount++) {
-        try {
-          return await attempt()
-        } catch (error) {
-          if (!shouldRetry(error)) throw error
-          await client.sleep(retryDelayMs(retryCount, RETRY_DELAY_MS_MAX))
-          await this.#refresh()
-          if (client.nowMs() >= deadlineMs) throw error
-        }
-      }
+      return await retry(client, attempt, {
+        deadlineMs,
+        shouldRetry,
+        prepare: () => this.#refresh(),
+      })
     } catch (error) {
       throw client.isEnded ? closed(topic.name) : asLogError(error, `${action} '${topic.name}'`)
     }
   }
 
   /**
-   * Calls `ask` once, with a connection to the leader. If another leader shows up meanwhile, the
-   * connection is closed, so that nobody waits for a paused broker.
-   *
-   * @param purpose requests of one purpose share a connection, and wait for each other
-   * @param waitMs how long the leader may take on purpose
+   * Calls `ask` once, with a connection to the leader. Rejects early if another leader shows up, so
+   * that nobody waits for a paused broker. `ask` goes on then, because others share its connection.
    */
-  async atLeader<T>(
-    purpose: string,
-    ask: (node: NodeConnection, leadership: Leadership) => Promise<T>,
-    waitMs = 0,
-  ): Promise<T> {
-    if (this.#isReplaced) {
-      const message = `Cannot use the log '${this.topic.name}': its topic was deleted, and another has its name. Open the log again`
+  async atLeader<T>(ask: (node: NodeConnection, leadership: Leadership) => Promise<T>): Promise<T> {
+    if (this.#isDeleted) {
+      const message = `Cannot use the log '${this.topic.name}': its topic was deleted or replaced. Open the log again`
       throw new LogError('FAILED', message)
     }
     const leadership = this.#leadership
@@ -126,37 +118,58 @@ export class Partition {
       timer = clock.after(SUSPICION_MS, suspect)
       void this.#refresh()
     }
-    let timer = clock.after(waitMs + SUSPICION_MS, suspect)
-    const connected = Promise.withResolvers<NodeConnection>()
-    let node: NodeConnection | undefined
+    let timer = clock.after(SUSPICION_MS, suspect)
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    let isInterrupted = false
     const interrupt = (): void => {
-      connected.reject(new KafkaError(errorCodes.NOT_LEADER_OR_FOLLOWER, 'reach its leader'))
-      node?.close()
+      isInterrupted = true
+      reject(new KafkaError(errorCodes.NOT_LEADER_OR_FOLLOWER, 'reach its leader'))
     }
     this.#interrupts.add(interrupt)
-    const key = `${this.topic.name}-${this.index} ${purpose}`
-    this.#connect(leadership.leaderId, key).then(connected.resolve, connected.reject)
+    this.client.pool
+      .borrow(leadership.leaderId, async (purpose) => {
+        const node = await this.#connect(leadership.leaderId, purpose)
+        if (!isInterrupted) resolve(await ask(node, leadership))
+      })
+      .catch(reject)
     try {
-      node = await connected.promise
-      return await ask(node, leadership)
+      return await promise
     } finally {
       timer.cancel()
       this.#interrupts.delete(interrupt)
     }
   }
 
+  /**
+   * Waits for the leader's next answer at this position, in the Fetch that the process shares. Gives
+   * null if that fails, if another leader shows up, or after `cancel`.
+   */
+  watch(from: FetchPosition): { answer: Promise<FetchedPartition | null>; cancel: () => void } {
+    const { leaderId, leaderEpoch: currentLeaderEpoch } = this.#leadership
+    const { promise: answer, resolve } = Promise.withResolvers<FetchedPartition | null>()
+    const wake = (fetched: FetchedPartition | null = null): void => {
+      stop()
+      this.#interrupts.delete(wake)
+      resolve(fetched)
+    }
+    const logStart = this.#start - this.base
+    const at = { topicId: this.topicId, leaderId, currentLeaderEpoch, logStart, ...from }
+    const connect = (purpose: string) => this.#connect(leaderId, purpose)
+    const stop = watchLog(this.client, { at, connect, wake })
+    this.#interrupts.add(wake)
+    if (this.client.isEnded) wake()
+    return { answer, cancel: wake }
+  }
+
   /** What a broker's metadata says now; null if it does not know the topic. Adopts newer leaders. */
-  async leadershipAt(brokerId: number): Promise<Leadership | null> {
-    const node = await this.#connect(brokerId, '')
-    const { brokers, topics } = await node.send(MetadataRequest, MetadataResponse, {
-      topics: [{ name: this.topic.name }],
-      allowAutoTopicCreation: false,
-    })
+  async leadershipAt(brokerId: number, onUnknown?: () => void): Promise<Leadership | null> {
+    const node = await this.#connect(brokerId, 'metadata')
+    const { brokers, topic } = await lookUpTopic(this.client.io.clock, node, this.topic.name)
     for (const { nodeId, host, port } of brokers) this.#brokers.set(nodeId, { host, port })
-    const [topic] = topics
+    if (topic?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) onUnknown?.()
     if (topic?.errorCode !== 0) return null
-    if (topic.topicId !== this.topicId) this.#isReplaced = true
-    const leadership = this.#isReplaced ? null : this.#leadershipIn(topic)
+    if (topic.topicId !== this.topicId) this.#isDeleted = true
+    const leadership = this.#isDeleted ? null : this.#leadershipIn(topic)
     if (leadership !== null) this.#adopt(leadership)
     return leadership
   }
@@ -167,9 +180,7 @@ export class Partition {
     const cut = { topic: this.topic.name, partition: this.index, newStart: offset - this.base }
     await this.retry('truncate', async () => {
       const { timeoutMs } = this.client
-      const [answer] = await this.atLeader('trim', (node) =>
-        deleteRecordsAt(node, [cut], timeoutMs),
-      )
+      const [answer] = await this.atLeader((node) => deleteRecordsAt(node, [cut], timeoutMs))
       checkError(answer?.errorCode ?? -1, 'delete records')
     })
     this.noteEnds(offset, offset)
@@ -190,7 +201,10 @@ export class Partition {
     const known = this.#leadership
     if (leadership.leaderEpoch < known.leaderEpoch) return
     this.#leadership = leadership
-    if (leadership.leaderId === known.leaderId) return
+    if (leadership.leaderId !== known.leaderId) this.#interruptAll()
+  }
+
+  #interruptAll(): void {
     for (const interrupt of this.#interrupts) interrupt()
   }
 
@@ -208,7 +222,11 @@ export class Partition {
     const ids = [...this.#brokers.keys()]
     const inTurn = ids[this.#refreshCount++ % ids.length] ?? -1
     const asked = new Set([...this.#leadership.replicaNodes, inTurn])
-    const first = Promise.any(Array.from(asked, (id) => this.leadershipAt(id)))
+    // One broker may lag. If no replica knows a topic that one of them has served, it was deleted.
+    const mayKnow = new Set(this.#wasServed ? this.#leadership.replicaNodes : [])
+    const ask = (id: number) =>
+      this.leadershipAt(id, () => (this.#isDeleted ||= mayKnow.delete(id) && mayKnow.size === 0))
+    const first = Promise.any(Array.from(asked, ask))
     if ((await first.catch(() => 'none')) !== 'none') return
     // The brokers may have new addresses, which only the program's own lead to.
     const { brokers = [] } = (await this.client.metadata([]).catch(() => null)) ?? {}

@@ -1,8 +1,10 @@
 /** A cursor in a partition. It returns each committed record once, in order, and never skips one. */
+import { sendFetch } from '../../client/consumer/index.ts'
+import type { FetchedPartition, FetchPosition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { LogError, outOfRangeError } from '../../log/embedded/machine/index.ts'
 import type { LogRecord } from '../../log/embedded/machine/index.ts'
-import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import {
   isControl,
   isTransactional,
@@ -13,19 +15,13 @@ import {
   wholeBatches,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import type { NodeConnection } from '../../rpc/index.ts'
-import type { Decoded } from '../../wire/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from './partition.ts'
 import { syncOnce } from './sync.ts'
 
 const READ_BYTES = 1024 * 1024
-/** The leader answers as soon as it has a record. An idle reader asks again after this long. */
-const IDLE_MS = 10_000
 /** For records that are known to be committed, but perhaps not to a new leader yet. */
 const CATCH_UP_MS = 100
-
-type Fetched = Decoded<typeof FetchResponse>['responses'][number]['partitions'][number]
 
 /** A place in a log's history. Offsets alone do not name one, because a restored log uses them again. */
 export interface Position {
@@ -43,7 +39,6 @@ export interface Batch {
 
 export interface ReaderOptions {
   readonly maxBytes?: number | undefined
-  /** A reader that waits for new records needs a connection of its own, which this names. */
   readonly purpose?: string
 }
 
@@ -51,8 +46,9 @@ export class Reader {
   readonly #partition: Partition
   readonly #options: ReaderOptions
   #position: Position
-  /** Its own connection. */
-  #node: NodeConnection | null = null
+  /** True if it has caught up, and so waits in the Fetch that the process shares. */
+  #isFollowing = false
+  #cancelWatch: (() => void) | null = null
   #isClosed = false
 
   constructor(partition: Partition, from: Position, options: ReaderOptions = {}) {
@@ -80,9 +76,16 @@ export class Reader {
 
   /** As {@link read}, but waits for new batches, through any outage. None once it is closed. */
   async wait(): Promise<Batch[]> {
+    const partition = this.#partition
     while (!this.#isClosed) {
       try {
-        const batches = await this.#partition.retry('read', () => this.#fetch(IDLE_MS))
+        const watched = this.#isFollowing ? await this.#watch() : []
+        if (watched.length > 0) return watched
+        // A request of its own finds out what is wrong, and the leader.
+        this.#isFollowing = false
+        const waitMs = this.offset < partition.end ? CATCH_UP_MS : 0
+        const batches = await partition.retry('read', () => this.#fetch(waitMs))
+        this.#isFollowing = batches.length === 0 || this.offset >= partition.end
         if (batches.length > 0) return batches
       } catch (error) {
         if (!hasCode(error, 'UNAVAILABLE') && !this.#isClosed) throw error
@@ -100,7 +103,17 @@ export class Reader {
   /** Ends {@link wait} soon. */
   close(): void {
     this.#isClosed = true
-    this.#node?.close()
+    this.#cancelWatch?.()
+  }
+
+  async #watch(): Promise<Batch[]> {
+    const { answer, cancel } = this.#partition.watch(this.#wanted())
+    this.#cancelWatch = cancel
+    const fetched = await answer
+    this.#cancelWatch = null
+    if (fetched?.errorCode !== 0 || fetched.divergingEpoch.epoch >= 0) return []
+    this.#noteEnds(fetched)
+    return this.#batchesIn(fetched.records)
   }
 
   async #fetch(waitMs: number): Promise<Batch[]> {
@@ -112,7 +125,7 @@ export class Reader {
   }
 
   /** Only the proven leader is believed that it lacks the cursor's position. */
-  async #ask(waitMs: number): Promise<Fetched> {
+  async #ask(waitMs: number): Promise<FetchedPartition> {
     const partition = this.#partition
     this.#checkStart()
     const first = await this.#send(waitMs)
@@ -133,37 +146,39 @@ export class Reader {
   }
 
   /** Throws every error code but OFFSET_OUT_OF_RANGE. */
-  #send(maxWaitMs: number): Promise<Fetched> {
-    const { topic, topicId, index, base, client } = this.#partition
-    const { purpose, maxBytes = READ_BYTES } = this.#options
-    const ask = async (node: NodeConnection, currentLeaderEpoch: number): Promise<Fetched> => {
-      if (purpose !== undefined) this.#node = node
-      if (this.#isClosed) this.close()
-      const wanted = {
-        partition: index,
-        currentLeaderEpoch,
-        fetchOffset: this.offset - base,
-        lastFetchedEpoch: this.#position.lastEpoch,
-        // A leader returns one batch even if that is larger (KIP-74).
-        partitionMaxBytes: Math.max(1, Math.min(Math.trunc(maxBytes), 64 * READ_BYTES)),
-      }
-      const topics = [{ topic: topic.name, topicId, partitions: [wanted] }]
-      const options = { timeoutMs: maxWaitMs + client.timeoutMs }
-      const request = { maxWaitMs, minBytes: 1, topics }
-      const answer = await node.send(FetchRequest, FetchResponse, request, options)
-      const fetched = answer.responses[0]?.partitions[0]
-      const action = `fetch offset ${this.offset}`
-      checkError(answer.errorCode, action)
-      // A quota empties the response.
-      if (fetched === undefined) throw new KafkaError(errorCodes.THROTTLING_QUOTA_EXCEEDED, action)
-      if (fetched.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return fetched
-      checkError(fetched.errorCode, action)
-      this.#partition.noteEnds(base + fetched.logStartOffset, base + fetched.highWatermark)
-      return fetched
+  async #send(waitMs: number): Promise<FetchedPartition> {
+    const options = { waitMs, timeoutMs: waitMs + this.#partition.client.timeoutMs }
+    const { errorCode, partitions } = await this.#partition.atLeader((node, { leaderEpoch }) =>
+      sendFetch(node, [{ currentLeaderEpoch: leaderEpoch, ...this.#wanted() }], options),
+    )
+    const [fetched] = partitions
+    const action = `fetch offset ${this.offset}`
+    checkError(errorCode, action)
+    // A quota empties the response.
+    if (fetched === undefined) throw new KafkaError(errorCodes.THROTTLING_QUOTA_EXCEEDED, action)
+    if (fetched.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return fetched
+    checkError(fetched.errorCode, action)
+    this.#noteEnds(fetched)
+    return fetched
+  }
+
+  #wanted(): FetchPosition {
+    const { topic, topicId, index, base } = this.#partition
+    const { maxBytes = READ_BYTES } = this.#options
+    return {
+      topic: topic.name,
+      topicId,
+      partition: index,
+      position: this.offset - base,
+      lastFetchedEpoch: this.#position.lastEpoch,
+      // A leader returns one batch even if that is larger (KIP-74).
+      bytesMax: Math.max(1, Math.min(Math.trunc(maxBytes), 64 * READ_BYTES)),
     }
-    const atLeader = (node: NodeConnection, { leaderEpoch }: { leaderEpoch: number }) =>
-      ask(node, leaderEpoch)
-    return this.#partition.atLeader(purpose ?? 'read', atLeader, maxWaitMs)
+  }
+
+  #noteEnds({ logStartOffset, highWatermark }: FetchedPartition): void {
+    const { base } = this.#partition
+    this.#partition.noteEnds(base + logStartOffset, base + highWatermark)
   }
 
   /** Moves the cursor. The batches before a damaged one come first; the next call throws. */

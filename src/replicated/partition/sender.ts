@@ -76,9 +76,7 @@ export class Sender {
   async fenceOthers(newFence: () => Promise<Fence>): Promise<void> {
     const partition = this.#partition
     const ask = (writerEpoch: number) =>
-      partition.atLeader('write', (node) =>
-        sendAppendAtEnd(partition, this.#checked(node), { writerEpoch }),
-      )
+      partition.atLeader((node) => sendAppendAtEnd(partition, this.#checked(node), { writerEpoch }))
     // First, because a new epoch would stop a writer that we cannot replace.
     await partition.retry('open', () => ask(-1))
     const fence = (this.#fence = await newFence())
@@ -129,9 +127,8 @@ export class Sender {
 
   async #newProducer(): Promise<Producer> {
     const request = { transactionalId: null, transactionTimeoutMs: 0 }
-    const { errorCode, producerId, producerEpoch } = await this.#partition.atLeader(
-      'write',
-      (node) => node.send(InitProducerIdRequest, InitProducerIdResponse, request),
+    const { errorCode, producerId, producerEpoch } = await this.#partition.atLeader((node) =>
+      node.send(InitProducerIdRequest, InitProducerIdResponse, request),
     )
     checkError(errorCode, 'get a producer id')
     return { producerId, producerEpoch, baseSequence: 0 }
@@ -170,7 +167,7 @@ export class Sender {
     const partition = this.#partition
     const { delivery, batch } = flight
     const { ifEnd } = delivery
-    await partition.atLeader('write', async (node) => this.#checked(node))
+    await partition.atLeader(async (node) => this.#checked(node))
     if (ifEnd !== undefined && ifEnd > partition.end) await syncOnce(partition)
     do {
       if (delivery.mayBeStored && partition.end > flight.offsetMin) await this.#findWinner(flight)
@@ -205,24 +202,25 @@ export class Sender {
   }
 
   /** Sends the batch once, and keeps track of whether it may be stored. */
-  #sendBatch<T>(
+  async #sendBatch<T>(
     flight: Flight,
     send: (node: NodeConnection) => Promise<T>,
     offsetMin = this.#partition.end,
   ): Promise<T> {
     const { delivery } = flight
-    return this.#partition.atLeader('write', async (node) => {
-      const wasInDoubt = delivery.mayBeStored
-      if (!wasInDoubt) flight.offsetMin = offsetMin
-      delivery.mayBeStored = true
-      try {
-        return await send(node)
-      } catch (error) {
-        const isRefused = error instanceof KafkaError && REFUSALS.has(error.errorCode)
-        if (isRefused) delivery.mayBeStored = wasInDoubt
-        throw error
-      }
-    })
+    const wasInDoubt = delivery.mayBeStored
+    try {
+      return await this.#partition.atLeader((node) => {
+        if (!wasInDoubt) flight.offsetMin = offsetMin
+        delivery.mayBeStored = true
+        return send(node)
+      })
+    } catch (error) {
+      // Not inside `atLeader`: the refusal of a request that was given up may come after the next.
+      const isRefused = error instanceof KafkaError && REFUSALS.has(error.errorCode)
+      if (isRefused) delivery.mayBeStored = wasInDoubt
+      throw error
+    }
   }
 
   #stored(flight: Flight, offset: number): void {

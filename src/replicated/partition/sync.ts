@@ -18,7 +18,7 @@ export function sync(partition: Partition): Promise<void> {
 
 /** As {@link sync}, without retries. Also rejects with the client's errors. */
 export function syncOnce(partition: Partition): Promise<void> {
-  return partition.atLeader('sync', async (node, leadership) => {
+  return partition.atLeader(async (node, leadership) => {
     if (servesAppendAtEnd(node)) await sendAppendAtEnd(partition, node, {})
     else await readFromQuorum(partition, node, leadership)
   })

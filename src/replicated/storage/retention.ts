@@ -78,7 +78,7 @@ export class ClusterRetention implements RetentionStorage {
     const { records } = this.#partitions
     const { end } = await this.bounds()
     const offset = await records.retry('search by time in', () =>
-      records.atLeader('read', async (node, { leaderEpoch }) => {
+      records.atLeader(async (node, { leaderEpoch }) => {
         const partitions = [{ topic: records.topic.name, partition: records.index, leaderEpoch }]
         const [answer] = await sendListOffsets(node, { partitions, timestamp })
         checkError(answer?.errorCode ?? -1, 'ask its leader')

@@ -191,7 +191,7 @@ export class Snapshots {
   }
 
   async #awaitManifest(offset: number, signal: AbortSignal): Promise<void> {
-    const reader = new Reader(this.#manifests, { offset, lastEpoch: -1 }, { purpose: 'wait' })
+    const reader = new Reader(this.#manifests, { offset, lastEpoch: -1 })
     const stop = (): void => reader.close()
     signal.addEventListener('abort', stop)
     try {

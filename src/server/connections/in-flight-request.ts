@@ -10,7 +10,7 @@ import type { ResponseMemory } from '../admission/response-memory.ts'
  * Produce requests are pipelined, and so is RestoreAppend, our private API for restoring a backup.
  * Their handler may validate at once, but must append only when {@link isHeadOfLine} is true, and
  * then call {@link allowNextRequest}. It then waits for the fsync and for replication concurrently with
- * later requests. WriteShareGroupState also calls {@link allowNextRequest} before it responds.
+ * later requests. WriteShareGroupState and AppendAtEnd also call it before they respond.
  */
 export interface RequestOrder {
   /** True if all earlier requests on the connection have been applied. */

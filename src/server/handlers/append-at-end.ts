@@ -27,7 +27,10 @@ export const appendAtEnd = defineHandler(AppendAtEndApi, {
       ? authContext.runHandler(request)
       : authContext.refuse(request, errorCode)
   },
-  handle(broker, request, { memory }) {
+  handle(broker, request, { memory, order }) {
+    // The logs of a program share connections, and their commits share a flush. A sender that needs
+    // an order waits for each answer. One that reads records needs memory, one response at a time.
+    if (!request.wantsRecords) order.allowNextRequest()
     const name = broker.image().topics.byId(request.topicId)?.name ?? ''
     if (!isInternalTopic(name)) return appendIfAtEnd(broker, request, memory)
     const message = `Cannot append to ${name}: only its coordinator may write to it`

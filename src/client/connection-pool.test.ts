@@ -1,0 +1,115 @@
+/** What the logs of one process cost, and that none holds up another. */
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { present } from '../base/index.ts'
+import { ReplicatedLog } from '../replicated/index.ts'
+import { NodeConnection } from '../rpc/index.ts'
+import { deleteTopics } from './admin/index.ts'
+import { ClientWorld } from './client-world.fixture.ts'
+import { ConnectionPool } from './connection-pool.ts'
+
+async function openMany(world: ClientWorld, count: number, pool = new ConnectionPool()) {
+  const names = Array.from({ length: count }, (_, index) => `log${index}`)
+  return Promise.all(names.map((name) => world.openList(world.client([1], pool), name)))
+}
+
+function socketCount({ world, clientMachine }: ClientWorld): number {
+  return [...world.network.links].filter(
+    ({ client }) => client.process.machine === clientMachine && !client.isClosed,
+  ).length
+}
+
+async function msOf({ world }: ClientWorld, work: Promise<unknown>): Promise<number> {
+  const startMs = world.nowMs
+  await work
+  return world.nowMs - startMs
+}
+
+for (const [count, options] of [
+  [30, {}],
+  [1_000, { tags: 'long', timeout: 600_000 }],
+] as const) {
+  it(
+    `${count} machines hold at most 20 sockets, and an idle one is in no request`,
+    options,
+    ClientWorld.with(async (world) => {
+      await world.startAlone(1)
+      const machines = await openMany(world, count)
+      await Promise.all(machines.map((it) => it.commit('first')))
+      await Promise.all(machines.flatMap((it) => [it.sync(), it.snapshot()]))
+      expect(socketCount(world)).toBeLessThanOrEqual(20)
+      await world.sleep(30_000)
+      const sends = vi.spyOn(NodeConnection.prototype, 'send')
+      onTestFinished(() => sends.mockRestore())
+      await world.sleep(60_000)
+      const requests = sends.mock.calls.filter(([{ name }]) => !name.startsWith('Broker'))
+      expect(requests.length).toBeLessThan(10)
+      for (const [, , request] of requests) expect(request).toMatchObject({ topics: [] })
+
+      await world.startAlone(1)
+      const other = await world.openList(world.client([1]), 'log7')
+      await other.commit('second')
+      await other.close()
+      await machines[7]?.waitFor(({ items }) => items.length === 2)
+      await Promise.all(machines.map((it) => it.close()))
+      await world.sleep(100)
+      expect(socketCount(world)).toBe(0)
+    }),
+  )
+}
+
+it(
+  'readers that stall, close or come late delay no other, and each gets every record',
+  ClientWorld.with(async (world) => {
+    await world.startAlone(1)
+    const pool = new ConnectionPool()
+    const machines = await openMany(world, 6, pool)
+    const last = present(machines.pop(), 'There are six')
+    const log = await ReplicatedLog.open(world.client([1], pool), 'log5')
+    const [stalled, slow] = [log.tail(0), log.tail(0)]
+    const first = stalled.next()
+    await world.sleep(10_000)
+    for (const [offset, machine] of machines.entries()) {
+      const late = await world.openList(world.client([1], pool), `late${offset}`)
+      const next = slow.next()
+      await world.sleep(10)
+      const calls = [machine.close(), last.commit('item'), late.commit('item'), next]
+      expect(await msOf(world, Promise.all(calls))).toBeLessThan(100)
+      expect((await next).value?.value?.fill(0).length).toBe(6)
+    }
+    expect(String((await first).value?.value)).toBe('"item"')
+    for (const offset of [1, 2, 3, 4]) expect((await stalled.next()).value?.offset).toBe(offset)
+  }),
+)
+
+it(
+  'commits that share a connection do not wait for each other to be replicated',
+  { tags: 'ci' },
+  ClientWorld.with(async (world) => {
+    await world.startMembers(1, 2, 3)
+    const pool = new ConnectionPool()
+    const logs = await Promise.all(
+      Array.from({ length: 30 }, () => ReplicatedLog.open(world.client([1], pool), 'log')),
+    )
+    await Promise.all(logs.map((it) => it.commit('first')))
+    const { leaderId = 0 } = (await world.client().topic('log')).partitions[0] ?? {}
+    world.node((leaderId % 3) + 1).process.freeze()
+    for (const log of logs) void log.commit('second')
+    await world.sleep(200)
+    const stored = Buffer.concat([...world.node(leaderId).files('/data/log-0').values()])
+    expect(stored.toString('latin1').match(/second/g)).toHaveLength(30)
+  }),
+)
+
+it.each(['deleted, as by the reset of a test cluster', 'on a broker that was wiped'])(
+  'a machine says at once that its topics are %s',
+  (how) =>
+    ClientWorld.with(async (world) => {
+      await world.startAlone(1)
+      const machine = await world.openList(world.client([1]))
+      await machine.commit('item')
+      if (how.endsWith('wiped')) await world.startAlone(1, '/empty')
+      else await deleteTopics(world.client([1]), [{ name: 'log' }, { name: 'log.meta' }])
+      const failing = expect(machine.commit('item')).rejects.toThrow(/its topic was deleted/)
+      expect(await msOf(world, failing)).toBeLessThan(1_000)
+    })(),
+)
