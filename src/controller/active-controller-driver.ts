@@ -29,6 +29,7 @@ import { QuorumError } from '../quorum/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import { activationRecords } from './cluster/activation.ts'
 import type { ApiError, ControllerContext, Decision } from './decision.ts'
+import { dropEndpoints } from './brokers/register-broker.ts'
 import { BrokerSessions } from './brokers/sessions.ts'
 import { checkBatch } from './invariants.ts'
 import { isUncleanElection } from './partitions/elections.ts'
@@ -42,6 +43,8 @@ export interface ControllerOptions {
   readonly bootstrap: readonly MetadataRecord[]
   /** This node's file system does not tell upper and lower case apart. Default: false. */
   readonly ignoresCase?: boolean
+  /** True if the image's addresses are those of another place. Default: never. */
+  readonly hasMoved?: (image: MetadataImage) => boolean
 }
 
 /** The committed metadata as this node has folded it; `MetadataLoader` is one. */
@@ -156,8 +159,11 @@ export class ActiveController {
   activate({ offsetLast }: CommittedMetadata): void {
     const image = this.#image
     const isTransactionOpen = offsetLast > image.provenance.offsetLast
-    const { bootstrap, broker } = this.#options
-    const records = activationRecords(image, isTransactionOpen, bootstrap, broker)
+    const { bootstrap, broker, hasMoved } = this.#options
+    const records = [
+      ...activationRecords(image, isTransactionOpen, bootstrap, broker),
+      ...(hasMoved?.(image) ? dropEndpoints(image) : []),
+    ]
     // The bootstrap records come from a file, so they must not be able to fail an assertion.
     // Those of a restore are many. They are one metadata transaction, which may span batches.
     for (let i = 0; i < records.length; i += RECORDS_PER_BATCH) {

@@ -186,6 +186,8 @@ describe('Controller', () => {
   it('writes a registration after an unclean stop in several batches', async () => {
     const { controller, quorum, clock } = await active()
     await controller.submit(controllerRequests.createTopics, creation('a', 6000), info)
+    // The old process misses its heartbeats.
+    for (let count = 0; count < 20; count++) clock.advance(100)
     const before = quorum.batches.length
     const registered = controller.registerBroker({
       brokerId: 1,

@@ -16,7 +16,12 @@ import type {
   DecisionLog,
   Operation,
 } from './active-controller-driver.ts'
-import { brokerEpochError, holdsDirectories, registerBroker } from './brokers/register-broker.ts'
+import {
+  brokerEpochError,
+  holdsDirectories,
+  isRestart,
+  registerBroker,
+} from './brokers/register-broker.ts'
 import type { ClusterController, ControllerRequest } from './requests.ts'
 import { errorResponse } from './decision.ts'
 import type { Decision, RequestInfo, RequestOf, ResponseOf } from './decision.ts'
@@ -216,6 +221,7 @@ export class Controller implements ClusterController {
           request,
           context,
           (id, epoch) => leadership?.active.sessions.isInSession(id, epoch) === true,
+          (known) => leadership?.active.sessions.isBeating(known) === true,
         ),
       refuse: ({ code }) => BrokerRegistrationApi.refuse(request, code),
       appended: ({ records }, offsetLast) => {
@@ -225,7 +231,7 @@ export class Controller implements ClusterController {
   }
 
   /**
-   * During a roll call, a registration with the old process's directories proves that process dead.
+   * During a roll call, a registration with the old process's directories shows that they are back.
    * The registration then waits for the roll call to end.
    */
   async #answerRollCall(request: RequestOf<typeof BrokerRegistrationRequest>): Promise<void> {
@@ -233,7 +239,9 @@ export class Controller implements ClusterController {
     const known = active?.image.cluster.broker(request.brokerId)
     if (known === undefined || active?.sessions.isInRollCall(known) !== true) return
     if (known.incarnationId === request.incarnationId || !holdsDirectories(known, request)) return
-    tasks?.fence(active.sessions.onRestarted(known, request.logDirs))
+    // A heartbeat would have taken the old process out of the roll call.
+    const hasEnded = isRestart(known, request, this.#options.nodeId, false)
+    tasks?.fence(active.sessions.onRestarted(known, request.logDirs, hasEnded))
     await tasks?.rollCallEnded
   }
 

@@ -12,7 +12,7 @@ import { BufferPool, randomUuid, msUntilNextMultiple } from '../base/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io, Timer } from '../io/index.ts'
 import { BrokerWatch, FailureDetector, timingOf } from '../liveness/index.ts'
-import { readBootstrapRecords } from '../quorum/index.ts'
+import { QuorumError, readBootstrapRecords } from '../quorum/index.ts'
 import { SecurityConfigError } from '../security/index.ts'
 import {
   listenerKeyWarnings,
@@ -34,6 +34,7 @@ import { joinCluster, refuseStartAlone } from './cluster/join-driver.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { Leadership, startQuorum } from './cluster/metadata-quorum.ts'
 import { recallSecurity } from './cluster/stored-security.ts'
+import { hasClusterMoved } from './cluster/moves.ts'
 import { withOwnName } from './config/addresses.ts'
 import { withLevels } from './config/log-levels.ts'
 import { httpAddress, readNodeConfig, serverSettings } from './config/node-config.ts'
@@ -101,7 +102,9 @@ export async function startNode(
   } catch (error) {
     // Report the error that stopped the start, not any later one from the cleanup.
     await teardown.run().catch(() => {})
-    throw error instanceof SecurityConfigError ? new ConfigError(error.message) : error
+    // A service manager must not start a copy again and again, until its original is down.
+    const isCopy = error instanceof QuorumError && error.code === 'COPY'
+    throw isCopy || error instanceof SecurityConfigError ? new ConfigError(error.message) : error
   }
 }
 
@@ -284,6 +287,7 @@ async function startCore(
     ...identity,
     broker: config.settings,
     ignoresCase: logs.ignoresCase,
+    hasMoved: ({ cluster }) => hasClusterMoved(config, cluster),
     bootstrap: readBootstrapRecords(io.disk, config.metadataLogDir),
   })
   teardown.push(() => controller.resign())

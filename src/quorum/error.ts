@@ -4,6 +4,7 @@
  * - `UNSUPPORTED`: the metadata has a record, level or setting that this version does not know.
  * - `NO_VOTERS`: neither the log nor the configuration names any controller.
  * - `NOT_VOTER`: the only voter is this node with another directory id, and no peer is known.
+ * - `COPY`: the log is an old copy, or a copy that would disturb its running original.
  * - `ALREADY_FORMATTED`: the directory to format is formatted.
  * - `NOT_EMPTY`: it is not formatted, but holds a metadata log.
  * - `WRONG_IDENTITY`: it belongs to another cluster or node.
@@ -19,6 +20,7 @@ export type QuorumErrorCode =
   | 'UNSUPPORTED'
   | 'NO_VOTERS'
   | 'NOT_VOTER'
+  | 'COPY'
   | 'ALREADY_FORMATTED'
   | 'NOT_EMPTY'
   | 'WRONG_IDENTITY'

@@ -7,6 +7,9 @@ import { DiskError, LogLimiter, sleep } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { MetadataError } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import { CopyCheck } from './copies/copy-check-driver.ts'
+import { isSoleVoter } from './copies/rules.ts'
+import { lastEpochOf } from './core/log-shape.ts'
 import { Delivery } from './delivery-driver.ts'
 import type { MetadataListener } from './delivery-driver.ts'
 import { messageOf, QuorumError } from './error.ts'
@@ -21,7 +24,7 @@ import {
 } from './storage/metadata-batch.ts'
 import { loadQuorumFiles } from './storage/open-driver.ts'
 import type { LoadedFiles } from './storage/open-driver.ts'
-import { otherVoters } from './network/peers.ts'
+import { endpointsOf, otherVoters } from './network/peers.ts'
 import { stateOf } from './quorum-options.ts'
 import type { KnownLeader, LeaderChange, QuorumOptions } from './quorum-options.ts'
 import { leaderHighWatermark } from './core/transitions.ts'
@@ -67,6 +70,7 @@ export class Quorum {
   readonly #delivery: Delivery
   readonly #replica: Replica
   readonly #requests: QuorumRequests
+  readonly #copyCheck: CopyCheck
   readonly #limiter: LogLimiter
   #lastNotified: LeaderChange = { leaderId: null, epoch: 0, isSelf: false }
   #catchingUp: Waiter[] = []
@@ -122,7 +126,12 @@ export class Quorum {
     const { retention } = options
     const source = (): ReturnType<SnapshotSource> => this.#snapshotSource()
     this.#generator = new SnapshotGenerator(deps, log, snapshots, retention, source, events)
-    this.#requests = new QuorumRequests(deps, log, this.#replica, snapshots, options)
+    const checked = { dir: log.dir, state: () => this.#state, image: () => listener.image, fail }
+    this.#copyCheck = new CopyCheck(deps, options, checked)
+    this.#requests = new QuorumRequests(deps, log, this.#replica, snapshots, {
+      ...options,
+      admits: (nodeId, fetchOffset) => this.#copyCheck.admits(nodeId, fetchOffset),
+    })
   }
 
   /**
@@ -132,7 +141,7 @@ export class Quorum {
    *
    * @param log as {@link openMetadataLog} gives it
    * @throws QuorumError `LOG_DIR_FAILED`, `DAMAGED`, `UNSUPPORTED`, `NO_VOTERS`, `NOT_VOTER`,
-   *   `NO_SPACE`
+   *   `NO_SPACE`, `COPY`
    */
   static async start(
     deps: QuorumDeps,
@@ -171,6 +180,13 @@ export class Quorum {
   }
   get voters(): VoterSet {
     return this.#state.voters
+  }
+  /** The other voters, with the endpoints at which this node looks for them. */
+  get peers(): VoterSet {
+    return otherVoters(this.#state).map((it) => ({
+      ...it,
+      endpoints: endpointsOf(this.#state, it),
+    }))
   }
   get kraftVersion(): number {
     return this.#state.kraftVersion
@@ -342,16 +358,13 @@ export class Quorum {
     if (snapshot !== null) await this.#delivery.loadSnapshot(snapshot)
     await this.#checkBeforeElection()
     const election = readElection(this.#deps.disk, this.#log.dir)
+    const epoch = Math.max(election?.epoch ?? 0, lastEpochOf(this.#state.log))
+    if (this.#copyCheck.isNeeded) await this.#copyCheck.beforeStart(epoch)
     this.#replica.feed({ kind: 'started', election })
     await this.#replica.idle()
-    if (this.#isSoleVoter) await this.whenCommitted()
+    if (isSoleVoter(this.#state)) await this.whenCommitted()
     if (this.#failure !== null) throw this.#failure
     this.#started = true
-  }
-
-  get #isSoleVoter(): boolean {
-    const { voters, self } = this.#state
-    return voters.length === 1 && isVoter(voters, self)
   }
 
   /**
@@ -359,7 +372,7 @@ export class Quorum {
    * the node refuses then stays as it was found, without a new epoch.
    */
   async #checkBeforeElection(): Promise<void> {
-    if (!this.#isSoleVoter || this.#options.refusalOf === undefined) return
+    if (!isSoleVoter(this.#state) || this.#options.refusalOf === undefined) return
     this.#delivery.upTo(this.#log.logEnd)
     await this.#delivery.idle()
     this.#acceptsImage()
@@ -477,6 +490,7 @@ export class Quorum {
 
   #wakeCaughtUp(): void {
     if (!this.isCaughtUp || !this.#acceptsImage()) return
+    if (this.#isLoading) this.#copyCheck.onCaughtUp()
     this.#isLoading = false
     // A snapshot waits for an accepted image, because it drops what this version cannot read.
     if (this.#uncountedBytes > 0) this.#generator.count(this.#uncountedBytes)
@@ -507,6 +521,7 @@ export class Quorum {
     if (this.#failure !== null) return
     this.#failure = failure
     this.#replica.stop()
+    this.#copyCheck.stop()
     this.#delivery.stop(failure)
     for (const { reject } of this.#catchingUp.splice(0)) reject(failure)
   }

@@ -56,6 +56,10 @@ export interface QuorumOptions {
   readonly replacesLostVoter?: boolean
   /** `controller.quorum.bootstrap.servers`: nodes to ask for the leader, besides the voters. */
   readonly bootstrapServers?: readonly HostPort[]
+  /** The controllers of `cluster.join`, by node id. */
+  readonly listedAddresses?: ReadonlyMap<number, HostPort>
+  /** Addresses that must lead to this node. It does not start if one with its ids answers there. */
+  readonly ownAddresses?: readonly HostPort[]
   /**
    * First of `controller.listener.names`: which of a voter's endpoints is used. Default: the
    * voter's first.
@@ -91,6 +95,7 @@ export function stateOf(options: QuorumOptions, found: LoadedFiles): QuorumState
     replacesLostVoter: options.replacesLostVoter ?? false,
     timings: { ...TIMING_DEFAULTS, ...options.timings },
     bootstrapServers: options.bootstrapServers ?? [],
+    listedAddresses: options.listedAddresses ?? new Map(),
     listenerName: options.listenerName ?? null,
     log,
     controlHistory,

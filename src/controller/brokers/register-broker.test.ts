@@ -127,10 +127,34 @@ describe('a second process with the same id', () => {
     }
   })
 
-  it('is taken when it holds the directories of the first one, which must be dead then', () => {
+  it('is taken when it holds the directories of the first one, on the node of the controller', () => {
     const logDirs = [directoryOf(1), directoryOf(77)]
     const { response } = register(clusterOf(2), { logDirs }, inSession)
     expect(response).toEqual({ errorCode: 0, brokerEpoch: 100 })
+  })
+
+  it.each([
+    ['at another address', 'copy', -1, false, 'DUPLICATE_BROKER_REGISTRATION'],
+    ['while the first one beats', 'localhost', -1, true, 'DUPLICATE_BROKER_REGISTRATION'],
+    ["at the silent first one's address", 'localhost', -1, false, 'NONE'],
+    ['after a clean stop of the first one', 'copy', 20, true, 'NONE'],
+  ])('with the same directory, %s', (_, host, previousBrokerEpoch, isBeating, error) => {
+    const image = applyRecords(clusterOf(2), [brokerRecord(2, { endPoints: [listener] })])
+    const listeners = [{ ...listener, host }]
+    const request = requestOf({
+      brokerId: 2,
+      logDirs: [directoryOf(2)],
+      listeners,
+      previousBrokerEpoch,
+    })
+    const { response } = registerBroker(
+      image,
+      request,
+      contextOf(),
+      () => true,
+      () => isBeating,
+    )
+    expect(errorName(response.errorCode)).toBe(error)
   })
 
   it('is no second process when it has the same incarnation', () => {

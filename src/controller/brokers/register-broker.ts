@@ -4,7 +4,12 @@
  */
 import { uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { LOG_DIRECTORIES_SINCE, METADATA_VERSION, metadataRecord } from '../../metadata/index.ts'
+import {
+  LOG_DIRECTORIES_SINCE,
+  METADATA_VERSION,
+  metadataRecord,
+  snapshotRecords,
+} from '../../metadata/index.ts'
 import type {
   BrokerImage,
   BrokerSettings,
@@ -37,12 +42,14 @@ type RegistrationAnswer = ResponseOf<typeof BrokerRegistrationResponse>
  * lost the end of its logs, so it is not eligible either (KIP-966).
  *
  * @param isInSession true if the incarnation with this epoch has a live session
+ * @param isBeating true if it has sent a heartbeat a moment ago
  */
 export function registerBroker(
   image: MetadataImage,
   request: Registration,
-  { clusterId, nextOffset, broker }: ControllerContext,
+  { clusterId, nextOffset, broker, nodeId }: ControllerContext,
   isInSession: (brokerId: number, brokerEpoch: number) => boolean,
+  isBeating: (known: BrokerImage) => boolean = () => false,
 ): Decision<RegistrationAnswer> {
   const known = image.cluster.broker(request.brokerId)
   const isSame = known?.incarnationId === request.incarnationId
@@ -50,7 +57,7 @@ export function registerBroker(
     known !== undefined &&
     !isSame &&
     isServing(known, isInSession) &&
-    !holdsDirectories(known, request)
+    !isRestart(known, request, nodeId, isBeating(known))
   const errorCode = registrationError(image, request, clusterId, isDuplicate)
   if (errorCode !== errorCodes.NONE) return { records: [], response: { errorCode } }
   const ended =
@@ -73,10 +80,36 @@ function isServing(
 }
 
 /**
- * True if the new process has a log dir of the old one. Only one process can lock a log dir, so the
- * old one is dead and a killed node can rejoin at once. Apache Kafka waits for the session to
- * expire.
+ * True if the old process has ended, so that a killed node can rejoin at once. Apache Kafka waits
+ * for the session to expire. An equal directory id is not enough, because a copy of the disk has it
+ * too. The old process must have stopped cleanly, or be silent and have left its place to the new
+ * one: its address, or the node of this controller.
  */
+export function isRestart(
+  known: BrokerImage,
+  request: Registration,
+  controllerId: number,
+  isBeating: boolean,
+): boolean {
+  if (!holdsDirectories(known, request)) return false
+  if (request.previousBrokerEpoch === known.epoch) return true
+  const hasItsAddress = known.endpoints.some(({ host, port }) =>
+    request.listeners.some((it) => it.host === host && it.port === port),
+  )
+  return !isBeating && (hasItsAddress || known.endpoints.length === 0 || known.id === controllerId)
+}
+
+/**
+ * Forgets where the brokers were before the cluster moved. If it is a copy, its original still runs
+ * there, and neither a follower nor a client may be sent to it.
+ */
+export function* dropEndpoints(image: MetadataImage): Generator<MetadataRecord> {
+  for (const { type, value } of snapshotRecords(image)) {
+    if (type === 'registerBroker') yield metadataRecord(type, { ...value, endPoints: [] })
+  }
+}
+
+/** True if the new process has a log dir of the old one, or a copy of it. */
 export function holdsDirectories({ directories }: BrokerImage, { logDirs }: Registration): boolean {
   return directories.some((id) => logDirs.includes(id))
 }

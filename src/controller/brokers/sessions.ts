@@ -159,11 +159,19 @@ export class BrokerSessions {
     return this.#endSessions([process], 'whose process is gone')
   }
 
-  /** A new process holds the broker's log dirs. They are locked, so the old process is dead. */
-  onRestarted(process: BrokerProcess, logDirs: readonly Uuid[]): DeadBrokers | null {
+  /**
+   * A new process has the broker's log dirs.
+   *
+   * @param hasEnded false if they may be copies, and the old process may still answer
+   */
+  onRestarted(
+    process: BrokerProcess,
+    logDirs: readonly Uuid[],
+    hasEnded = true,
+  ): DeadBrokers | null {
     if (this.#rollCall === null || !this.isInRollCall(process)) return null
     this.#rollCall.returned.set(process.id, logDirs)
-    return this.#markDead(process)
+    return hasEnded ? this.#markDead(process) : this.#endRollCallIfKnown()
   }
 
   /** Ends the sessions of silent brokers (rules 1 and 2), and says when to call it again. */
@@ -194,6 +202,15 @@ export class BrokerSessions {
    */
   isAlive(brokerId: number): boolean {
     return this.#nowMs - (this.#heartbeats.get(brokerId)?.aliveMs ?? -Infinity) <= RECENT_MS
+  }
+
+  /** True if this process has sent a heartbeat, and has missed at most two since. */
+  isBeating({ id, epoch }: BrokerProcess): boolean {
+    const { detector } = this.#env
+    const last = this.#heartbeats.get(id)
+    if (last?.epoch !== epoch) return false
+    const silenceMs = detector.elapsedExcludingPausesMs(last.answeredMs ?? this.#nowMs)
+    return silenceMs < 3 * detector.timing.heartbeatMs
   }
 
   /** False if so few voters have fetched lately that they may have elected another controller. */

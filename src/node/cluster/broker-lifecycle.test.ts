@@ -87,7 +87,7 @@ function setup(): Setup {
         return Promise.resolve(answer)
       },
     },
-    registration: () => ({}) as never,
+    registration: () => ({ listeners: [] }) as never,
     cordonedDirs: () => null,
     offlineDirs: () => [],
     heartbeatIntervalMs: 2_000,

@@ -214,7 +214,7 @@ export class BrokerLifecycle {
 
   async #askOnce(): Promise<void> {
     const { clock, controller, metadata, nodeId, heartbeatIntervalMs } = this.#options
-    if (this.#hasUnnamedDirectories()) await this.#registerAgain()
+    if (this.#hasUnnamedDirectories() || this.#hasLostEndpoints()) await this.#registerAgain()
     const sentMs = clock.monotonicMs()
     const answer = await controller.brokerHeartbeat({
       brokerId: nodeId,
@@ -253,10 +253,16 @@ export class BrokerLifecycle {
     return isUnnamed && features.metadataVersion >= LOG_DIRECTORIES_SINCE
   }
 
+  /** True if the controllers have moved, and have dropped the addresses of all brokers. */
+  #hasLostEndpoints(): boolean {
+    const own = this.#options.metadata.image.cluster.broker(this.#options.nodeId)
+    const isEmpty = own?.epoch === this.#epoch && own.endpoints.length === 0
+    return isEmpty && this.#options.registration().listeners.length > 0
+  }
+
   /**
-   * Registers again, mainly after STALE_BROKER_EPOCH. No other process can hold these log dirs, so
-   * a delayed request of an earlier process has replaced the registration. Heartbeats fail until
-   * this succeeds.
+   * Registers again, mainly after STALE_BROKER_EPOCH: a delayed request of an earlier process has
+   * replaced the registration. Heartbeats fail until this succeeds.
    */
   async #registerAgain(): Promise<void> {
     const { errorCode, brokerEpoch = -1 } = await this.#options.controller.registerBroker(

@@ -5,10 +5,12 @@ import { brokerConfigs } from '../../metadata/index.ts'
 import { openMetadataLog, Quorum } from '../../quorum/index.ts'
 import type { LeaderChange } from '../../quorum/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
+import { controllerOf } from '../config/join.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import { checkMetadataEnd } from '../storage/evidence.ts'
 import type { Identity } from '../storage/identity.ts'
 import type { LastRun } from '../storage/last-run.ts'
+import { ownAddressesOf } from './moves.ts'
 import { SupportCheck } from './support-check.ts'
 
 /** How long a voter that has just started looks for a leader, with the default election timeout. */
@@ -53,6 +55,8 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     endpoints: config.controllerEndpoints,
     canVote: config.isController,
     bootstrapServers: config.bootstrapServers,
+    listedAddresses: new Map(config.members.map((it) => [it.id, controllerOf(it)])),
+    ownAddresses: ownAddressesOf(config),
     autoJoin: settings.get('controller.quorum.auto.join.enable'),
     replacesLostVoter: config.members.length > 0,
     fetchBytesMax: settings.get('controller.quorum.fetch.max.bytes'),

@@ -2,6 +2,7 @@
 import type { Io } from '../../io/index.ts'
 import type { Voter } from '../../quorum/index.ts'
 import { showAddress } from '../config/host-port.ts'
+import { growPage, JOIN_KEY } from '../config/join.ts'
 import type { NodeCore } from '../node-core.ts'
 
 /**
@@ -33,7 +34,7 @@ export async function reportWhileWaiting<T>(
 }
 
 /** Why a node that has opened its metadata log does not serve yet. */
-export function waitingReason({ quorum, config, identity, membership }: NodeCore): string {
+export function waitingReason({ quorum, config, membership }: NodeCore): string {
   const { leaderId, voters, isCaughtUp } = quorum
   if (leaderId !== null && isCaughtUp) {
     const step = (membership.lifecycle?.epoch ?? -1) < 0 ? 'register' : 'unfence'
@@ -44,8 +45,12 @@ export function waitingReason({ quorum, config, identity, membership }: NodeCore
     return `waiting for the metadata log from the controllers at ${servers}`
   }
   const majority = Math.floor(voters.length / 2) + 1
-  const others = voters.filter(({ id }) => id !== identity.nodeId).map(showVoter)
-  return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}`
+  const others = quorum.peers.map(showVoter)
+  const advice =
+    quorum.kraftVersion === 0
+      ? ''
+      : `. If their addresses have changed, start every node with the new ones in ${JOIN_KEY} (${growPage()})`
+  return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}${advice}`
 }
 
 export function showVoter({ id, endpoints: [endpoint] }: Voter): string {

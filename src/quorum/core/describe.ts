@@ -6,6 +6,7 @@ import { leaderHighWatermark, replicaName } from './transitions.ts'
 import type { QuorumState, ReplicaProgress } from './state.ts'
 import { isVoter } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
+import { endpointsOf } from '../network/peers.ts'
 import { METADATA_TOPIC } from '../network/wire-requests.ts'
 
 type Response = Draft<typeof DescribeQuorumResponse>
@@ -38,15 +39,20 @@ export function describeQuorum(
     }))
     return { errorCode: errorCodes.NONE, topics, nodes: [] }
   }
+  // Unlike Apache Kafka's, a refusal has the high watermark and the voters too, for `../copies/`.
+  const highWatermark = state.highWatermark ?? UNKNOWN
   const partition =
     state.role.name === 'leader'
       ? described(state, (ms) => (ms === null ? UNKNOWN : Math.floor(wallMs - (nowMs - ms))), nowMs)
-      : refused(0, errorCodes.NOT_LEADER_OR_FOLLOWER, state)
-  const nodes = state.voters.map(({ id, endpoints }) => ({ nodeId: id, listeners: [...endpoints] }))
+      : { ...refused(0, errorCodes.NOT_LEADER_OR_FOLLOWER, state), highWatermark }
+  const nodes = state.voters.map((it) => ({
+    nodeId: it.id,
+    listeners: [...endpointsOf(state, it)],
+  }))
   return {
     errorCode: errorCodes.NONE,
     topics: [{ topicName: METADATA_TOPIC, partitions: [partition] }],
-    nodes: state.role.name === 'leader' ? nodes : [],
+    nodes,
   }
 }
 

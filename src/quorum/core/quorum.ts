@@ -76,6 +76,7 @@ type OptionalFields =
   | 'replacesLostVoter'
   | 'timings'
   | 'bootstrapServers'
+  | 'listedAddresses'
   | 'listenerName'
   | 'highWatermark'
 
@@ -90,6 +91,7 @@ export function initialState(
     replacesLostVoter: false,
     timings: TIMING_DEFAULTS,
     bootstrapServers: [],
+    listedAddresses: new Map(),
     listenerName: null,
     highWatermark: null,
     ...init,

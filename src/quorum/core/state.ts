@@ -180,6 +180,8 @@ export interface QuorumState {
   readonly isReplacingVoter: boolean
   readonly timings: QuorumTimings
   readonly bootstrapServers: readonly HostPort[]
+  /** The configured address of each controller, by node id: see `usesListedAddresses`. */
+  readonly listedAddresses: ReadonlyMap<number, HostPort>
   /** The listener to use among a voter's endpoints; null selects the first. */
   readonly listenerName: string | null
   /** The voters while neither log nor snapshot has any. */

@@ -5,7 +5,13 @@
  */
 import { assert } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { addressOf, knownEndpoint, otherVoters } from '../network/peers.ts'
+import {
+  addressOf,
+  endpointsOf,
+  isSameAddress,
+  knownEndpoint,
+  otherVoters,
+} from '../network/peers.ts'
 import { lastEpochOf } from './log-shape.ts'
 import type { Ballot, LeaderAndEpoch, HostPort, QuorumState, ReplicaProgress } from './state.ts'
 import { electionTimeoutMs, fetchTimeoutMs, timeoutFactor } from './timeouts.ts'
@@ -185,6 +191,9 @@ export function askForVotes(context: StepContext): void {
       preVote: role.name === 'prospective',
     } as const
     context.do({ kind: 'send', to, request })
+    // If the voter has moved, only a leader can store that.
+    const listed = state.listedAddresses.get(id) ?? to
+    if (!isSameAddress(listed, to)) context.do({ kind: 'send', to: { id, ...listed }, request })
   }
   context.set({ role: { ...role, ballot: { ...role.ballot, askAtMs } } })
 }
@@ -227,9 +236,11 @@ function votersToWrite(state: QuorumState): VoterSet | null {
     state.selfEndpoints.length > 0 &&
     !sameEndpoints(own.endpoints, state.selfEndpoints)
   if (!moved) return state.controlHistory.at(-1)?.isBootstrap === true ? state.voters : null
-  return state.voters.map((voter) =>
-    voter === own ? { ...voter, endpoints: state.selfEndpoints } : voter,
-  )
+  // All addresses change in one record, because its own new one makes this node trust the others.
+  return state.voters.map((voter) => {
+    const endpoints = voter === own ? state.selfEndpoints : endpointsOf(state, voter)
+    return endpoints.length === 0 ? voter : { ...voter, endpoints }
+  })
 }
 
 /** Gives up leadership and ranks the other voters as successors, longest log first. */

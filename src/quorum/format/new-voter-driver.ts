@@ -30,7 +30,7 @@ const REQUEST_BYTES_MAX = 1024
 const CONTROLLERS = 2
 
 /** A fetch in epoch 0 by no replica. It changes nothing, and its answer has the peer's epoch. */
-const EPOCH_PROBE = {
+export const EPOCH_PROBE = {
   replica: { id: -1, directoryId: ZERO_UUID },
   epoch: 0,
   offset: 0,

@@ -60,7 +60,7 @@ export interface PeersOptions {
 type Lane = 'fetch' | 'snapshot' | 'other'
 
 /** The first version that knows pre-votes. */
-const PRE_VOTE_SINCE = 2
+export const PRE_VOTE_SINCE = 2
 
 export class Peers {
   /** The totals of all connections. */

@@ -16,10 +16,45 @@ export function chooseEndpoint(
   return named === undefined ? null : { host: named.host, port: named.port }
 }
 
-/** Null: the voter set names no endpoint of it. */
-export function addressOf({ listenerName }: QuorumState, { id, endpoints }: Voter): Address | null {
-  const endpoint = chooseEndpoint(endpoints, listenerName)
-  return endpoint === null ? null : { id, ...endpoint }
+export function isSameAddress(a: HostPort | null | undefined, b: typeof a): boolean {
+  return !!a && a.host === b?.host && a.port === b.port
+}
+
+/** True if the voter set has this node's id at the address that the node has now. */
+export function isAtStoredAddress(state: QuorumState): boolean {
+  const { self, selfEndpoints, voters, listenerName } = state
+  const stored = voters.find(({ id }) => id === self.id)?.endpoints ?? []
+  return isSameAddress(
+    chooseEndpoint(stored, listenerName),
+    chooseEndpoint(selfEndpoints, listenerName),
+  )
+}
+
+/**
+ * A voter set that does not have this node's address may be from another place, where the original
+ * of a copied cluster still runs. The configured list then takes its place, until a leader has
+ * stored the new addresses.
+ */
+export function usesListedAddresses(state: QuorumState): boolean {
+  return state.listedAddresses.size > 0 && !isAtStoredAddress(state)
+}
+
+/** The endpoints at which this node looks for a voter. */
+export function endpointsOf(
+  state: QuorumState,
+  { id, endpoints }: Voter,
+): readonly VoterEndpoint[] {
+  if (!usesListedAddresses(state)) return endpoints
+  const listed = state.listedAddresses.get(id)
+  if (listed === undefined) return []
+  const isStored = isSameAddress(listed, chooseEndpoint(endpoints, state.listenerName))
+  return isStored ? endpoints : [{ name: state.listenerName ?? '', ...listed }]
+}
+
+/** Null: no endpoint of it is known. */
+export function addressOf(state: QuorumState, voter: Voter): Address | null {
+  const endpoint = chooseEndpoint(endpointsOf(state, voter), state.listenerName)
+  return endpoint === null ? null : { id: voter.id, ...endpoint }
 }
 
 /** A node's endpoint from the voter set. For this node, the configuration takes precedence. */
@@ -27,7 +62,7 @@ export function knownEndpoint(state: QuorumState, id: number): HostPort | null {
   const { self, selfEndpoints, listenerName, voters } = state
   const own = id === self.id ? chooseEndpoint(selfEndpoints, listenerName) : null
   const voter = voters.find((other) => other.id === id)
-  return own ?? chooseEndpoint(voter?.endpoints ?? [], listenerName)
+  return own ?? chooseEndpoint(voter ? endpointsOf(state, voter) : [], listenerName)
 }
 
 /**

@@ -58,8 +58,12 @@ import {
 const NO_RECORDS = Buffer.alloc(0)
 /** Caps one read regardless of the request, so that it does not block the event loop. */
 const READ_BYTES_MAX = 8 * 1024 * 1024
+/** The sender tries again, and learns neither epoch nor leader. */
+const NOT_ADMITTED = errorCodes.BROKER_NOT_AVAILABLE
 
 export interface RequestsOptions {
+  /** See `CopyCheck.admits`. */
+  readonly admits: (nodeId: number, fetchOffset: number | null) => boolean
   readonly clusterId?: string
   readonly listenerName?: string
 }
@@ -88,6 +92,8 @@ export class QuorumRequests {
   async vote(request: Decoded<typeof VoteRequest>): Promise<Draft<typeof VoteResponse>> {
     const parsed = this.#validate(request.clusterId, readVote(request))
     if (typeof parsed === 'number') return VoteApi.refuse(request, parsed)
+    if (!this.#options.admits(parsed.candidate.id, null))
+      return VoteApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'voteAsked', request: parsed } as const
     const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
     return writeVoteAnswer(leaderInfo, reply.kind === 'vote' && reply.isGranted)
@@ -98,6 +104,8 @@ export class QuorumRequests {
   ): Promise<Draft<typeof BeginQuorumEpochResponse>> {
     const parsed = this.#validate(request.clusterId, readBeginEpoch(request))
     if (typeof parsed === 'number') return BeginQuorumEpochApi.refuse(request, parsed)
+    if (!this.#options.admits(parsed.leaderId, null))
+      return BeginQuorumEpochApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'beginEpochAsked', request: parsed } as const
     const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
     return writeEpochAnswer(leaderInfo)
@@ -108,6 +116,8 @@ export class QuorumRequests {
   ): Promise<Draft<typeof EndQuorumEpochResponse>> {
     const parsed = this.#validate(request.clusterId, readEndEpoch(request))
     if (typeof parsed === 'number') return EndQuorumEpochApi.refuse(request, parsed)
+    if (!this.#options.admits(parsed.leaderId, null))
+      return EndQuorumEpochApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'endEpochAsked', request: parsed } as const
     const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
     return writeEpochAnswer(leaderInfo)
@@ -116,6 +126,8 @@ export class QuorumRequests {
   async fetch(request: Decoded<typeof FetchRequest>): Promise<Draft<typeof FetchResponse>> {
     const parsed = this.#validate(request.clusterId, readFetch(request))
     if (typeof parsed === 'number') return { errorCode: parsed, responses: [] }
+    if (!this.#options.admits(parsed.replica.id, parsed.offset))
+      return { errorCode: NOT_ADMITTED, responses: [] }
     const asked = { kind: 'fetchAsked', request: parsed } as const
     const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
     const nothing = { highWatermark: null, diverging: null, snapshot: null }
