@@ -14,6 +14,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   queue: [0, 4, 100],
   registry: [0, 2, 100],
   replicated: [0, 4, 100],
+  join: [0, 3, 60],
   slow: [0, 3, 30],
   overload: [0, 3, 80],
   outage: [0, 5, 100],
@@ -49,12 +50,16 @@ const REPLICATED_RARE =
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'
+const JOIN =
+  'wipes, rollbacks, rollbacks to one voter, unnoticed rollbacks to one voter, ' +
+  'cloned clusters, cloned nodes, moved clusters, moved nodes'
 /** What the report of a profile must have counted. */
 const REACH: Partial<Record<string, readonly string[]>> = {
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),
   replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE]),
+  join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }

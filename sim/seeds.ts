@@ -207,6 +207,7 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
       return checkerOf(outcome.failure) === checkerOf(failure)
     }
     for (let tries = 0, step = 0.5; tries < SHRINKS_MAX && step > 0.02; tries++) {
+      if (best.operationsMax === 0) break
       const fewer = { ...best, operationsMax: Math.floor(best.operationsMax * (1 - step)) }
       if (await stillFails(fewer)) best = fewer
       else step /= 2

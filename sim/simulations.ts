@@ -5,6 +5,7 @@ import type { SlowProfile } from './cluster/slow.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
 import type { GroupsProfile } from './groups/profile.ts'
+import type { JoinProfile } from './join/profile.ts'
 import type { OverloadProfile } from './overload/profile.ts'
 import type { QueueProfile } from './queue/profile.ts'
 import type { QuorumProfile } from './quorum/profile.ts'
@@ -25,6 +26,7 @@ export interface Profiles {
   queue: QueueProfile
   registry: RegistryProfile
   replicated: ReplicatedProfile
+  join: JoinProfile
   slow: SlowProfile
   overload: OverloadProfile
   outage: ClusterProfile
@@ -47,6 +49,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   queue: async () => (await import('./queue/index.ts')).queue,
   registry: async () => (await import('./registry/index.ts')).registry,
   replicated: async () => (await import('./replicated/index.ts')).replicated,
+  join: async () => (await import('./join/index.ts')).join,
   slow: async () => (await import('./cluster/slow.ts')).slow,
   overload: async () => (await import('./overload/index.ts')).overload,
   outage: async () => (await import('./outage/index.ts')).outage,

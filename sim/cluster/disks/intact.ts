@@ -6,7 +6,7 @@ import type { Cluster } from '../cluster.ts'
  * True if all nodes serve, and every replica is in sync and has all committed records. It reads
  * the nodes' memory, so that the fault can strike in the same instant.
  */
-export function isEveryCopyIntact({ nodes }: Cluster): boolean {
+export function isEveryCopyIntact({ nodes }: Pick<Cluster, 'nodes'>): boolean {
   const running = nodes.flatMap((node) => node.running ?? [])
   if (running.length < nodes.length || nodes.some(({ isHeld }) => isHeld)) return false
   return running.every(({ metadata, logs, parts }) => {

@@ -99,6 +99,8 @@ import { offsetsReadLast } from './offsets-read-last.ts'
 import { archiveContinuedByAny } from './archive-continued-by-any.ts'
 import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
 import { doubtFailsAppendedRecords } from './doubt-fails-appended-records.ts'
+import { oldOnlyVoterLeads } from './old-only-voter-leads.ts'
+import { copyKeepsOldAddresses } from './copy-keeps-old-addresses.ts'
 import { electionTimeoutNeverGrows } from './election-timeout-never-grows.ts'
 import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
@@ -226,4 +228,6 @@ export const exhibits: readonly Exhibit[] = [
   stringOutgrowsItsField,
   doubtFailsAppendedRecords,
   electionTimeoutNeverGrows,
+  copyKeepsOldAddresses,
+  oldOnlyVoterLeads,
 ]
