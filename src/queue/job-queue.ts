@@ -36,6 +36,7 @@ import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
+import { turnOnFlushing } from './storage/flush.ts'
 import { newDedupClaim, newJob } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
@@ -73,6 +74,8 @@ export class JobQueue<T> implements Queue<T> {
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
+  /** Begun by the first job with an id of its own. */
+  #turningOnFlushing: Promise<void> | null = null
   /**
    * In-flight operations that need more than one round trip to a broker. A close waits for them.
    */
@@ -299,6 +302,9 @@ export class JobQueue<T> implements Queue<T> {
       claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs),
     }
     await this.#sharedState.prepareDeduplication()
+    const { client, limits } = this.#store
+    if (limits.unflushedTopics?.length)
+      await (this.#turningOnFlushing ??= turnOnFlushing(client, limits.unflushedTopics, warn))
     await this.#store.add(jobWithDedupKey, signal)
     await this.#sharedState.recordDedupKey(jobWithDedupKey)
   }

@@ -37,6 +37,8 @@ import {
 import { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { DELAY_LEVEL_COUNT } from './delay-levels.ts'
+import { findUnflushedTopics } from './flush.ts'
+import type { UnflushedTopic } from './flush.ts'
 import type { QueueLayout } from './layout.ts'
 
 export interface SetupOptions {
@@ -53,6 +55,7 @@ export interface QueueLimits {
   readonly deadLetterBytesMax: number
   /** The longest heartbeat interval that safely keeps a member in its group. */
   readonly heartbeatMsMax?: number
+  readonly unflushedTopics?: readonly UnflushedTopic[]
 }
 
 type Settings = Readonly<Record<string, string>>
@@ -245,7 +248,8 @@ async function setUpTopics(
     const topic = { kind: 'topic', name: layout.delayed } as const
     await tryOptional(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
   }
-  return sizeLimitsIn(configs, layout)
+  const unflushedTopics = findUnflushedTopics(topicNames(layout, {}), configs)
+  return { ...sizeLimitsIn(configs, layout), unflushedTopics }
 }
 
 /**

@@ -158,7 +158,7 @@ function printPlan(
   for (const warning of plan.warnings) note(`warning: ${oneLine(warning)}`)
   if (forOthers === null) return
   const lines = forOthers.replaceAll('\n', '\n  ')
-  const which = join === undefined ? 'this' : 'the line with its --node-id'
+  const which = join === undefined ? 'this' : 'its line'
   printText(
     prepare
       ? `Stop all nodes, and give them this id from now on:\n  CLUSTER_ID=${clusterId}\nThen run ${which} on each of them, controllers too:\n  ${lines}`
