@@ -6,5 +6,5 @@ import type { Value } from './stores.ts'
 const database = openSqlite(nodeSqlite(), workerData as string)
 parentPort?.on('message', (records: Value[]) => {
   database.commit(records)
-  parentPort?.postMessage(null)
+  parentPort?.postMessage(null, [])
 })

@@ -184,7 +184,7 @@ export async function sqliteInThread(folder: string): Promise<Store<Value>> {
   const thread = new Worker(new URL('sqlite-thread.ts', import.meta.url), { workerData: folder })
   const waiting: Value[] = []
   const commit = (): Promise<unknown> => {
-    thread.postMessage(waiting.splice(0))
+    thread.postMessage(waiting.splice(0), [])
     return once(thread, 'message')
   }
   await commit()
