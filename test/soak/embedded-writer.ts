@@ -1,8 +1,8 @@
 /**
  * The program whose power `power-cut-embedded.ts` cuts. It commits until its disk fails, and prints
- * the end of the acknowledged records after each commit.
+ * the end of the acknowledged records after each commit, and the new end before each truncation.
  *
- *     node test/soak/embedded-writer.ts LIBRARY FOLDER IN_FLIGHT default|blocking
+ *     node test/soak/embedded-writer.ts LIBRARY FOLDER IN_FLIGHT default|blocking|truncating
  */
 import { writeSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
@@ -20,8 +20,22 @@ if (import.meta.main) {
   const sizes = { segmentBytes: 1024 * 1024, journalBytes: 1024 * 1024 }
   const log = await openLog(folder, { ...sizes, blockingFlush: mode === 'blocking' })
   let next = log.end
-  const commitForever = async (): Promise<void> => {
-    for (;;) writeSync(1, `${(await log.commit(valueAt(next++))) + 1}\n`)
+  const commit = async (): Promise<void> => {
+    writeSync(1, `${(await log.commit(valueAt(next++))) + 1}\n`)
   }
-  await Promise.all(Array.from({ length: Number(inFlight) }, commitForever))
+  const commitForever = async (): Promise<void> => {
+    for (;;) await commit()
+  }
+  const length = Number(inFlight)
+  /** Most of its time goes into truncations inside a shared batch, so most power cuts hit one. */
+  const truncateForever = async (): Promise<void> => {
+    for (;;) {
+      await Promise.all(Array.from({ length }, commit))
+      next -= 1 + (next % (length >> 1))
+      writeSync(1, `${next}\n`)
+      await log.truncateFrom(next)
+    }
+  }
+  if (mode === 'truncating') await truncateForever()
+  else await Promise.all(Array.from({ length }, commitForever))
 }

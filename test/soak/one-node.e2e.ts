@@ -26,7 +26,7 @@ test.concurrent(
 )
 
 test.concurrent('rounds of a power cut under the embedded log', ({ annotate }) =>
-  embeddedPowerCut({ rounds: byDepth(2, 2, 24), seed }, annotate))
+  embeddedPowerCut({ rounds: byDepth(3, 3, 25), seed }, annotate))
 
 // In 20 rounds something must get lost, which shows that the power was cut.
 test.concurrent('rounds of a power cut, page-cache mode', { tags: 'long' }, ({ annotate }) =>

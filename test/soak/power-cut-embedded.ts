@@ -35,10 +35,11 @@ const DISK_MIB = 96
 const EARLY_OUTPUT = /(\d+\n){300}/
 const LIFE_MS_MAX = 400
 const START_MS_MAX = 120_000
-/** The rounds take these in turn: how many commits are in flight, and who waits for the disk. */
+/** The rounds take these in turn: how many commits are in flight, and the writer's mode. */
 const MODES = [
   ['1', 'default'],
   ['1', 'blocking'],
+  ['32', 'truncating'],
   ['16', 'default'],
   ['16', 'blocking'],
 ] as const
