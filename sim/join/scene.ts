@@ -9,6 +9,7 @@ import type { NodePlan } from '../cluster/profile.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import type { Trace } from '../index.ts'
 import { Poller } from '../poller.ts'
+import { Releases } from '../releases.ts'
 import { History } from '../replicated/history.ts'
 import type { ReplicatedProfile } from '../replicated/profile.ts'
 import { Program } from '../replicated/program.ts'
@@ -71,6 +72,7 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
   readonly snapshots: { id: number; isGrown: boolean; disk: DiskSnapshot }[] = []
   /** The cluster that the programs use, in the order of its ids. */
   nodes: readonly Member[]
+  readonly #releases = new Releases(this.world, 10)
   readonly #machines: Member[] = []
   /** The programs read their addresses here whenever they open the log. */
   readonly #addresses: NodePlan[] = []
@@ -111,7 +113,13 @@ export class JoinScene extends ClusterScene<ReplicatedProfile> {
 
   startProgram(): Program {
     const profile = { ...this.profile, nodes: this.#addresses }
-    const program = new Program(this.world, profile, this.history, `app${this.programs.length}`)
+    const program = new Program(
+      this.world,
+      profile,
+      this.history,
+      this.#releases,
+      `app${this.programs.length}`,
+    )
     this.programs.push(program)
     return program
   }
