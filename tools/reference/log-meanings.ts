@@ -395,8 +395,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "The node cut its metadata log where it differs from the leader's. It is a warning if the log did not continue the node's own snapshot.",
     'Nothing if the node stopped while it installed a snapshot. Otherwise find out what removed the segments.',
   ],
-  'quorum.unconfirmed':
+  'quorum.unconfirmed': [
     'The only voter leads although machines of its `cluster.join` have not answered. That is normal before `cluster grow`. Afterwards it means that the disk is an old copy.',
+  ],
   'registry.ids.unreserved': [
     'The controller refuses the setting in which the cluster remembers the schema ids. The registry works on, but would give them out again if `_schemas` were deleted.',
     'Give the brokers the right ALTER_CONFIGS on the cluster.',
