@@ -1,9 +1,9 @@
 /** Puts a replicated log on the real clock and network of the program that opens it. */
-import { ClusterClient, parseBootstrap } from '../../client/index.ts'
-import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { sharedClient, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { emitOrWarn, LogError } from '../../log/embedded/machine/index.ts'
 import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { checkMachine } from '../check.ts'
@@ -88,9 +88,13 @@ function clientFor(options: OpenLogOptions & WithTestClock): ClusterClient {
   const clock = options[TEST_CLOCK] ?? io.clock
   const timeoutMs = Math.min(options.timeoutMs ?? Infinity, REQUEST_TIMEOUT_MS)
   try {
-    const addresses = parseBootstrap([options.brokers].flat().join(','))
-    const security = securityOf('open a log', options, io)
-    return new ClusterClient({ ...io, clock }, addresses, timeoutMs, 'highwater-log', security)
+    const settings = { io: { ...io, clock }, clientId: 'highwater-log', timeoutMs }
+    const client = sharedClient('open a log', options, settings)
+    client.onWarning = (message) =>
+      queueMicrotask(() =>
+        emitOrWarn({ level: 'warn', event: 'log.cluster.warning', message }, options.onEvent),
+      )
+    return client
   } catch (error) {
     throw new LogError('INVALID', (error as Error).message, error)
   }
