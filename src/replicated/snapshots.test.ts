@@ -91,6 +91,36 @@ test(
   }),
 )
 
+test.each([1, 3])(
+  'eight copies upload once for each of %i changes that belong to none',
+  ci,
+  (count) =>
+    LogWorld.with(1, async (world) => {
+      for (let copy = 0; copy < 8; copy++) await world.openList({ snapshotBytes: 64 })
+      const log = await world.openLog()
+      for (let index = 0; index < count; index++)
+        await log.commit('"x"').then(() => world.sleep(1000))
+      await world.sleep(90_000)
+      expect(await log.loadSnapshot()).toMatchObject({ offset: count })
+      expect([(await endsOf(world, 'chunks')).end, world.events]).toEqual([count, []])
+    })(),
+)
+
+test(
+  'a copy stores a snapshot that another has offered to store before it died',
+  ci,
+  LogWorld.with(1, async (world) => {
+    await world.openList({ snapshotBytes: 64 })
+    await write(world, 'manifests', '', '{"uploads":1}')
+    const log = await world.openLog()
+    await log.commit('"x"')
+    await world.sleep(15_000)
+    expect(await log.loadSnapshot()).toBeNull()
+    await world.sleep(6_000)
+    expect(await log.loadSnapshot()).toMatchObject({ offset: 1 })
+  }),
+)
+
 test.each([
   ['has another checksum', { crc32c: 1 }, ['log.snapshot.damaged']],
   ['lacks its chunks', { chunksStart: 90, chunksEnd: 91 }, ['log.snapshot.damaged']],

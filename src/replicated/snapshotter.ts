@@ -2,7 +2,8 @@
  * When a state machine takes snapshots, which copy stores them, and how copies are compared.
  *
  * All copies encode their state at the same offsets. The one whose own change made the snapshot due
- * stores it. The others compare their state with it, and store theirs only if none comes.
+ * stores it. The others compare their state with it, and if none comes, they agree on one
+ * that stores it.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask, splitSnapshot } from '../log/embedded/machine/index.ts'
@@ -12,6 +13,10 @@ import type { Store } from './storage/store.ts'
 
 /** How long a copy waits for another one's snapshot. */
 const PATIENCE_MS = 10_000
+/** It waits longer for a large one: this is the rate of a slow upload. */
+const UPLOAD_BYTES_PER_MS = 5_000
+/** Offers may come from copies that have died since. */
+const OFFERS_AWAITED_MAX = 6
 
 interface DueSnapshot extends Snapshot {
   /** Must be stored first. */
@@ -26,6 +31,8 @@ export class Snapshotter {
   /** Replaced by a later one while the task is busy. */
   #next: { readonly snapshot: DueSnapshot; readonly isOwn: boolean } | null = null
   #patience: AbortController | null = null
+  /** Another copy has offered to store the snapshot for which this one waits. */
+  #isOffered = false
   #intervalBytes: number
   #failure: LogError | null = null
   #isClosing = false
@@ -60,7 +67,7 @@ export class Snapshotter {
   request(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     this.noteSize(snapshot.data.length)
     this.#next = { snapshot, isOwn: isOwn || this.#next?.isOwn === true }
-    this.#patience?.abort()
+    if (isOwn || !this.#isOffered) this.#patience?.abort()
     return this.#task.request()
   }
 
@@ -77,7 +84,7 @@ export class Snapshotter {
     if (this.#failure !== null) throw this.#failure
     if (next === null) return
     const { snapshot, isOwn } = next
-    if (!isOwn && (this.#isClosing || (await this.#awaitOther(snapshot)) || this.#isClosing)) return
+    if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
     const { snapshots, records } = this.#store
     if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
@@ -95,11 +102,33 @@ export class Snapshotter {
     await snapshots.trimTo(snapshot.offset - 1, 'records too')
   }
 
-  async #awaitOther(snapshot: Snapshot): Promise<boolean> {
-    const patience = (this.#patience = new AbortController())
-    const timer = this.#store.records.client.io.clock.after(PATIENCE_MS, () => patience.abort())
+  /** False if this copy must store the snapshot, or compare it with one that has other bytes. */
+  async #isLeftToOthers(snapshot: Snapshot): Promise<boolean> {
+    const isNeedless = await this.#awaitOther(snapshot, 1)
+    if (isNeedless !== null || this.#isClosing) return isNeedless ?? true
+    const earlierCount = await this.#store.uploaders.offer(snapshot.offset)
+    if (earlierCount === 0) return false
+    const isOwnNext = (): boolean => this.#next?.isOwn === true
+    if (isOwnNext()) return true
+    this.#isOffered = true
     try {
-      return await this.#store.snapshots.awaitOther(snapshot, patience.signal)
+      const copyCount = Math.min(earlierCount, OFFERS_AWAITED_MAX)
+      return (await this.#awaitOther(snapshot, copyCount)) ?? isOwnNext()
+    } finally {
+      this.#isOffered = false
+    }
+  }
+
+  /** Gives so many copies time to store it. Resolves with whether it is needless; null if none came. */
+  async #awaitOther(snapshot: Snapshot, copyCount: number): Promise<boolean | null> {
+    if (this.#isClosing) return true
+    const patience = (this.#patience = new AbortController())
+    const waitMs =
+      copyCount * (PATIENCE_MS + Math.floor(snapshot.data.length / UPLOAD_BYTES_PER_MS))
+    const timer = this.#store.records.client.io.clock.after(waitMs, () => patience.abort())
+    try {
+      const isNeedless = await this.#store.snapshots.awaitOther(snapshot, patience.signal)
+      return isNeedless || (patience.signal.aborted ? null : false)
     } finally {
       timer.cancel()
     }

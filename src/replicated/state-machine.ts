@@ -14,6 +14,7 @@ import {
   MachineDefinition,
   NOT_APPLIED,
   RuleCheck,
+  SnapshotEncoder,
   upgradeOf,
   versionAt,
 } from '../log/embedded/machine/index.ts'
@@ -50,7 +51,7 @@ export class ReplicatedMachine<
   Result,
   Stored = Change,
 > implements StateMachine<State, Change, Result, Stored> {
-  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint. */
+  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, and their snapshots no trial decoding. */
   static readonly TRUSTED_RULES = Symbol('trusted rules')
 
   readonly log: ReplicatedLog
@@ -58,6 +59,7 @@ export class ReplicatedMachine<
   readonly #applied: AppliedState
   readonly #commits: CommitQueue<CommitOptions>
   readonly #history: History<Stored>
+  readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
@@ -83,6 +85,7 @@ export class ReplicatedMachine<
     this.log = new ReplicatedLog(store)
     this.#store = store
     this.#applied = new AppliedState(definition)
+    this.#encoder = new SnapshotEncoder(this.#applied, store.records.client.io.clock, store.report)
     this.#snapshotter = new Snapshotter(store, definition, (error) => this.#fail(error))
     this.#history = new History(
       {
@@ -216,6 +219,7 @@ export class ReplicatedMachine<
     this.#isClosed = true
     this.#reader?.close()
     this.#wake()
+    while (this.#encoder.isRunning) await this.#encoder.ended()
     const isSound = (): boolean => this.#hasReplayed && this.#failure === null
     const fingerprint = isSound() ? this.#applied.check?.atClose(this.#applied) : null
     await this.#snapshotter.close()
@@ -267,6 +271,7 @@ export class ReplicatedMachine<
   async #replay(areRulesTrusted: boolean): Promise<void> {
     const applied = this.#applied
     const { fingerprints, report } = this.#store
+    this.#encoder.checksFormat = !areRulesTrusted
     if (!areRulesTrusted)
       applied.check = new RuleCheck(applied.definition, await fingerprints.read(), report)
     await this.#loadSnapshot()
@@ -331,6 +336,7 @@ export class ReplicatedMachine<
 
   async #loadSnapshot(): Promise<void> {
     const snapshot = await this.#store.snapshots.load()
+    while (this.#encoder.isRunning) await this.#encoder.ended()
     if (snapshot === null || this.#isClosed) return
     this.#applied.load(snapshot)
     this.#applied.lastEpoch = snapshot.lastEpoch
@@ -347,8 +353,15 @@ export class ReplicatedMachine<
     for (const { header, records } of await this.#reader.wait()) {
       if (this.#isClosed || this.#failure !== null) return
       this.#store.writer.sender.recognize(header)
-      this.#applied.lastEpoch = header.leaderEpoch
-      for (const record of records) this.#apply(record)
+      for (const record of records) {
+        while (this.#encoder.isRunning) {
+          this.#wake()
+          await this.#encoder.ended()
+          if (this.#isClosed || this.#failure !== null) return
+        }
+        this.#applied.lastEpoch = header.leaderEpoch
+        this.#apply(record)
+      }
     }
     this.#wake()
   }
@@ -390,17 +403,18 @@ export class ReplicatedMachine<
     })
   }
 
-  /** Encodes the state before it returns. */
+  /** Of the state at the call. */
   async #takeSnapshot(isOwn: boolean): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     const applied = this.#applied
-    const snapshot = {
+    const position = {
       offset: applied.end,
       lastEpoch: applied.lastEpoch,
       appliedBytes: this.#appliedBytes,
-      data: applied.encodeSnapshot(),
       fingerprint: applied.check?.beforeSnapshot(applied) ?? null,
     }
+    const data = this.#encoder.encode()
+    const snapshot = { ...position, data: data instanceof Promise ? await data : data }
     await this.#snapshotter.request(snapshot, isOwn)
     applied.noteSnapshot(snapshot)
   }
@@ -425,6 +439,7 @@ export class ReplicatedMachine<
     while (this.#applied.end < offsetEnd) {
       const before = this.#applied.end
       if (await this.#until(() => this.#applied.end > before, signal, timeoutMs)) continue
+      if (this.#encoder.isRunning) continue
       const message = `Cannot read offset ${before} of '${this.log.name}' within ${timeoutMs} ms`
       throw new LogError('UNAVAILABLE', message)
     }

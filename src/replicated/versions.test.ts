@@ -5,6 +5,7 @@ import type { LogEvent } from '../log/embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
 import { failureOf, LogWorld } from './log-world.fixture.ts'
+import { SNAPSHOT_STORIES } from './snapshot-suite.fixture.ts'
 import {
   expectRefusal,
   ROLLING_STORIES,
@@ -54,7 +55,8 @@ describe('an embedded state machine', () => {
       return world.run(() => story(onDisk(world), world))
     })
 
-  for (const [title, story] of Object.entries(VERSION_STORIES)) it(title, story)
+  for (const [title, story] of Object.entries({ ...VERSION_STORIES, ...SNAPSHOT_STORIES }))
+    it(title, story)
 
   it('is followed through an upgrade by read-only programs that have the version', async (place) => {
     const shop = await place.open(WAITING)
@@ -160,7 +162,11 @@ describe('a replicated state machine', () => {
       LogWorld.with(1, (world) => story(inCluster(world), world)),
     )
 
-  for (const [title, story] of Object.entries({ ...VERSION_STORIES, ...ROLLING_STORIES }))
+  for (const [title, story] of Object.entries({
+    ...VERSION_STORIES,
+    ...ROLLING_STORIES,
+    ...SNAPSHOT_STORIES,
+  }))
     it(title, story)
 
   /** A copy whose requests take three seconds from now on. */

@@ -22,6 +22,7 @@ import { describeState, StoredHeader } from './header.ts'
 import { ClusterRetention } from './retention.ts'
 import { Snapshots } from './snapshots.ts'
 import { META, setUpTopics, unsuitable } from './topics.ts'
+import { Uploaders } from './uploaders.ts'
 
 export const TIMEOUT_MS = 30_000
 
@@ -41,6 +42,7 @@ export interface Store {
   readonly writer: Writer
   readonly snapshots: Snapshots
   readonly fingerprints: Fingerprints
+  readonly uploaders: Uploaders
   readonly retention: Retention
   readonly report: (event: LogEvent) => void
   readonly checkOptions: OptionCheck
@@ -129,6 +131,7 @@ async function open(
     writer,
     snapshots,
     fingerprints,
+    uploaders: new Uploaders(partitions.manifests),
     retention,
     report,
     checkOptions,

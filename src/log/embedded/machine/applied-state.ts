@@ -101,11 +101,10 @@ export class AppliedState implements CheckedState {
     if (isFirst) this.check?.afterSnapshot(this, fields)
   }
 
-  /** @param hasHeader Highwater 0.3 cannot load a snapshot with a header */
-  encodeSnapshot(hasHeader = this.version > 1): Buffer {
+  /** A snapshot that Highwater 0.3 cannot load, because it has a header even at version 1. */
+  encodeWithHeader(): Buffer {
     const { rules, upgrades } = this
-    const state = rules.encodeState(this.state)
-    return hasHeader ? joinSnapshot({ upgrades, fields: rules.fields }, state) : state
+    return joinSnapshot({ upgrades, fields: rules.fields }, rules.encodeState(this.state))
   }
 
   /** Call it when a snapshot is stored. */

@@ -47,6 +47,7 @@ export type {
   UpgradeOptions,
 } from './contracts.ts'
 export { MachineDefinition } from './definition.ts'
+export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
 export { encodeUpgrade, splitSnapshot, upgradeOf, versionAt, versionOf } from './format.ts'

@@ -3,11 +3,16 @@ import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
 import type { Bytes, RecordInput } from '../encoding.ts'
 import type { MachineVersion, SchemaResult, Serializer } from './contracts.ts'
+import { findLoss } from './encoding/find-loss.ts'
+import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './encoding/json-state.ts'
+import { jsonChanges } from './encoding/json-values.ts'
 import { fieldsOf } from './fingerprint.ts'
 import { changeRecordsOf } from './format.ts'
-import { losslessJson } from './json.ts'
 
 const ISSUES_SHOWN = 5
+const ENCODE_STATE = 'encode the state (see stateFormat)'
+/** Node reads a file of less than 2 GiB in one piece. The rest is room for headers. */
+const CUSTOM_BYTES_MAX = 2 ** 31 - 2 ** 20
 
 export type AnyVersion = MachineVersion<object, unknown, unknown>
 
@@ -23,14 +28,23 @@ export interface EncodedChange {
   readonly copy: unknown
 }
 
+interface EncodedState {
+  /** A custom format's part may be a view on the state. */
+  readonly parts: Buffer[]
+  /** The first thing that a decoded copy lacks, such as "the Cart at carts.7"; null if none. */
+  readonly loss: string | null
+}
+
 export class Rules {
   readonly version: number
   /** Those of the initial state. */
   readonly fields: readonly string[]
+  /** What the initial state has lost by being encoded and decoded. */
+  readonly initialLoss: string | null
+  readonly stateBytesMax: number
   readonly #path: string
   readonly #options: AnyVersion
   readonly #changeFormat: Serializer<unknown>
-  readonly #stateFormat: Serializer<object>
   readonly #recordOf: (value: Buffer) => RecordInput
   readonly #initial: Buffer
 
@@ -39,14 +53,15 @@ export class Rules {
     this.version = options.version ?? 1
     this.#path = path
     this.#options = options
-    this.#changeFormat = options.changeFormat ?? losslessJson('allow')
-    this.#stateFormat = options.stateFormat ?? losslessJson('reject')
+    this.#changeFormat = options.changeFormat ?? jsonChanges()
+    this.stateBytesMax = options.stateFormat === undefined ? JSON_BYTES_MAX : CUSTOM_BYTES_MAX
     this.#recordOf = changeRecordsOf(this.version)
     const create = (): object => requireObject(options.initial())
-    this.#initial = Buffer.from(
-      this.encodeState(this.#call('INVALID', 'create the initial state', create)),
-    )
-    this.fields = fieldsOf(this.initial())
+    const initial = this.#call('INVALID', 'create the initial state', create)
+    this.#initial = this.encodeState(initial)
+    const copy = this.initial()
+    this.initialLoss = allSteps(findLoss(initial, copy))
+    this.fields = fieldsOf(copy)
   }
 
   initial(): object {
@@ -54,8 +69,33 @@ export class Rules {
   }
 
   encodeState(state: object): Buffer {
-    const encode = (): Buffer => toBuffer(this.#stateFormat.encode(state))
-    return this.#call('INVALID', 'encode the state (see stateFormat)', encode)
+    return Buffer.concat(allSteps(this.encodeInSteps(state, false)).parts)
+  }
+
+  /**
+   * Yields between steps, in which the state must not change. Throws LogError INVALID or TOO_LARGE.
+   *
+   * @param checksFormat decodes the bytes of a custom format, and compares the result with the state
+   */
+  *encodeInSteps(state: object, checksFormat: boolean): Generator<void, EncodedState> {
+    const { stateFormat } = this.#options
+    if (stateFormat === undefined) {
+      const writer = this.#call('INVALID', ENCODE_STATE, () => new JsonStateWriter(state))
+      while (this.#call('INVALID', ENCODE_STATE, () => writer.step())) {
+        this.#checkSize(writer.sizeBytes)
+        yield
+      }
+      const parts = writer.finish()
+      this.#checkSize(writer.sizeBytes)
+      return { parts, loss: writer.loss }
+    }
+    const encoded = this.#call('INVALID', ENCODE_STATE, () => toBuffer(stateFormat.encode(state)))
+    this.#checkSize(encoded.length)
+    if (!checksFormat) return { parts: [encoded], loss: null }
+    // The format may reuse its buffer between the steps, and the copy may keep its bytes.
+    const parts = [Buffer.from(encoded)]
+    const copy = this.#decodeState('INVALID', 'the new snapshot', Buffer.from(encoded))
+    return { parts, loss: yield* findLoss(state, copy) }
   }
 
   decodeState(bytes: Buffer): object {
@@ -64,7 +104,7 @@ export class Rules {
 
   /** The state as a snapshot would restore it. It shares nothing with `state`. */
   copyState(state: object): object {
-    return this.#decodeState('INVALID', 'the state', Buffer.from(this.encodeState(state)))
+    return this.#decodeState('INVALID', 'the state', this.encodeState(state))
   }
 
   /** Without what a snapshot leaves out, such as a cache. The default format leaves out nothing. */
@@ -147,7 +187,14 @@ export class Rules {
   }
 
   #decodeState(code: LogErrorCode, what: string, bytes: Buffer): object {
-    return this.#call(code, `decode ${what}`, () => requireObject(this.#stateFormat.decode(bytes)))
+    const format = this.#options.stateFormat ?? { decode: decodeJsonState }
+    return this.#call(code, `decode ${what}`, () => requireObject(format.decode(bytes)))
+  }
+
+  #checkSize(sizeBytes: number): void {
+    if (sizeBytes <= this.stateBytesMax) return
+    const reason = `it has more than ${this.stateBytesMax} bytes, and could not be loaded again`
+    throw new LogError('TOO_LARGE', `Cannot ${ENCODE_STATE} in ${this.#path}: ${reason}`)
   }
 
   #call<T>(code: LogErrorCode, action: string, work: () => T): T {
@@ -161,6 +208,13 @@ export class Rules {
   #error(code: LogErrorCode, action: string, cause: unknown): LogError {
     const reason = cause instanceof Error ? cause.message : String(cause)
     return new LogError(code, `Cannot ${action} in ${this.#path}: ${reason}`, cause)
+  }
+}
+
+function allSteps<T>(steps: Iterator<void, T>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
   }
 }
 

@@ -203,7 +203,7 @@ test.each<[unknown, string]>([
   [{ at: new Date(0) }, 'the Date at at'],
   [Buffer.of(1), 'the Buffer'],
   [{ run() {} }, 'the function value at run'],
-  [Object.create(null), 'the object without a prototype'],
+  [Object.create({ inherited: 1 }), 'the object with an assigned prototype'],
 ])('the JSON format refuses %o, which would be decoded as something else', async (change, what) => {
   const list = await lists().open()
   await expect(list.commit(change)).rejects.toThrow(`JSON cannot hold ${what}`)

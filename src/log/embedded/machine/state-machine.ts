@@ -4,7 +4,7 @@
  *
  * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and a
  * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
- * together in one synchronous step, and a snapshot reads both in another.
+ * together in one synchronous step, and neither changes while a snapshot is encoded.
  */
 import type { Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
@@ -23,6 +23,7 @@ import type { AppliedState } from './applied-state.ts'
 import { CommitQueue } from './commit-queue.ts'
 import type { Commit } from './commit-queue.ts'
 import type { StateMachine, UpgradeOptions } from './contracts.ts'
+import { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 import { writeFingerprint } from './fingerprint-file.ts'
 import { encodeUpgrade } from './format.ts'
 import type { EncodedChange } from './rules.ts'
@@ -41,6 +42,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   readonly #disk: Disk
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #checkOptions: OptionCheck
+  readonly #encoder: SnapshotEncoder
   readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
   /** The size of the last snapshot, and the approximate size of the records after it. */
   #lastSnapshotBytes = 0
@@ -57,6 +59,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     this.#applied = applied
     this.#disk = io.disk
     this.#onEvent = onEvent
+    this.#encoder = new SnapshotEncoder(applied, io.clock, (event) => emitOrWarn(event, onEvent))
     this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
     this.#history = new History(
       {
@@ -190,6 +193,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const applied = this.#applied
     for (const { end } = this.log; applied.end < end;) {
       for (const record of await this.log.read(applied.end, REPLAY_READ)) {
+        while (this.#encoder.isRunning) await this.#encoder.ended()
         this.#checkNext(record.offset)
         applied.applyRecord(record)
         this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + (record.value?.length ?? 0)
@@ -212,6 +216,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   }
 
   #apply(commit: Commit<object>, change: EncodedChange, offset: number): void {
+    if (this.#encoder.isRunning)
+      return this.#encoder.defer(this.#apply.bind(this, commit, change, offset))
     let result: unknown
     try {
       this.#checkNext(offset)
@@ -252,7 +258,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       applied.tryUpgrade(version)
       // Highwater 0.3 then fails at this snapshot, even if we crash right after the upgrade.
       if (applied.hidesUpgrade('changeFormat')) {
-        await this.log.saveSnapshot({ offset: applied.end, data: applied.encodeSnapshot(true) })
+        await this.log.saveSnapshot({ offset: applied.end, data: applied.encodeWithHeader() })
       }
       await this.log.commit(encodeUpgrade({ version, at: applied.end, pauseMs: 0 }))
       await this.#replay().catch((error: unknown) => Promise.reject(this.#fail(error)))
@@ -287,15 +293,11 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     await Promise.resolve()
     if (this.#failure !== null) throw this.#failure
     const applied = this.#applied
-    const snapshot = { offset: applied.end, data: applied.encodeSnapshot() }
-    this.#lastSnapshotBytes = snapshot.data.length
-    this.#bytesSinceSnapshot = 0
     const fingerprint = applied.check?.beforeSnapshot(applied)
-    if (fingerprint) {
-      // A custom format may have returned a view on the state.
-      snapshot.data = Buffer.from(snapshot.data)
-      await writeFingerprint(this.#disk, this.log.path, fingerprint)
-    }
+    this.#bytesSinceSnapshot = 0
+    const snapshot = { offset: applied.end, data: await this.#encoder.encode() }
+    this.#lastSnapshotBytes = snapshot.data.length
+    if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
     await this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' })
     applied.noteSnapshot(snapshot)
   }

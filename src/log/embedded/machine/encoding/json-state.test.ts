@@ -1,0 +1,96 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { byDepth } from '../../../../../test/harness/depth.ts'
+import { openStateMachine } from '../../index.ts'
+import { temporaryFolder } from '../../../../../test/harness/processes.ts'
+import { findLoss } from './find-loss.ts'
+import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './json-state.ts'
+
+const RUNS = { seed: 75, numRuns: byDepth(60, 200, 5000) }
+
+function encode(state: object): Buffer {
+  const writer = new JsonStateWriter(state)
+  while (writer.step());
+  return Buffer.concat(writer.finish())
+}
+
+/** The padding moves the end of the first step into the values. */
+const states = fc
+  .tuple(fc.integer({ min: 1960, max: 2000 }), fc.array(fc.json({ maxDepth: 4 }), { minLength: 5 }))
+  .map(([length, texts]) => ({
+    padding: Array.from({ length }, () => 0),
+    values: texts.map((text): unknown => JSON.parse(text)),
+  }))
+
+test('the steps give the text of JSON.stringify, wherever they end', () => {
+  const property = fc.property(states, (state) => {
+    const withGaps = { first: undefined, ...state, last: undefined }
+    expect(String(encode(withGaps))).toBe(JSON.stringify(withGaps))
+  })
+  fc.assert(property, RUNS)
+})
+
+test('objects keep a missing or assigned prototype, wherever they lie', () => {
+  const property = fc.property(states, fc.infiniteStream(fc.nat(4)), (state, choices) => {
+    const vary = (value: unknown): void => {
+      if (typeof value !== 'object' || value === null) return
+      Object.values(value).forEach(vary)
+      const prototype = [null, { inner: Object.create(null) as object }, [1]][choices.next().value]
+      if (!Array.isArray(value) && prototype !== undefined) Object.setPrototypeOf(value, prototype)
+    }
+    state.values.push(JSON.parse('{"__proto__":{},"7":{}}'))
+    vary(state)
+    const bytes = encode(state)
+    const copy = decodeJsonState(bytes) as object
+    const steps = findLoss(state, copy)
+    let step = steps.next()
+    while (!step.done) step = steps.next()
+    expect([step.value, String(encode(copy))]).toEqual([null, String(bytes)])
+  })
+  fc.assert(property, RUNS)
+})
+
+test('a cycle is refused, also across steps', () => {
+  const items: unknown[] = Array.from({ length: 5000 }, () => ({}))
+  items.push(items)
+  expect(() => encode({ items })).toThrow('second reference to an object at items.5000')
+})
+
+test(
+  'a state beyond the limit gets a warning first, then no snapshot, and still opens',
+  { tags: 'ci' },
+  async () => {
+    const [path, events] = [temporaryFolder('large'), [] as string[]]
+    const megabyte = '€'.repeat(333_333)
+    const options = {
+      initial: () => ({ texts: [] as string[] }),
+      apply: ({ texts }: { texts: string[] }, count: number) =>
+        texts.push(...Array.from({ length: count }, () => megabyte)),
+      onEvent: ({ event }: { event: string }) => events.push(event),
+    }
+    const machine = await openStateMachine(path, options)
+    await machine.commit(135)
+    await machine.snapshot()
+    expect(events).toContain('log.snapshot.large')
+    await machine.commit(405)
+    await expect(machine.snapshot()).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    await machine.close()
+    const again = await openStateMachine(path, options)
+    expect([again.state.texts.length, again.log.start]).toEqual([540, 0])
+    await again.close()
+  },
+)
+
+test(
+  'a snapshot of version 0.3 with more bytes than the limit is decoded',
+  { tags: 'long' },
+  () => {
+    const length = Math.ceil(JSON_BYTES_MAX / 3)
+    const bytes = Buffer.concat([
+      Buffer.from('["'),
+      Buffer.alloc(3 * length, '€'),
+      Buffer.from('"]'),
+    ])
+    expect((decodeJsonState(bytes) as string[])[0]?.length).toBe(length)
+  },
+)

@@ -1,0 +1,251 @@
+/**
+ * The default format of snapshots: the text of `JSON.stringify`, checked and written in steps.
+ *
+ * If some objects have no prototype, or have data as their prototype, a line comes first:
+ * `#prototypes [[3,null],[7,"__proto__"]]`. It numbers the objects and arrays in the order of the
+ * text, and names the extra key under which a prototype is stored.
+ */
+import { StringDecoder } from 'node:string_decoder'
+import {
+  classOf,
+  droppedOf,
+  isOfClass,
+  isRootPrototype,
+  located,
+  refusal,
+  refusedPrimitive,
+} from './json-values.ts'
+import type { Path } from './json-values.ts'
+
+/** The longest string of a 64-bit V8. `JSON.parse` needs the whole text in one. */
+export const JSON_BYTES_MAX = 536_870_888
+const PROTOTYPES_PREFIX = '#prototypes '
+const VALUES_PER_STEP = 2_000
+/** So many characters of a string cost about as much as one value. */
+const CHARACTERS_PER_VALUE = 64
+/** `droppedOf` would triple the cost. So it sees this many values, and then a sample of the objects. */
+const INSPECTED_VALUES = 50_000
+const SAMPLE_INTERVAL = 101
+/** A Set holds at most 2^24 entries. */
+const SET_SIZE_MAX = 2 ** 23
+const DECODE_CHUNK_BYTES = 64 * 1024 * 1024
+
+type Container = Record<string, unknown>
+type Prototypes = Array<[objectIndex: number, key: string | null]>
+
+/** An object or array whose children are being visited. */
+interface Level {
+  readonly container: Container
+  /** Null for an array. */
+  readonly keys: readonly string[] | null
+  readonly length: number
+  readonly prototypeKey: string | null
+  visitedEnd: number
+  writtenEnd: number
+  separator: '' | ','
+}
+
+/**
+ * Walks the state depth first to check it. After each step it writes what it has visited, and hands
+ * every subtree that is complete to `JSON.stringify`. The state must not change in between.
+ */
+export class JsonStateWriter {
+  /** The first thing that a decoded copy will lack; null if there is none. */
+  loss: string | null = null
+  sizeBytes = 0
+  readonly #chunks: Buffer[] = []
+  #text = ''
+  readonly #levels: Level[] = []
+  /** The levels below this depth have their opening bracket in the text. */
+  #openDepth = 0
+  readonly #fullSets: Set<object>[] = []
+  #seen = new Set<object>()
+  #objectCount = 0
+  #inspectedCount = 0
+  readonly #prototypes: Prototypes = []
+
+  /** Throws as {@link step} does. */
+  constructor(state: object) {
+    const [polluted] = Object.keys(Object.prototype)
+    if (polluted !== undefined) this.loss = `the property '${polluted}' of Object.prototype`
+    this.#enter(state)
+  }
+
+  /** Returns true if more steps are needed. Throws TypeError for a value that JSON cannot hold. */
+  step(): boolean {
+    const levels = this.#levels
+    for (let cost = 0; cost < VALUES_PER_STEP && levels.length > 0; cost++) {
+      const level = levels[levels.length - 1] as Level
+      if (level.visitedEnd === level.length) {
+        this.#leave(level)
+        continue
+      }
+      const value = childOf(level, level.visitedEnd++)
+      if (typeof value === 'string') cost += Math.floor(value.length / CHARACTERS_PER_VALUE)
+      else if (typeof value === 'object' && value !== null) this.#enter(value)
+      else this.#checkPrimitive(value, level)
+    }
+    this.#writeVisited()
+    this.#chunks.push(this.#counted(this.#text))
+    this.#text = ''
+    return levels.length > 0
+  }
+
+  /** After the last step: the parts of the snapshot, in order. */
+  finish(): Buffer[] {
+    if (this.#prototypes.length === 0) return this.#chunks
+    const line = `${PROTOTYPES_PREFIX}${JSON.stringify(this.#prototypes)}\n`
+    return [this.#counted(line), ...this.#chunks]
+  }
+
+  #counted(text: string): Buffer {
+    const bytes = Buffer.from(text)
+    this.sizeBytes += bytes.length
+    return bytes
+  }
+
+  #checkPrimitive(value: unknown, parent: Level): void {
+    if (value === undefined && parent.keys !== null) return this.#noteLoss('undefined property')
+    if (Object.is(value, -0)) return this.#noteLoss('negative zero')
+    const kind = refusedPrimitive(value)
+    if (kind !== null) throw refusal(kind, this.#path())
+  }
+
+  #enter(value: object): void {
+    this.#checkUnshared(value)
+    const keys = Array.isArray(value) ? null : Object.keys(value)
+    const prototypeKey = keys === null ? null : this.#notePrototype(value)
+    if (prototypeKey !== null) keys?.push(prototypeKey)
+    const { length } = keys ?? (value as unknown[])
+    const isSampled = this.#objectCount++ % SAMPLE_INTERVAL === 0
+    if ((isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP) {
+      this.#inspectedCount += length + 1
+      this.#noteLoss(droppedOf(value))
+    }
+    const container = value as Container
+    this.#levels.push({
+      container,
+      keys,
+      length,
+      prototypeKey,
+      visitedEnd: 0,
+      writtenEnd: 0,
+      separator: '',
+    })
+    // No parent writes the root, and `JSON.stringify` would leave a prototype out.
+    if (this.#levels.length === 1 || prototypeKey !== null) this.#writeVisited()
+  }
+
+  /** A change would be visible through both references before a restart, and through one after it. */
+  #checkUnshared(value: object): void {
+    const { size } = this.#seen
+    let isShared = this.#seen.add(value).size === size
+    for (const set of this.#fullSets) isShared ||= set.has(value)
+    if (isShared) throw refusal('second reference to an object', this.#path())
+    if (size + 1 < SET_SIZE_MAX) return
+    this.#fullSets.push(this.#seen)
+    this.#seen = new Set()
+  }
+
+  /** Returns the key under which the prototype is to be written; null if it needs none. */
+  #notePrototype(value: object): string | null {
+    const prototype = Reflect.getPrototypeOf(value)
+    if (prototype !== null && isRootPrototype(prototype)) return null
+    if (prototype !== null && isOfClass(prototype)) throw refusal(classOf(value), this.#path())
+    let key = prototype === null ? null : '__proto__'
+    while (key !== null && Object.hasOwn(value, key)) key += '_'
+    this.#prototypes.push([this.#objectCount, key])
+    return key
+  }
+
+  #leave(level: Level): void {
+    if (this.#levels.length === this.#openDepth) {
+      this.#writeChildren(level, level.length)
+      this.#text += level.keys === null ? ']' : '}'
+      this.#openDepth -= 1
+    }
+    this.#levels.pop()
+  }
+
+  #writeVisited(): void {
+    for (const level of this.#levels.slice(this.#openDepth)) {
+      const parent = this.#levels[this.#openDepth++ - 1]
+      if (parent !== undefined) {
+        this.#writeChildren(parent, parent.visitedEnd - 1)
+        this.#text += beginChild(parent, parent.writtenEnd++)
+      }
+      this.#text += level.keys === null ? '[' : '{'
+    }
+    const deepest = this.#levels.at(-1)
+    if (deepest !== undefined) this.#writeChildren(deepest, deepest.visitedEnd)
+  }
+
+  #writeChildren(level: Level, end: number): void {
+    const start = level.writtenEnd
+    level.writtenEnd = end
+    const items: unknown[] = []
+    for (let index = start; index < end; index++) {
+      const value = childOf(level, index)
+      if (level.keys === null) items.push(value)
+      else if (value !== undefined) this.#text += beginChild(level, index) + JSON.stringify(value)
+    }
+    if (items.length > 0)
+      this.#text += beginChild(level, start) + JSON.stringify(items).slice(1, -1)
+  }
+
+  #noteLoss(kind: string | null): void {
+    if (kind !== null) this.loss ??= located(kind, this.#path())
+  }
+
+  #path(): Path {
+    return this.#levels.map(({ keys, visitedEnd }) => keys?.[visitedEnd - 1] ?? visitedEnd - 1)
+  }
+}
+
+function childOf({ container, keys, prototypeKey }: Level, index: number): unknown {
+  if (keys === null) return container[index]
+  const key = keys[index] as string
+  return key === prototypeKey ? Reflect.getPrototypeOf(container) : container[key]
+}
+
+/** The text before a child's value. */
+function beginChild(level: Level, index: number): string {
+  const { separator, keys } = level
+  level.separator = ','
+  return keys === null ? separator : `${separator}${JSON.stringify(keys[index])}:`
+}
+
+export function decodeJsonState(bytes: Buffer): unknown {
+  if (bytes.toString('latin1', 0, PROTOTYPES_PREFIX.length) !== PROTOTYPES_PREFIX)
+    return parse(bytes)
+  const lineEnd = bytes.indexOf('\n')
+  const prototypeKeys = new Map(
+    parse(bytes.subarray(PROTOTYPES_PREFIX.length, lineEnd)) as Prototypes,
+  )
+  const state = parse(bytes.subarray(lineEnd + 1))
+  const unvisited = [state as Container]
+  for (let index = 0; prototypeKeys.size > 0; index++) {
+    const container = unvisited.pop() as Container
+    for (const child of Object.values(container).toReversed())
+      if (typeof child === 'object' && child !== null) unvisited.push(child as Container)
+    const key = prototypeKeys.get(index)
+    if (key === undefined) continue
+    prototypeKeys.delete(index)
+    Object.setPrototypeOf(container, key === null ? null : (container[key] as object))
+    if (key !== null) Reflect.deleteProperty(container, key)
+  }
+  return state
+}
+
+/**
+ * Version 0.3 has stored texts with more bytes than the limit, but fewer characters. Node 20 cannot
+ * decode these in one call.
+ */
+function parse(bytes: Buffer): unknown {
+  if (bytes.length <= JSON_BYTES_MAX) return JSON.parse(bytes.toString())
+  const decoder = new StringDecoder()
+  let text = ''
+  for (let start = 0; start < bytes.length; start += DECODE_CHUNK_BYTES)
+    text += decoder.write(bytes.subarray(start, start + DECODE_CHUNK_BYTES))
+  return JSON.parse(text)
+}

@@ -1,0 +1,95 @@
+/**
+ * What JSON does to a value. `JSON.stringify` alone turns a Map into `{}`, and nobody would notice
+ * before the next startup.
+ */
+import type { Serializer } from '../contracts.ts'
+
+export type Path = readonly (string | number)[]
+
+/**
+ * The default format of changes. It throws TypeError for a value that JSON cannot hold. Smaller
+ * differences do no harm, because `apply` only ever sees the decoded copy.
+ */
+export function jsonChanges<Change>(): Serializer<Change> {
+  return {
+    encode(change) {
+      // Stringify first: it throws on cycles, on which `findRefused` would recurse forever.
+      const text = JSON.stringify(change)
+      const refused = findRefused(change)
+      if (refused !== null) throw refusal(refused.kind, refused.path)
+      return text
+    },
+    decode: (bytes) => JSON.parse(bytes.toString()) as Change,
+  }
+}
+
+function findRefused(value: unknown): { readonly kind: string; readonly path: Path } | null {
+  if (typeof value !== 'object' || value === null) {
+    const kind = refusedPrimitive(value)
+    return kind === null ? null : { kind, path: [] }
+  }
+  const isArray = Array.isArray(value)
+  const prototype = Reflect.getPrototypeOf(value)
+  if (!isArray && prototype !== null && !isRootPrototype(prototype))
+    return { kind: classOf(value), path: [] }
+  for (const key of isArray ? value.keys() : Object.keys(value)) {
+    const child = (value as Record<string, unknown>)[key]
+    const refused = child === undefined && !isArray ? null : findRefused(child)
+    if (refused !== null) return { ...refused, path: [key, ...refused.path] }
+  }
+  return null
+}
+
+/** Names a primitive value or a function that JSON cannot hold; null if it can. */
+export function refusedPrimitive(value: unknown): string | null {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return null
+  if (typeof value !== 'number') return `${typeof value} value`
+  return Number.isFinite(value) ? null : `number ${value}`
+}
+
+export function refusal(kind: string, path: Path): TypeError {
+  return new TypeError(`JSON cannot hold ${located(kind, path)}`)
+}
+
+/** Such as "the Map at users.7". */
+export function located(kind: string, path: Path): string {
+  return `the ${kind}${path.length === 0 ? '' : ` at ${path.join('.')}`}`
+}
+
+/** Also true for the `Object.prototype` of another realm, as test runners make them. */
+export function isRootPrototype(prototype: object): boolean {
+  return prototype === Object.prototype || Reflect.getPrototypeOf(prototype) === null
+}
+
+/** False for data that `object[key] = data` has made a prototype, because the key was `__proto__`. */
+export function isOfClass(prototype: object): boolean {
+  return Object.hasOwn(prototype, 'constructor') && typeof prototype.constructor === 'function'
+}
+
+export function classOf(value: object): string {
+  const prototype = Reflect.getPrototypeOf(value)
+  if (prototype === null) return 'object without a prototype'
+  return isOfClass(prototype) ? prototype.constructor.name : 'object with an assigned prototype'
+}
+
+/** What JSON drops of an object whose values it can hold; null if nothing. It is slow. */
+export function droppedOf(value: object): string | null {
+  const isArray = Array.isArray(value)
+  if (!Object.isExtensible(value)) return 'frozen or sealed object'
+  const prototype = Reflect.getPrototypeOf(value)
+  if (
+    isArray
+      ? classOf(value) !== 'Array'
+      : prototype && isRootPrototype(prototype) && !isOfClass(prototype)
+  )
+    return classOf(value)
+  for (const key of Reflect.ownKeys(value)) {
+    if (typeof key === 'symbol') return `key ${String(key)}`
+    if (isArray && key === 'length') continue
+    if (isArray && String(Number(key) >>> 0) !== key) return `array's property '${key}'`
+    const { enumerable, writable } = Reflect.getOwnPropertyDescriptor(value, key) ?? {}
+    if (!writable) return `getter or read-only property '${key}'`
+    if (!enumerable) return `non-enumerable property '${key}'`
+  }
+  return null
+}

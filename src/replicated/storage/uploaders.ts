@@ -1,0 +1,32 @@
+/** Orders the copies that would all store one snapshot. Their offers lie among the manifests. */
+import { hasCode } from '../errors.ts'
+import type { Partition } from '../partition/partition.ts'
+import { recordsOf } from '../partition/reader.ts'
+import { sync } from '../partition/sync.ts'
+import { Writer } from '../partition/writer.ts'
+
+export class Uploaders {
+  readonly #manifests: Partition
+  readonly #writer: Writer
+
+  constructor(manifests: Partition) {
+    this.#manifests = manifests
+    this.#writer = new Writer(manifests)
+  }
+
+  /** Resolves with the number of earlier offers for the snapshot at this offset. Rejects with LogError. */
+  async offer(offset: number): Promise<number> {
+    const text = JSON.stringify({ uploads: offset })
+    const end = await this.#writer.commit([text])
+    await sync(this.#manifests)
+    let count = 0
+    try {
+      for await (const { value } of recordsOf(this.#manifests, this.#manifests.start, end))
+        if (String(value) === text) count += 1
+    } catch (error) {
+      // A count that is too low only costs a second upload.
+      if (!hasCode(error, 'OUT_OF_RANGE') && !hasCode(error, 'CORRUPT')) throw error
+    }
+    return count
+  }
+}
