@@ -38,6 +38,7 @@ import { replicatedCase } from './cases/replicated.ts'
 import { scrapeCase } from './cases/scrape.ts'
 import { shareCase } from './cases/share.ts'
 import { slowElectionCase } from './cases/slow-election.ts'
+import { snapshotCase } from './cases/snapshot.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
 import { tlsCase } from './cases/tls.ts'
@@ -66,6 +67,7 @@ const CASES: Readonly<Record<string, Case>> = {
   fetch: fetchCase,
   recovery: recoveryCase,
   open: openCase,
+  snapshot: snapshotCase,
   embedded: embeddedCase,
   replicated: replicatedCase,
   queue: queueCase,
