@@ -47,6 +47,8 @@ export class Releases {
   readonly #dates: readonly number[]
   /** By id: what `apply` has returned the first time. */
   readonly #results = new Map<number, Result>()
+  /** By offset: the JSON of `[version, change]`, as `apply` has got it. */
+  readonly applied = new Map<number, string>()
   /** A program has seen the log at this version. */
   versionMin = 1
   /** No program has asked for a later one. */
@@ -129,6 +131,7 @@ export class Releases {
         if (id % 4 < version) state.balance = (state.balance * (version + 1) + id) % MODULUS
         const result = { index: state.ids.push(id) - 1, offset, version, balance: state.balance }
         if (!this.#results.has(id)) this.#results.set(id, result)
+        this.applied.set(offset, JSON.stringify([version, change]))
         try {
           hooks.onApply?.(change, result)
           this.compare(id, result)

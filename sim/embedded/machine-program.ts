@@ -1,11 +1,12 @@
 /** The other program of the embedded profile: several callers use one state machine. */
 import type { Prng } from '../../src/base/index.ts'
-import { openStateMachine } from '../../src/log/embedded/index.ts'
+import { LogError, openStateMachine } from '../../src/log/embedded/index.ts'
 import type { StateMachine } from '../../src/log/embedded/index.ts'
 import type { OpenedLog } from '../../src/log/embedded/log.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { SimProcess } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
+import type { SlowReader } from '../slow-reader.ts'
 import type { MachineShadow } from './machine-shadow.ts'
 import type { EmbeddedProfile, MachineProfile } from './profile.ts'
 import { codeOfTrouble, PATH } from './trouble.ts'
@@ -18,6 +19,7 @@ export interface MachineLife {
   readonly machine: MachineProfile
   readonly shadow: MachineShadow
   readonly releases: Releases
+  readonly reader: SlowReader
   readonly prng: Prng
   /** Counts one operation. Returns false if none is left. */
   readonly take: () => boolean
@@ -33,6 +35,16 @@ export async function runMachine(life: MachineLife): Promise<void> {
   life.shadow.opened(list.state.ids)
   releases.read(list)
   let closing: Promise<void> | null = null
+  let reading: Promise<void> | null = null
+  const read = async (): Promise<void> => {
+    try {
+      await life.reader.visit(list, () => sleep(life.process.io.clock, 1_100))
+    } catch (error) {
+      const isClosed = closing !== null && error instanceof LogError && error.code === 'CLOSED'
+      if (!isClosed && !releases.explains(release, String(error))) troubled(error)
+    }
+    reading = null
+  }
   const caller = async (): Promise<void> => {
     for (;;) {
       await sleep(life.process.io.clock, life.prng.float() * life.profile.thinkMs)
@@ -43,6 +55,8 @@ export async function runMachine(life: MachineLife): Promise<void> {
       else if (life.prng.chance(0.05)) await list.snapshot().catch(troubled)
       else if (list.version < release.version && life.prng.chance(0.1))
         await upgrade(life, list, release).catch(troubled)
+      else if (life.reader.isActive && reading === null && life.prng.chance(0.1))
+        await (reading = read())
       else await commit(life, list)
     }
   }

@@ -10,6 +10,7 @@ import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts
 import { Releases } from '../releases.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
+import { SlowReader } from '../slow-reader.ts'
 import { Violation } from '../violation.ts'
 import { runMachine } from './machine-program.ts'
 import { MachineShadow } from './machine-shadow.ts'
@@ -48,6 +49,7 @@ export class EmbeddedRun {
   readonly #clerk: SimProcess
   readonly #machineShadow = new MachineShadow()
   readonly #releases: Releases
+  readonly #reader: SlowReader
   /** The path of the snapshot that rotted last. */
   #rotten: string | null = null
   #operationsLeft: number
@@ -66,6 +68,7 @@ export class EmbeddedRun {
     this.#prng = this.world.prng('nemesis')
     this.#clerk = this.world.machine('clerk').process('clerk')
     this.#releases = new Releases(this.world, Math.ceil(profile.operations / 3))
+    this.#reader = new SlowReader('slow', this.world.prng('reader'), this.#releases.applied)
     this.#operationsLeft = profile.operations
     this.#faultsLeft = profile.faults
   }
@@ -120,6 +123,7 @@ export class EmbeddedRun {
       machine,
       shadow: this.#machineShadow,
       releases: this.#releases,
+      reader: this.#reader,
       prng,
       take,
     })

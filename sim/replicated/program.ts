@@ -11,6 +11,7 @@ import { NodeConnection } from '../../src/rpc/index.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
+import { SlowReader } from '../slow-reader.ts'
 import { Violation } from '../violation.ts'
 import type { History, Writer } from './history.ts'
 import type { ReplicatedProfile } from './profile.ts'
@@ -39,6 +40,7 @@ export class Program {
   readonly #profile: ReplicatedProfile
   readonly #history: History
   readonly #releases: Releases
+  readonly #reader: SlowReader
   readonly #prng: Prng
   /** It ends when it has confirmed so many commits. */
   #commitCountMax = Infinity
@@ -56,6 +58,7 @@ export class Program {
     this.#history = history
     this.#releases = releases
     this.#prng = world.prng(name)
+    this.#reader = new SlowReader(name, world.prng(`reader of ${name}`), releases.applied)
     this.process = this.#start()
   }
 
@@ -89,8 +92,15 @@ export class Program {
       const writing = Array.from({ length: this.#profile.clients }, () =>
         this.#keepCalling(copy, (signal) => this.#write(copy, signal)),
       )
+      const visiting = this.#reader.isActive
+        ? [this.#keepCalling(copy, () => this.#visit(copy))]
+        : []
       // The reader goes on while the writers wait for a leader that is cut off.
-      await Promise.all([...writing, this.#keepCalling(copy, (signal) => this.#read(copy, signal))])
+      await Promise.all([
+        ...writing,
+        ...visiting,
+        this.#keepCalling(copy, (signal) => this.#read(copy, signal)),
+      ])
       await copy.machine.close()
     }
     this.hasEnded = true
@@ -144,6 +154,12 @@ export class Program {
       await call(stop.signal).catch((error: unknown) => this.#check(error, copy))
       await sleep(clock, prng.chance(0.3) ? 0 : prng.int(1, this.#profile.thinkMs))
     }
+  }
+
+  async #visit({ machine, process }: Copy): Promise<void> {
+    if (this.#prng.chance(0.6)) return
+    await this.#reader.visit(machine, () => sleep(process.io.clock, 1_100))
+    this.#history.count('visits of a named reader')
   }
 
   async #read({ name, machine }: Copy, signal: AbortSignal): Promise<void> {
@@ -215,6 +231,7 @@ export class Program {
   #checkEvent({ event, message }: LogEvent, release: Release): void {
     if (event === 'log.machine.stopped' && this.#releases.explains(release, message)) return
     if (event === 'log.snapshot.failed') this.#history.count('failed snapshots')
+    else if (event === 'log.reader.failed') this.#history.count('positions that were not stored')
     else this.#world.fail(new Violation('error', `${event}: ${message}`))
   }
 

@@ -89,8 +89,8 @@ export class NamedReader<Change> implements ChangeReader<Change> {
   }
 
   #advance(offset: number): void {
-    this.#offset = Math.max(this.#offset, offset)
     if (this.#closing !== null || this.#failure !== null) return
+    this.#offset = Math.max(this.#offset, offset)
     this.#timer ??= this.#retention.storage.io.clock.after(STORE_DELAY_MS, () => {
       this.#timer = null
       this.#storeTask.request().catch((error: unknown) => {
