@@ -15,6 +15,8 @@ export interface State {
   readonly ids: number[]
   /** It depends on each change, on the version that applied it, and on each migration. */
   balance: number
+  /** In some seeds so long that a snapshot takes several turns of the event loop. */
+  readonly padding: number[]
 }
 
 export interface Change {
@@ -45,6 +47,7 @@ export class Releases {
   readonly #prng: Prng
   /** After so many changes, versions 2 and 3 come out. */
   readonly #dates: readonly number[]
+  readonly #padding: number[]
   /** By id: what `apply` has returned the first time. */
   readonly #results = new Map<number, Result>()
   /** By offset: the JSON of `[version, change]`, as `apply` has got it. */
@@ -59,6 +62,7 @@ export class Releases {
     const second = prng.int(0, changesPerVersionMax)
     this.#world = world
     this.#dates = [second, second + prng.int(0, changesPerVersionMax)]
+    this.#padding = Array.from({ length: prng.chance(0.08) ? 13_000 : 0 }, () => 0)
   }
 
   get newest(): number {
@@ -124,7 +128,7 @@ export class Releases {
       version,
       previous: version > oldest ? this.#rules(version - 1, oldest, hooks) : undefined,
       migrate: version > 1 ? migrate : undefined,
-      initial: () => ({ ids: [], balance: version }),
+      initial: () => ({ ids: [], balance: version, padding: this.#padding }),
       apply: (state, change, offset) => {
         const { id } = change
         // Each version accepts more than the one before.
