@@ -16,7 +16,7 @@ const hashOf = (name: string, value: string, iterations: number): string =>
   pbkdf2Sync(value, `salt${name}`, iterations, 16, 'sha256').toString('hex')
 
 it('every secret setting, and a file with one, gets the slow hash', async () => {
-  expect((await digestsOf(setupOf([]))).secretIterations).toBe(600_000)
+  expect((await digestsOf(setupOf([]))).secretIterations).toBe(100_000)
   const config = `${temporaryFolder('config')}/server.properties`
   writeFileSync(config, 'ssl.key.password=x')
   const secrets = Object.keys(brokerConfigs).filter(mayBeSecret)

@@ -9,7 +9,8 @@ import { NodeError } from '../errors.ts'
 import type { Setup } from '../link.ts'
 
 const ITERATIONS = 4096
-const SECRET_ITERATIONS = 600_000
+/** Each start and takeover waits for them, about a tenth of a second. */
+const SECRET_ITERATIONS = 100_000
 /** Finds a secret's key, or a URL with a login. A guest does not load the keys' definitions. */
 const SECRET = /password|secret|jaas|token|credential|certificate|key\b|user\.info|:\/\/\S*@/i
 const DIGEST_BYTES = 16
