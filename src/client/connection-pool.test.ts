@@ -113,3 +113,53 @@ it.each(['deleted, as by the reset of a test cluster', 'on a broker that was wip
       expect(await msOf(world, failing)).toBeLessThan(1_000)
     })(),
 )
+
+it(
+  'a lone writer needs one request for a commit, and still applies what another commits in between',
+  ClientWorld.with(async (world) => {
+    await world.startAlone(1)
+    const machine = await world.openList(world.client([1]))
+    const other = await ReplicatedLog.open(world.client([1]), 'log')
+    const commitMany = async (): Promise<void> => {
+      for (let count = 0; count < 20; count++) await machine.commit(`own ${count}`)
+    }
+    await commitMany()
+    const sends = vi.spyOn(NodeConnection.prototype, 'send')
+    onTestFinished(() => sends.mockRestore())
+    await commitMany()
+    expect(sends.mock.calls.filter(([{ name }]) => name === 'FetchRequest')).toEqual([])
+    await Promise.all([commitMany(), other.commit('"between"')])
+    await other.commit('"after"')
+    expect(
+      await msOf(
+        world,
+        machine.waitFor(({ items }) => items.length === 62),
+      ),
+    ).toBeLessThan(10)
+    expect(machine.state.items).toEqual((await world.openList(world.client([1]))).state.items)
+  }),
+)
+
+it(
+  'idle queues send their requests at the same moments',
+  { tags: 'ci' },
+  ClientWorld.with(async (world) => {
+    await world.startAlone(1)
+    const pool = new ConnectionPool()
+    for (const name of 'abcd') {
+      ;(await world.openQueue(world.client([1], pool, 30_000), name)).work(() => {})
+      await world.sleep(1_700)
+    }
+    await world.sleep(30_000)
+    const sends = vi.spyOn(NodeConnection.prototype, 'send')
+    onTestFinished(() => sends.mockRestore())
+    let busyCount = 0
+    for (let second = 0; second < 45; second++) {
+      sends.mockClear()
+      await world.sleep(1_000)
+      if (sends.mock.calls.some(([{ name }]) => /GroupHeartbeat|ShareFetch/.test(name))) busyCount++
+    }
+    // Five rounds of heartbeats, and three of polls.
+    expect(busyCount).toBeLessThanOrEqual(8)
+  }),
+)

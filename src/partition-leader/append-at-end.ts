@@ -26,6 +26,7 @@ type SinceVersion1 =
   | 'logStartMax'
   | 'baseOffset'
   | 'logStart'
+  | 'leaderEpoch'
 export type AppendedAtEnd = Omit<Decoded<typeof AppendAtEndResponse>, SinceVersion1>
 
 const READ_BYTES = 256 * 1024
@@ -65,6 +66,7 @@ export async function appendAtEnd(
   const fence = writerEpoch < 0 ? null : raiseFence(node, leader, writerEpoch)
   let baseOffset = -1
   let hasAppended = false
+  let leaderEpoch = -1
   if (batch !== null || fence !== null) {
     // Equal offsets do not prove an equal history, so the epochs are compared first.
     const seen = wantsRecords ? await read(partition, request, 0) : null
@@ -84,6 +86,7 @@ export async function appendAtEnd(
     if (!hasWon && reservingId >= 0) reservation.hold(reservingId, node.io.clock)
     const appended = hasWon && batch !== null ? append(node, partition, batch, memory) : -1
     if (typeof appended !== 'number') return appended
+    if (appended >= logEnd) leaderEpoch = partition.leaderEpoch
     // The loser waits too, because it needs the winner's records for its next try. So does a new
     // writer, which must see all that the fenced one has appended.
     const failure = await commit(node, partition)
@@ -100,7 +103,7 @@ export async function appendAtEnd(
   const { highWatermark } = partition
   const more = { baseOffset, logStart: partition.log.logStart, fenceId: fence?.id ?? ZERO_UUID }
   if (wantsRecords) return { ...(await read(partition, request, READ_BYTES, memory)), ...more }
-  return { errorCode: 0, errorMessage: null, highWatermark, records: null, ...more }
+  return { errorCode: 0, errorMessage: null, highWatermark, records: null, leaderEpoch, ...more }
 }
 
 function raiseFence({ io }: LeadingNode, leader: object, writerEpoch: number): Fence {

@@ -1,7 +1,7 @@
 /**
  * Implements {@link StateMachine}, where the members are documented.
  *
- * The state changes only by what is read from the log, also for this copy's own commits. So every
+ * The state changes only by what the reader returns, also for this copy's own commits. So every
  * copy applies the same changes in the same order, and only committed ones.
  */
 import type { ClusterClient } from '../client/index.ts'
@@ -348,7 +348,8 @@ export class ReplicatedMachine<
 
   async #applyNext(): Promise<void> {
     const from = { offset: this.#applied.end, lastEpoch: this.#applied.lastEpoch }
-    this.#reader ??= new Reader(this.#store.records, from, { purpose: 'follow' })
+    const { ownBatchAt } = this.#store.writer
+    this.#reader ??= new Reader(this.#store.records, from, { ownBatchAt })
     if (this.#isClosed) return
     for (const { header, records } of await this.#reader.wait()) {
       if (this.#isClosed || this.#failure !== null) return

@@ -23,7 +23,7 @@ function joining() {
       }),
   }
   const client = {
-    io: { entropy: { randomBytes }, clock: { after: () => ({ cancel() {} }) } },
+    io: { entropy: { randomBytes, random: () => 0 }, clock: { after: () => ({ cancel() {} }) } },
     nowMs: () => 0,
     sleep: () => Promise.resolve(),
     coordinator: vi.fn(() => Promise.resolve(Object.assign(node, { isClosed: false }))),

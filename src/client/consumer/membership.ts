@@ -166,7 +166,9 @@ export class Membership {
           intervalMs,
           this.#options.heartbeatIntervalMsMin?.(this.#assigned.length) ?? 0,
         )
-        const delayMs = idleCount === 0 ? fullMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
+        // The members of a process beat at the same moments, which wakes it and the broker once.
+        const alignedMs = fullMs - (this.#client.nowMs() % Math.max(fullMs, 1))
+        const delayMs = idleCount === 0 ? alignedMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
         await sleepUnlessAborted(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)
       } catch (error) {
         if (this.#wasDropped(error)) continue

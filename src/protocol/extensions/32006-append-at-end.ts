@@ -65,6 +65,8 @@ export const AppendAtEndResponse = message(
     logStart: field(int64, { since: 1, default: -1 }),
     /** Only for a request with a `writerEpoch`. */
     fenceId: field(uuid, { since: 1 }),
+    /** Of the batch, if this very request has appended it. Its sender then need not fetch it. */
+    leaderEpoch: field(int32, { since: 1, tag: 0, default: -1 }),
   },
 )
 

@@ -254,7 +254,12 @@ export class WorkerShareSession implements JobFetcher {
     if (!mayWait) return 0
     if (!mayLongPoll || this.#hasRunningJobs) return SHORT_WAIT_MS
     if (this.#connection?.isHighwater !== true) return LONG_WAIT_MS
-    return isAcknowledging ? SHORT_WAIT_MS : this.#options.client.timeoutMs / 2
+    if (isAcknowledging) return SHORT_WAIT_MS
+    // The polls of a process end at the same moments, which wakes it and the broker once.
+    const { client } = this.#options
+    const periodMs = client.timeoutMs / 2
+    const alignedMs = Math.ceil(periodMs - (client.nowMs() % periodMs))
+    return alignedMs > LONG_WAIT_MS ? alignedMs : periodMs
   }
 
   async #interruptLongPoll(session: ShareSession): Promise<void> {

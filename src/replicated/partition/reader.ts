@@ -11,6 +11,7 @@ import {
   READ_LIMIT_BYTES,
   readRecords,
   RecordsError,
+  stampBatch,
   verifyBatch,
   wholeBatches,
 } from '../../records/index.ts'
@@ -37,9 +38,17 @@ export interface Batch {
   readonly records: readonly LogRecord[]
 }
 
+/** A batch as it was sent, and where it is committed. */
+export interface OwnBatch {
+  readonly batch: Buffer
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
 export interface ReaderOptions {
   readonly maxBytes?: number | undefined
-  readonly purpose?: string
+  /** A `Writer`'s. Its batches keep their timestamps, even if the leader sets others. */
+  readonly ownBatchAt?: (offset: number) => Promise<OwnBatch | null>
 }
 
 export class Reader {
@@ -107,6 +116,14 @@ export class Reader {
   }
 
   async #watch(): Promise<Batch[]> {
+    const own = await this.#options.ownBatchAt?.(this.offset)
+    // Within one epoch a log only grows, so the batch continues the history that was read.
+    if (own?.offset === this.offset && own.leaderEpoch === this.#position.lastEpoch) {
+      const batch = Buffer.from(own.batch)
+      stampBatch(batch, 0, own.offset - this.#partition.base, own.leaderEpoch)
+      return this.#batchesIn(batch)
+    }
+    if (this.#isClosed) return []
     const { answer, cancel } = this.#partition.watch(this.#wanted())
     this.#cancelWatch = cancel
     const fetched = await answer

@@ -18,6 +18,7 @@ import { hasCode } from '../errors.ts'
 import type { Fence } from './fence.ts'
 import type { Partition } from './partition.ts'
 import { Reader } from './reader.ts'
+import type { OwnBatch } from './reader.ts'
 import { sendAppendAtEnd, servesAppendAtEnd, syncOnce } from './sync.ts'
 
 /** A leader gives these answers before it appends. It may give any other one afterwards. */
@@ -48,6 +49,8 @@ export interface Delivery {
   readonly onStored: (offset: number) => void
   /** True while a request that was sent may have stored it, or may still do so. */
   mayBeStored: boolean
+  /** Set if the leader's answer has told all that a fetch of it would. */
+  appended?: OwnBatch
 }
 
 interface Flight {
@@ -144,13 +147,14 @@ export class Sender {
       if (flight.isStored) return
       if (partition.start > flight.offsetMin) throw this.#trimmedTooEarly()
     }
-    const baseOffset = await this.#sendBatch(flight, async (node) => {
-      if (!servesAppendAtEnd(node)) return this.#produce(node, batch)
+    const { baseOffset, leaderEpoch } = await this.#sendBatch(flight, async (node) => {
+      if (!servesAppendAtEnd(node))
+        return { baseOffset: await this.#produce(node, batch), leaderEpoch: -1 }
       // The leader repeats that check, because any request may be delayed for long, even the first.
       const logStartMax = flight.offsetMin - partition.base
-      return (await sendAppendAtEnd(partition, node, { batch, logStartMax })).baseOffset
+      return sendAppendAtEnd(partition, node, { batch, logStartMax })
     })
-    if (baseOffset >= 0) return this.#stored(flight, partition.base + baseOffset)
+    if (baseOffset >= 0) return this.#stored(flight, partition.base + baseOffset, leaderEpoch)
     delivery.mayBeStored = wasInDoubt
     throw new KafkaError(errorCodes.OFFSET_NOT_AVAILABLE, 'append', 'it has just been trimmed')
   }
@@ -182,7 +186,7 @@ export class Sender {
       const wasInDoubt = delivery.mayBeStored
       const send = (node: NodeConnection) => sendAppendAtEnd(partition, node, request)
       const answer = await this.#sendBatch(flight, send, offset)
-      if (answer.baseOffset >= 0) return this.#stored(flight, offset)
+      if (answer.baseOffset >= 0) return this.#stored(flight, offset, answer.leaderEpoch)
       delivery.mayBeStored = wasInDoubt
       await this.#fence?.adopt(answer.fenceId)
     } while (partition.client.nowMs() < delivery.deadlineMs)
@@ -223,7 +227,8 @@ export class Sender {
     }
   }
 
-  #stored(flight: Flight, offset: number): void {
+  #stored(flight: Flight, offset: number, leaderEpoch = -1): void {
+    if (leaderEpoch >= 0) flight.delivery.appended = { batch: flight.batch, offset, leaderEpoch }
     if (flight.isStored) return
     flight.isStored = true
     const { producer, delivery } = flight

@@ -1,5 +1,5 @@
 /** Queues the commits to one partition. Those that come while a batch is on its way share the next. */
-import { nextTurn } from '../../io/index.ts'
+import { nextTurn, within } from '../../io/index.ts'
 import { encodeRecords, LogError } from '../../log/embedded/machine/index.ts'
 import type { RecordInput } from '../../log/embedded/machine/index.ts'
 import { readRecords } from '../../records/index.ts'
@@ -7,10 +7,16 @@ import type { Codec, RecordDraft } from '../../records/index.ts'
 import type { CommitOptions } from '../api.ts'
 import { aborted, ofCommit } from '../errors.ts'
 import type { Partition } from './partition.ts'
+import type { OwnBatch } from './reader.ts'
 import { Sender } from './sender.ts'
 import type { Delivery } from './sender.ts'
 
 const SHARED_BYTES_MAX = 1024 * 1024
+/** After so many batches without a pause or another writer between them, the next is probably ours too. */
+const RUN_LENGTH_MIN = 3
+const PAUSE_MS_MAX = 5
+/** How much later a copy may see another's change, because it has waited for its own. */
+const OWN_BATCH_MS = 50
 
 export interface WriteOptions extends CommitOptions {
   /** Called with the offset before the commit resolves, and before `recognize` returns. */
@@ -37,6 +43,9 @@ export class Writer {
   /** In the order of the calls. */
   readonly #queue = new Set<Commit>()
   #sending: Promise<void> | null = null
+  /** The last batches that followed each other directly, in time and in the log. */
+  #run = { length: 0, end: -1, endedMs: 0 }
+  #onSent: ((appended: OwnBatch | null) => void) | null = null
 
   constructor(partition: Partition, codec: Codec = 'uncompressed', bytesMax = Infinity) {
     this.sender = new Sender(partition, codec)
@@ -84,6 +93,24 @@ export class Writer {
     await this.#sending
   }
 
+  /**
+   * While this is the only writer and never pauses, a copy can take its batches from here, which saves
+   * a request for each. Null if the batch at `offset` must be fetched. For one caller.
+   */
+  readonly ownBatchAt = async (offset: number): Promise<OwnBatch | null> => {
+    if (this.#run.length < RUN_LENGTH_MIN || offset < this.#partition.end) return null
+    const { clock } = this.#partition.client.io
+    if (this.#sending === null) await nextTurn(clock)
+    if (this.#sending === null) return null
+    const sent = new Promise<OwnBatch | null>((resolve) => {
+      this.#onSent = (appended) => {
+        // The caller may have fetched a batch before its answer came.
+        if (appended === null || appended.offset >= offset) resolve(appended)
+      }
+    })
+    return within(clock, OWN_BATCH_MS, sent)
+  }
+
   #copyOf(records: readonly RecordInput[]): Pick<Commit, 'records' | 'sizeBytes'> {
     const nowMs = this.#partition.client.io.clock.wallMs()
     const batch = encodeRecords(records, { nowMs, codec: 'uncompressed', bytesMax: Infinity })
@@ -95,13 +122,15 @@ export class Writer {
   }
 
   async #sendAll(): Promise<void> {
-    do {
+    for (;;) {
       // Callers that the last batch has woken get to join the next.
       await nextTurn(this.#partition.client.io.clock)
       const commits = this.#takeBatch()
-      if (commits.length > 0) await this.#send(commits)
-    } while (this.#queue.size > 0)
+      if (commits.length === 0) break
+      await this.#send(commits)
+    }
     this.#sending = null
+    this.#onSent?.(null)
   }
 
   /** A conditional commit goes alone. Half the limit leaves room for data that compression enlarges. */
@@ -127,6 +156,8 @@ export class Writer {
   }
 
   async #send(commits: readonly Commit[]): Promise<void> {
+    const { client } = this.#partition
+    if (client.nowMs() - this.#run.endedMs > PAUSE_MS_MAX) this.#run.length = 0
     const delivery: Delivery = {
       records: commits.flatMap(({ records }) => records),
       ifEnd: commits[0]?.ifEnd,
@@ -150,5 +181,13 @@ export class Writer {
         commit.settle(error)
       }
     }
+    const { appended = null, records } = delivery
+    const length = appended?.offset === this.#run.end ? this.#run.length + 1 : 0
+    this.#run = {
+      length,
+      end: appended ? appended.offset + records.length : -1,
+      endedMs: client.nowMs(),
+    }
+    this.#onSent?.(appended)
   }
 }
