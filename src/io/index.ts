@@ -72,6 +72,7 @@ export {
   nodeClientIo,
   nodeClock,
   nodeDisk,
+  NodeDiskFile,
   nodeEntropy,
   isPrivateUrl,
   nodeFetchJson,

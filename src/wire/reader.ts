@@ -1,4 +1,5 @@
-import { INT64_MAX, readInt64, varint } from '../base/index.ts'
+import { INT64_MAX, readInt64, uuidFromBytes, varint } from '../base/index.ts'
+import type { Uuid } from '../base/index.ts'
 
 /** The bytes do not have the form that the schema says. Always the sender's fault, never ours. */
 export class WireError extends Error {
@@ -104,6 +105,11 @@ export class Reader {
 
   float64(): number {
     return this.buffer.readDoubleBE(this.#take(8))
+  }
+
+  /** For users of `highwater/protocol`. Messages have a faster codec. */
+  uuid(): Uuid {
+    return uuidFromBytes(this.buffer, this.#take(16))
   }
 
   uvarint(): number {

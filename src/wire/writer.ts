@@ -1,4 +1,5 @@
-import { varint, writeInt64 } from '../base/index.ts'
+import { uuidToBytes, varint, writeInt64 } from '../base/index.ts'
+import type { Uuid } from '../base/index.ts'
 
 /** Byte fields from this size on are passed along as they are instead of being copied. */
 const PASS_ALONG_FROM = 4096
@@ -75,6 +76,11 @@ export class Writer {
   float64(value: number): void {
     const at = this.#reserve(8)
     this.#buffer.writeDoubleBE(value, at)
+  }
+
+  /** For users of `highwater/protocol`. Messages have a faster codec. */
+  uuid(value: Uuid): void {
+    this.bytes(uuidToBytes(value))
   }
 
   uvarint(value: number): void {

@@ -12,7 +12,6 @@ import { installFromNpm } from '../harness/install.ts'
 import { brokenLinks, brokenPointers, shippedPages } from '../harness/links.ts'
 import { projectRoot, run, runOk, temporaryFolder } from '../harness/processes.ts'
 import { START_TIMEOUT_MS } from './checks.ts'
-import { declaredNames } from './declared-names.ts'
 import { bareProject } from './installed.ts'
 import { pack, type Project } from './project.ts'
 
@@ -34,12 +33,6 @@ test('publint has no complaint', async () => {
 
 test('attw finds the right types for each entry point, in every module resolution', async () => {
   await runOk(join(await installFromNpm(LINTERS), 'attw'), [await pack()])
-})
-
-test('its type declarations keep every export and member of the released builds', () => {
-  const released = readFileSync(join(import.meta.dirname, 'released-names.txt'), 'utf8')
-  const declared = new Set(declaredNames(join(installed, 'dist')))
-  expect(released.match(/.+/g)?.filter((name) => !declared.has(name))).toEqual([])
 })
 
 test('every link of its pages, and every page that a message names, is in the package', () => {

@@ -4,7 +4,7 @@
  * came from.
  */
 import { writeDurably } from '../../io/index.ts'
-import type { LogIo } from '../../log/embedded/index.ts'
+import type { LogIo } from '../../log/embedded/machine/index.ts'
 import { BACKUP_STATE_FILE } from '../../log/index.ts'
 import { isArchiveId } from '../format/identity.ts'
 import { BackupError } from './errors.ts'

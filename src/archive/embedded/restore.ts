@@ -1,7 +1,8 @@
 /** Writes a log's directory from a point. A marker is written first and removed last. */
 import { randomUuid } from '../../base/index.ts'
-import { nodeDisk, nodeEntropy, writeDurably } from '../../io/index.ts'
+import { writeDurably } from '../../io/index.ts'
 import type { Disk, Entropy } from '../../io/index.ts'
+import { ioOf } from '../../log/embedded/machine/index.ts'
 import {
   RESTORED_LOG_DIR_FILES,
   EMBEDDED_DEFAULTS,
@@ -51,7 +52,7 @@ interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
 export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
   warnOfUnknownOptions('restoreLog', options)
-  const { disk, entropy } = options.io ?? { disk: nodeDisk, entropy: nodeEntropy }
+  const { disk, entropy } = ioOf(options)
   const wish = { id: options.point, timeMs: timeOf(options), mayBeInexact: options.allowInexact }
   return withHeldArchive(options, async (reader) => {
     if (disk.exists(path)) leftoversIn(disk, path)

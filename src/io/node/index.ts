@@ -17,6 +17,7 @@ import type { NodeTelemetryOptions } from './telemetry.ts'
 
 export { isPrivateUrl, nodeFetchJson, nodeFetchJsonAs } from './fetch.ts'
 export { withProcessKeptAlive, machineMs, nodeClock } from './clock.ts'
+export { NodeDiskFile } from './disk/disk-file.ts'
 export { nodeDisk } from './disk/disk.ts'
 export { isFileLocked } from './disk/lock.ts'
 export { createPrivateFile } from './disk/private-file.ts'

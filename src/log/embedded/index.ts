@@ -1,5 +1,5 @@
 /** `highwater/log`: a write-ahead log to embed in a program. See docs/guides/embedded-log.md. */
-export type { Clock, Disk, DiskFile, Entropy } from '../../io/index.ts'
+export type { Clock, Entropy } from '../../io/index.ts'
 export { LogError } from '../errors.ts'
 export type { LogErrorCode } from '../errors.ts'
 // `CutTail` describes the torn or corrupt end of the log that recovery truncated.
@@ -33,9 +33,15 @@ export type {
   StoredChange,
 } from './history/contracts.ts'
 // `machineIo` is the host's real file system, clock and random source.
-export { machineIo, openLog } from './open-log.ts'
+export { machineIo } from './program-io.ts'
+export type {
+  ProgramDisk as Disk,
+  ProgramFile as DiskFile,
+  ProgramIo as LogIo,
+} from './program-io.ts'
+export { openLog } from './open-log.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
-export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
+export type { LogEvent, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 export type {
   ReadOnlyLog,
   ReadOnlyMachineOptions,

@@ -4,7 +4,6 @@
  */
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
@@ -18,6 +17,7 @@ import type { LogParts } from './log.ts'
 import { throwIfMoveMarkerExists } from './move-marker.ts'
 import { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
 import type { LogIo, OpenLogOptions } from './options.ts'
+import { adaptDisk, machineIo } from './program-io.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
@@ -30,12 +30,6 @@ const PARTITION = 0
  * journal (a write-ahead file).
  */
 const POOL_BYTES = 1024 * 1024
-
-/**
- * The default for the `io` option: the real file system, clock and random source of the host
- * machine.
- */
-export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nodeEntropy }
 
 /**
  * Opens the log in the directory `path` for reading, whether or not another process is writing it.
@@ -88,8 +82,17 @@ export function validateOpenArguments(
   })
 }
 
+/** The option `io`, or its default, as the engine calls it. */
+export function ioOf(options: Pick<OpenLogOptions, 'io' | 'onEvent'>): LogIo {
+  const io = options.io ?? machineIo
+  const disk = adaptDisk(io.disk, (message) =>
+    emitOrWarn({ level: 'warn', event: 'config.ignored', message }, options.onEvent),
+  )
+  return disk === io.disk ? (io as LogIo) : { clock: io.clock, entropy: io.entropy, disk }
+}
+
 export function openForReading(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog> {
-  return OpenedReadOnlyLog.open(path, options.io ?? machineIo, options.onEvent)
+  return OpenedReadOnlyLog.open(path, ioOf(options), options.onEvent)
 }
 
 export async function openForWriting(path: string, options: OpenLogOptions): Promise<OpenedLog> {
@@ -97,7 +100,7 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
   try {
     // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
     // directory. It writes that file under the directory's lock, so check only now that we hold it.
-    throwIfMoveMarkerExists((options.io ?? machineIo).disk, path)
+    throwIfMoveMarkerExists(ioOf(options).disk, path)
     return log
   } catch (error) {
     await log.close()
@@ -113,7 +116,7 @@ export async function openIgnoringMoveMarker(
   path: string,
   options: OpenLogOptions,
 ): Promise<OpenedLog> {
-  const io = options.io ?? machineIo
+  const io = ioOf(options)
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)
   const telemetry = telemetryForListener(options.onEvent)

@@ -5,8 +5,9 @@ import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
+import type { ProgramIo } from './program-io.ts'
 
-/** The file system, clock and source of randomness that the log uses. Tests can pass their own. */
+/** The file system, clock and source of randomness as the engine calls them. */
 export interface LogIo {
   readonly disk: Disk
   readonly clock: Clock
@@ -92,7 +93,7 @@ export interface OpenLogOptions {
   /** Receives events for the operator. By default they are dropped. */
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */
-  readonly io?: LogIo
+  readonly io?: ProgramIo
   /** With `true`, you get a log that can only be read: see `ReadOnlyOptions`. */
   readonly readOnly?: false
 }

@@ -26,7 +26,7 @@ export { hasEmbeddedLog } from '../internals.ts'
 export type { OpenedLog as EmbeddedLog } from '../log.ts'
 export { describeMove, readMoveMarker, writeMoveMarker } from '../move-marker.ts'
 export type { MoveMarker } from '../move-marker.ts'
-export { openIgnoringMoveMarker } from '../open-log.ts'
+export { ioOf, openIgnoringMoveMarker } from '../open-log.ts'
 export { DEFAULTS } from '../options.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
 export type { LogEvent, LogIo, StateAt } from '../options.ts'

@@ -1,5 +1,5 @@
 /** `openStateMachine` and `checkStateMachine` of the embedded log. */
-import { machineIo, openForReading, openForWriting, validateOpenArguments } from '../open-log.ts'
+import { ioOf, openForReading, openForWriting, validateOpenArguments } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import type {
   ReadOnlyMachineOptions,
@@ -130,8 +130,8 @@ async function openReadOnly(
 
 function ruleCheckOf(
   definition: MachineDefinition,
-  { io = machineIo, onEvent }: OpenLogOptions | ReadOnlyOptions,
+  options: OpenLogOptions | ReadOnlyOptions,
 ): RuleCheck {
-  const stored = readFingerprint(io.disk, definition.path)
-  return new RuleCheck(definition, stored, (event) => emitOrWarn(event, onEvent))
+  const stored = readFingerprint(ioOf(options).disk, definition.path)
+  return new RuleCheck(definition, stored, (event) => emitOrWarn(event, options.onEvent))
 }

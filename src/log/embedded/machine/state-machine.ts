@@ -14,7 +14,7 @@ import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { ChangesOptions, OpenReaderOptions } from '../history/contracts.ts'
 import { History } from '../history/history.ts'
 import type { OpenedLog } from '../log.ts'
-import { machineIo } from '../open-log.ts'
+import { ioOf } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import { ChangeWaiters } from '../reader.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
@@ -54,7 +54,9 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #closing: Promise<void> | null = null
 
   /** Call {@link start} next. */
-  constructor(log: OpenedLog, applied: AppliedState, { io = machineIo, onEvent }: OpenLogOptions) {
+  constructor(log: OpenedLog, applied: AppliedState, options: OpenLogOptions) {
+    const { onEvent } = options
+    const io = ioOf(options)
     this.log = log
     this.#applied = applied
     this.#disk = io.disk

@@ -1,0 +1,129 @@
+/**
+ * The option `io` as programs see it. A disk's asynchronous methods were released as `…Later`, and
+ * then as `…Async`. A program may implement, override and call either; the engine knows only the second.
+ */
+import { nodeClock, nodeDisk, NodeDiskFile, nodeEntropy } from '../../io/index.ts'
+import type { Clock, Disk, DiskFile, Entropy, OpenMode } from '../../io/index.ts'
+
+type WithFormerNames<T> = T & {
+  [Name in keyof T as Name extends `${infer Verb}Async` ? `${Verb}Later` : never]: T[Name]
+}
+
+/**
+ * Methods that an implementation may leave out, and that a caller need not check for. TypeScript
+ * adds no `undefined` to an optional member whose type mentions `void`.
+ */
+type Omittable<T, Shape = Partial<T>> = {
+  [Name in keyof Shape]: T[Name & keyof T] | (T[Name & keyof T] & void)
+}
+
+type AsyncName<T> = keyof T & `${string}Async`
+type EitherName<T> = Omit<T, AsyncName<T>> & Omittable<WithFormerNames<Pick<T, AsyncName<T>>>>
+
+/** An open file. Each method `…Async` may be called `…Later` instead. */
+export interface ProgramFile extends EitherName<DiskFile> {}
+
+interface Opening extends Omit<Disk, 'open' | 'openAsync'> {
+  open(path: string, mode: OpenMode): ProgramFile
+  openAsync(path: string, mode: OpenMode): Promise<ProgramFile>
+}
+
+/** Files and directories. Each method `…Async` may be called `…Later` instead. */
+export interface ProgramDisk extends EitherName<Opening> {}
+
+/** The file system, clock and source of randomness that the log uses. Tests can pass their own. */
+export interface ProgramIo {
+  readonly disk: ProgramDisk
+  readonly clock: Clock
+  readonly entropy: Entropy
+}
+
+/** Our methods have themselves under this key. It is registered: each entry point has its own copy. */
+const BUILT_IN = Symbol.for('highwater.disk.method')
+
+/** The engine prefers these optional methods to the listed ones, which a program may have overridden. */
+const SHORTCUTS: Readonly<Record<string, readonly string[]>> = {
+  statAsync: ['stat'],
+  listAsync: ['list'],
+  openDirect: ['write', 'writeAsync', 'sync', 'syncNow'],
+}
+
+/** The default for the `io` option: the real file system, clock and random source of the host. */
+export const machineIo: ProgramIo = {
+  disk: /* @__PURE__ */ nodeDiskWithFormerNames(),
+  clock: nodeClock,
+  entropy: nodeEntropy,
+}
+
+function nodeDiskWithFormerNames(): Disk {
+  for (const target of [nodeDisk, NodeDiskFile.prototype]) {
+    for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(target))) {
+      if (typeof member.value !== 'function') continue
+      Reflect.set(member.value, BUILT_IN, member.value)
+      Object.defineProperty(target, formerNameOf(name), member)
+    }
+  }
+  return nodeDisk
+}
+
+function formerNameOf(name: string): string {
+  return name.replace(/Async$/, 'Later')
+}
+
+const ABSENT = 0
+const OURS = 1
+const PROGRAMS = 2
+
+/** Who has supplied the member `key`, which is `name` or its former name. */
+function originOf(target: object, key: string, name: string): number {
+  const member: unknown = Reflect.get(target, key)
+  if (typeof member !== 'function') return key in target ? PROGRAMS : ABSENT
+  // A Proxy around a file must bind the methods that it passes through.
+  return Reflect.get(member, BUILT_IN) === member || member.name === `bound ${name}`
+    ? OURS
+    : PROGRAMS
+}
+
+function isOverridden(target: object, name: string): boolean {
+  return [name, formerNameOf(name)].some((key) => originOf(target, key, name) === PROGRAMS)
+}
+
+/** Returns the disk that the engine calls. It looks up each method when it is used, as programs expect. */
+export function adaptDisk(disk: ProgramDisk, warn: (message: string) => void): Disk {
+  if (disk.openLater === undefined) return disk as Disk
+  let hasWarned = false
+
+  function keyOf(target: object, name: string): string {
+    const former = formerNameOf(name)
+    if (former === name) return name
+    const [origin, formerOrigin] = [originOf(target, name, name), originOf(target, former, name)]
+    if (origin === PROGRAMS && formerOrigin === PROGRAMS && !hasWarned) {
+      hasWarned = true
+      warn(
+        `The option io overrides both ${name} and its former name ${former}. Of such a pair, only the first is called`,
+      )
+    }
+    return formerOrigin > origin ? former : name
+  }
+
+  function memberOf(target: object, name: string): unknown {
+    const bypassed = Object.hasOwn(SHORTCUTS, name) ? SHORTCUTS[name] : undefined
+    if (bypassed?.some((it) => isOverridden(target, it)) && !isOverridden(target, name))
+      return undefined
+    const member: unknown = Reflect.get(target, keyOf(target, name))
+    if (typeof member !== 'function') return member
+    const call = member.bind(target) as (...all: unknown[]) => object | Promise<object>
+    // A file that the program never sees needs no adapter, so appends pay nothing.
+    const isOpening = (name === 'open' || name === 'openAsync') && isOverridden(target, name)
+    if (!isOpening) return call
+    if (name === 'open') return (...all: unknown[]) => adapt(call(...all))
+    return async (...all: unknown[]) => adapt(await call(...all))
+  }
+
+  const adapt = (target: object): object =>
+    new Proxy(
+      {},
+      { get: (_, name) => (typeof name === 'string' ? memberOf(target, name) : undefined) },
+    )
+  return adapt(disk) as Disk
+}

@@ -1,0 +1,73 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { restoreLog, startBackup } from '../../../src/archive/embedded/index.ts'
+import { machineIo, openLog } from '../../../src/log/embedded/index.ts'
+import type { Disk, DiskFile, LogEvent } from '../../../src/log/embedded/index.ts'
+import { projectRoot, temporaryFolder } from '../../harness/processes.ts'
+import { DISKS } from './own-disk.ts'
+
+async function disksWith(suffix: string): Promise<typeof DISKS> {
+  const code = readFileSync(join(import.meta.dirname, 'own-disk.ts'), 'utf8')
+  const file = join(temporaryFolder('program'), 'own-disk.mts')
+  writeFileSync(
+    file,
+    code.replaceAll('Later', suffix).replaceAll('../../..', pathToFileURL(projectRoot).href),
+  )
+  return ((await import(pathToFileURL(file).href)) as { DISKS: typeof DISKS }).DISKS
+}
+
+test.each(
+  ['Later', 'Async'].flatMap((suffix) => Object.keys(DISKS).map((style) => [suffix, style])),
+)(
+  'a writer, a reader and a restore call the methods …%s of a disk that %s',
+  async (suffix, style) => {
+    const calls: string[] = []
+    const io = {
+      ...machineIo,
+      disk: (await disksWith(suffix))[style]?.((it) => calls.push(it)) as Disk,
+    }
+    const warnings: LogEvent[] = []
+    const onEvent = (event: LogEvent) => event.level === 'info' || warnings.push(event)
+    const url = pathToFileURL(temporaryFolder('store')).href
+    const log = await openLog(temporaryFolder('log'), { io, onEvent })
+    await log.commit('a')
+    await (await startBackup(log, { url })).close()
+    await log.close()
+    expect(calls.splice(0)).toContain('rename')
+    const path = temporaryFolder('restored')
+    await restoreLog(path, { url, io, onEvent })
+    expect(calls.splice(0)).toContain('rename')
+    const reader = await openLog(path, { io, onEvent, readOnly: true })
+    expect(await reader.read(0)).toMatchObject([{ value: Buffer.from('a') }])
+    expect(calls).toContain('read')
+    expect(warnings).toEqual([])
+  },
+)
+
+test("no commit bypasses a file's overridden sync by a direct write", async () => {
+  let syncCount = 0
+  const patch = (file: DiskFile): DiskFile => {
+    const sync = file.sync.bind(file)
+    return Object.assign(file, { sync: () => sync().finally(() => syncCount++) })
+  }
+  const disk: Disk = {
+    ...machineIo.disk,
+    open: (path, mode) => patch(machineIo.disk.open(path, mode)),
+    openAsync: (path, mode) => machineIo.disk.openAsync(path, mode).then(patch),
+  }
+  const log = await openLog(temporaryFolder('log'), { io: { ...machineIo, disk } })
+  for (let count = 0; count < 100; count++) await log.commit('a')
+  expect(syncCount).toBeGreaterThanOrEqual(100)
+  await log.close()
+})
+
+test('a disk that overrides both names of a method causes one warning', async () => {
+  const rename = (): Disk['renameAsync'] => (from, to) => machineIo.disk.renameAsync(from, to)
+  const disk = { ...machineIo.disk, renameAsync: rename(), renameLater: rename() }
+  const events: string[] = []
+  const onEvent = ({ level, message }: LogEvent) => level === 'info' || events.push(message)
+  await (await openLog(temporaryFolder('log'), { io: { ...machineIo, disk }, onEvent })).close()
+  expect(events).toEqual([expect.stringContaining('renameLater')])
+})

@@ -1,0 +1,91 @@
+/**
+ * A program with a disk of its own, in each of the usual styles. It is checked with these names,
+ * and again with each `Later` replaced by `Async`.
+ */
+import { machineIo } from '../../../src/log/embedded/index.ts'
+import type { Disk, DiskFile } from '../../../src/log/embedded/index.ts'
+
+type Note = (call: string) => void
+
+class OwnFile implements DiskFile {
+  readonly path: string
+  readonly #file: DiskFile
+  readonly #note: Note
+
+  constructor(file: DiskFile, note: Note) {
+    this.path = file.path
+    this.#file = file
+    this.#note = note
+  }
+
+  size = () => this.#file.size()
+  write: DiskFile['write'] = (buffers, position) => this.#file.write(buffers, position)
+  read: DiskFile['read'] = (target, position) => this.#file.read(target, position)
+  sync = () => this.#file.sync()
+  syncNow = () => this.#file.syncNow()
+  truncate = (sizeBytes: number) => this.#file.truncate(sizeBytes)
+  truncateLater = (sizeBytes: number) => this.#file.truncateLater(sizeBytes)
+  writeLater: DiskFile['writeLater'] = (buffers, position) =>
+    this.#file.writeLater(buffers, position)
+  close = () => this.#file.close()
+
+  readLater(target: Uint8Array, position: number): Promise<number> {
+    this.#note('read')
+    return this.#file.readLater(target, position)
+  }
+}
+
+function patched(file: DiskFile, note: Note): DiskFile {
+  const read = file.readLater.bind(file)
+  file.readLater = (target, position) => read(target, position).finally(() => note('read'))
+  return file
+}
+
+function proxied(file: DiskFile, note: Note): DiskFile {
+  return new Proxy(file, {
+    get(_, name) {
+      const member: unknown = Reflect.get(file, name)
+      if (typeof member !== 'function') return member
+      if (name !== 'readLater') return member.bind(file) as unknown
+      return (...all: Parameters<DiskFile['readLater']>) =>
+        file.readLater(...all).finally(() => note('read'))
+    },
+  })
+}
+
+const { disk } = machineIo
+
+function overrides(
+  wrap: typeof patched,
+  note: Note,
+): Pick<Disk, 'open' | 'openLater' | 'renameLater'> {
+  return {
+    open: (path, mode) => wrap(disk.open(path, mode), note),
+    openLater: (path, mode) => disk.openLater(path, mode).then((file) => wrap(file, note)),
+    renameLater: (from, to) => disk.renameLater(from, to).then(() => note('rename')),
+  }
+}
+
+export const DISKS: Record<string, (note: Note) => Disk> = {
+  'spreads ours, and patches files': (note) => ({ ...disk, ...overrides(patched, note) }),
+  'inherits from ours, and proxies files': (note) =>
+    Object.assign(Object.create(disk) as Disk, overrides(proxied, note)),
+  'implements every method': (note) => ({
+    ...overrides((file) => new OwnFile(file, note), note),
+    readFile: (path) => disk.readFile(path),
+    writeFile: (path, data) => disk.writeFile(path, data),
+    exists: (path) => disk.exists(path),
+    stat: (path) => disk.stat(path),
+    list: (path) => disk.list(path),
+    makeDirectory: (path) => disk.makeDirectory(path),
+    makeDirectoryLater: disk.makeDirectoryLater.bind(disk),
+    rename: (from, to) => disk.rename(from, to),
+    removeFile: (path) => disk.removeFile(path),
+    removeTree: (path) => disk.removeTree(path),
+    removeLater: (path) => disk.removeLater(path),
+    syncDirectory: (path) => disk.syncDirectory(path),
+    lock: (path) => disk.lock(path),
+    space: (path) => disk.space(path),
+    spaceLater: (path) => disk.spaceLater(path),
+  }),
+}
