@@ -293,6 +293,7 @@ export class ReplicatedMachine<
       await this.#reach(this.log.end, undefined)
     }
     await this.#upgradeTo(version, false)
+    this.#applied.check?.afterOpening(this.#applied)
   }
 
   async #upgradeTo(version: number, isForced: boolean): Promise<void> {

@@ -97,6 +97,15 @@ export const VERSION_STORIES: Stories = {
     await expectRefusal(place.open(V2), 'OUTDATED', /version 3/)
   },
 
+  async 'upgrades from a format that decodes any bytes, if no older Highwater began the log'(
+    place,
+  ) {
+    const previous = { ...V1, changeFormat: { encode: String, decode: Number } }
+    await run(place, previous, 50)
+    await run(place, previous, 300)
+    expect(await run(place, { ...V2, previous }, 400)).toEqual({ paid: [50, 400], points: 1 })
+  },
+
   async 'begins a new log with the initial state of the newest version'(place) {
     const fresh = { ...V2, previous: undefined, initial: () => ({ paid: [], points: 7 }) }
     await run(place, { ...fresh, autoUpgrade: false }, 400)
@@ -263,14 +272,21 @@ export const VERSION_STORIES: Stories = {
     expect(await shop.commit(-5)).toBe(true)
   },
 
-  async 'passes over a change with skip, for good, but never over an upgrade'(place) {
+  async 'warns when skip drops a change that was confirmed'(place) {
+    await run(place, V1, 50, 60, 70)
+    await run(place, { ...V1, skip: [1] })
+    expect(warningsOf(place)).toEqual([expect.stringMatching(/skip drops.*offset 1/)])
+    expect(await run(place, V1)).toEqual({ paid: [50, 70] })
+  },
+
+  async 'passes over a change with skip, for good'(place) {
     const apply = (state: ShopWithPoints, cents: number) => V2.apply(state, cents.valueOf())
     const shop = await place.open({ ...V2, apply })
     const [poison, next] = [shop.commit(null), failureOf(shop.commit(60))]
     await expectRefusal(poison, 'FAILED', /skip: \[1\].*drops this change.*confirmed/)
     await next
     await shop.close()
-    await run(place, { ...V2, apply, skip: [0, 1] })
+    await run(place, { ...V2, apply, skip: [1] })
     expect(await run(place, { ...V2, apply })).toEqual({ paid: [60], points: 1 })
   },
 }

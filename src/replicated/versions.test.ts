@@ -226,6 +226,17 @@ describe('a replicated state machine', () => {
     await expectRefusal(other.commit(60), 'DIVERGED', /offset 2/)
   })
 
+  it('keeps no fingerprint of a program that has failed to open', async (place) => {
+    await (await place.open(V1)).commit(300)
+    const broken = {
+      ...V2,
+      previous: { ...V1, apply: (state: number[]) => (state[0] = 1) },
+      migrate() {},
+    }
+    await expectRefusal(place.open(broken), 'INVALID', /migrate/)
+    expect(await run(place, V1)).toEqual({ paid: [] })
+  })
+
   it('is not fenced by a program that cannot open the log, nor by a check', async (place) => {
     const exclusive = { ...V2, exclusive: true }
     const shop = await place.open(exclusive)

@@ -170,10 +170,10 @@ export class AppliedState implements CheckedState {
 
   /**
    * True if Highwater 0.3 may use this log, and would not fail at an upgrade, because this format of
-   * version 1 decodes any bytes. A fingerprint shows that the program has left that release behind.
+   * version 1 decodes any bytes.
    */
   hidesUpgrade(format: FormatName): boolean {
-    if (this.version > 1 || this.end === 0 || this.check?.stored) return false
+    if (this.version > 1 || this.end === 0 || this.check?.beganWithVersions) return false
     const { rules, end } = this
     try {
       if (format === 'stateFormat')

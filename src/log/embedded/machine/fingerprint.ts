@@ -22,6 +22,8 @@ export interface Fingerprint {
   readonly lastRecord: string
   /** Of the state at `offset`; null if none was computed. */
   readonly checksum: number | null
+  /** A Highwater that knows versions has found the log empty, so no older one is to be expected. */
+  readonly beganWithVersions: boolean
 }
 
 /** Null if the bytes are something else, or damaged. */

@@ -24,11 +24,15 @@ export interface CheckedState {
 
 export class RuleCheck {
   readonly stored: Fingerprint | null
+  /** See {@link Fingerprint}. False if unknown. */
+  beganWithVersions: boolean
   readonly #definition: MachineDefinition
   readonly #report: (event: LogEvent) => void
   /** New fields that nobody has accepted. No fingerprint lists them, so each opening warns. */
   #newFields: readonly string[] = []
+  #replayStart = 0
   #hasDiffered = false
+  #hasOpened = false
 
   constructor(
     definition: MachineDefinition,
@@ -37,11 +41,13 @@ export class RuleCheck {
   ) {
     this.#definition = definition
     this.stored = stored
+    this.beganWithVersions = stored?.beganWithVersions ?? false
     this.#report = report
   }
 
   /** @param fields what the snapshot says that `initial` had. Throws LogError DIVERGED. */
   afterSnapshot({ rules, state, end }: CheckedState, fields: readonly string[] | null): void {
+    this.#replayStart = end
     const stored = this.stored?.version === rules.version ? this.stored.fields : null
     const known = new Set([...(fields ?? []), ...(stored ?? [])])
     const gained = missingFields(state, rules.fields).filter((field) => !known.has(field))
@@ -60,6 +66,14 @@ export class RuleCheck {
       return
     const checksum = checksumOrNull(applied)
     if (checksum === null || checksum === stored.checksum) return
+    // The snapshot may be the one that another copy has stored right after the skipped change.
+    const { skip, path } = this.#definition
+    const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
+    if (skipped.length > 0) {
+      return this.#warn(
+        `The option skip drops a change of ${path} that an earlier run has applied, at offset ${skipped.join(', ')}`,
+      )
+    }
     const gained = applied.rules.fields.filter((field) => !stored.fields.includes(field))
     const cause =
       gained.length > 0
@@ -69,13 +83,19 @@ export class RuleCheck {
     this.#differs(applied.rules, found, true)
   }
 
+  /** A program that fails to open leaves no fingerprint, which could refuse the one before it. */
+  afterOpening({ end }: CheckedState): void {
+    this.#hasOpened = true
+    this.beganWithVersions ||= end === 0
+  }
+
   /** What to store at a clean close; null if the stored fingerprint is still right. */
   atClose(applied: CheckedState): Fingerprint | null {
     const { end, lastRecord, lastSnapshot } = applied
     const isStored =
       this.stored?.offset === end &&
       (end === lastSnapshot.offset || this.stored.lastRecord === lastRecord)
-    if (end === 0 || (isStored && !this.#hasDiffered)) return null
+    if (!this.#hasOpened || end === 0 || (isStored && !this.#hasDiffered)) return null
     const isCheap = this.#definition.namesVersion || lastSnapshot.sizeBytes <= UNNAMED_BYTES_MAX
     return this.#fingerprint(
       applied,
@@ -95,17 +115,29 @@ export class RuleCheck {
 
   #fingerprint({ rules, end, lastRecord }: CheckedState, checksum: number | null): Fingerprint {
     const fields = rules.fields.filter((field) => !this.#newFields.includes(field))
-    return { fingerprint: 1, version: rules.version, fields, offset: end, lastRecord, checksum }
+    return {
+      fingerprint: 1,
+      version: rules.version,
+      fields,
+      offset: end,
+      lastRecord,
+      checksum,
+      beganWithVersions: this.beganWithVersions,
+    }
   }
 
   #differs({ version }: Rules, found: string, isCertain: boolean): void {
     const { path, namesVersion, acceptDifference } = this.#definition
-    this.#hasDiffered = true
     const advice = acceptDifference
       ? 'The option acceptDifference accepts this. Remove it after a clean close'
       : `Keep version ${version} as it was, and put the new rules into a new version. Or open once with acceptDifference: true. See ${manualPage('docs/guides/deploys.md')}`
     const message = `Version ${version} of this program does not match ${path}: ${found}. ${advice}`
     if (namesVersion && isCertain && !acceptDifference) throw new LogError('DIVERGED', message)
+    this.#warn(message)
+  }
+
+  #warn(message: string): void {
+    this.#hasDiffered = true
     this.#report({ level: 'warn', event: 'log.machine.differs', message })
   }
 }

@@ -115,6 +115,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       this.#upgradeTo(applied.versionAtOpening, false),
     )
     if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
+    applied.check?.afterOpening(applied)
   }
 
   commit(change: unknown, options?: unknown): Promise<unknown> {
