@@ -112,20 +112,20 @@ test('a node comes back as of a time, and gives no producer id twice', async () 
   assert.match(again.stderr, /never overwrites/)
 })
 
-test('a replicated state machine opens on a restored node, from its snapshot, and takes new changes', async () => {
-  const open = ({ node }: Site) =>
-    openStateMachine('list', {
-      brokers: node.bootstrap,
-      timeoutMs: 120_000,
-      initial: () => ({ items: [] as string[] }),
-      apply: ({ items }, item: string) => items.push(item),
-    })
+test('a replicated state machine opens on a restored node, from its snapshot and with its version, and takes new changes', async () => {
+  const v1 = {
+    initial: () => ({ items: [] as string[] }),
+    apply: ({ items }: { items: string[] }, item: string) => items.push(item),
+  }
+  const open = ({ node }: Site, rules: object = { version: 2, previous: v1, autoUpgrade: false }) =>
+    openStateMachine('list', { brokers: node.bootstrap, timeoutMs: 120_000, ...v1, ...rules })
   const backups = temporaryFolder('backups')
   const before = await Site.start(backups, newDir())
   await before.client.createTopic(TOPIC)
   const list = await open(before)
   for (const item of ['a', 'b', 'c']) {
-    if (item !== 'a') await list.snapshot()
+    if (item === 'b') await list.snapshot()
+    if (item === 'c') await list.upgrade()
     await list.commit(item)
   }
   await list.close()
@@ -136,13 +136,14 @@ test('a replicated state machine opens on a restored node, from its snapshot, an
   const dir = newDir()
   await backupOk('restore', '--from', `file://${backups}`, '--data', dir)
   const after = await Site.start(backups, dir)
+  await assert.rejects(open(after, {}), { code: 'OUTDATED' })
   const again = await open(after)
   assert.deepEqual([again.log.start, again.state.items], [1, ['a', 'b', 'c']])
   assert.equal(await again.commit('d'), 4)
   await again.snapshot()
   await again.close()
   const last = await open(after)
-  assert.deepEqual([last.log.start, last.state.items], [2, ['a', 'b', 'c', 'd']])
+  assert.deepEqual([last.log.start, last.state.items], [3, ['a', 'b', 'c', 'd']])
   await last.close()
   await after.stop()
 })

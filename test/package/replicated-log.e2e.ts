@@ -46,16 +46,61 @@ export async function mistakes(): Promise<void> {
 }
 `
 
+const VERSIONS = `
+import * as embedded from 'highwater/log'
+import type * as v from 'valibot'
+type Shop = { paid: number[] }
+const v1 = {
+  version: 1,
+  initial: () => ({ paid: [] as number[] }),
+  apply(state: Shop, cents: number) { if (cents <= 100) state.paid.push(cents) },
+}
+const v2 = {
+  version: 2,
+  previous: v1,
+  initial: () => ({ paid: [] as number[], points: 0 }),
+  migrate: (state: Shop) => ({ ...state, points: 0 }),
+  apply(state: Shop & { points: number }, cents: number) { if (cents <= 500) { state.paid.push(cents); state.points++ } },
+}
+const node = await startNode({ data: './data' })
+const brokers = node.addresses
+const old = await openStateMachine('shop', { ...v1, brokers, onEvent() {} })
+await Promise.all([old.commit(50), old.commit(300)])
+const shop = await openStateMachine('shop', { ...v2, brokers })
+await shop.commit(400)
+console.log(shop.state.paid, shop.state.points, await old.commit(60).catch((error) => error.code))
+await Promise.all([shop.close(), old.close()])
+await node.close()
+
+export async function mistakes(schema: v.GenericSchema<string, number>): Promise<void> {
+  // @ts-expect-error the result lacks a field
+  await openStateMachine('shop', { ...v2, brokers, migrate: (state: Shop) => state })
+  // @ts-expect-error the old state has no such field
+  await openStateMachine('shop', { ...v2, brokers, migrate: (state: Shop & { points: number }) => state })
+  // @ts-expect-error the result lacks a field
+  await embedded.openStateMachine('shop', { ...v2, migrate: (state) => state })
+  const waiting = await embedded.openStateMachine('shop', { ...v2, autoUpgrade: false, migrate: ({ paid }) => ({ paid, points: paid.length }) })
+  // @ts-expect-error the state may still be the old one
+  void waiting.state.points
+  const checked = await openStateMachine('sum', { brokers, schema, initial: () => ({ sum: 0 }), apply: (state, cents) => (state.sum += cents) })
+  void (await checked.commit('5')).toFixed()
+  // @ts-expect-error commit takes the schema's input
+  await checked.commit(5)
+}
+`
+
 let project: Project
 
 beforeAll(async () => {
   project = await bareProject()
   project.write('shop.mts', IMPORTS + PROGRAM + MISTAKES)
   project.write('shop.cts', IMPORTS + IN_FUNCTION + MISTAKES)
+  project.write('versions.mts', IMPORTS + VERSIONS)
+  const paths = { valibot: [join(projectRoot, 'node_modules/valibot/dist/index.d.mts')] }
   const settings = { strict: true, module: 'nodenext', target: 'es2022' }
   const typeRoots = [join(projectRoot, 'node_modules', '@types')]
-  const compilerOptions = { ...settings, typeRoots, types: ['node'] }
-  const files = ['shop.mts', 'shop.cts']
+  const compilerOptions = { ...settings, paths, typeRoots, types: ['node'] }
+  const files = ['shop.mts', 'shop.cts', 'versions.mts']
   project.write('tsconfig.json', JSON.stringify({ compilerOptions, files }))
   await runOk(join(projectRoot, 'node_modules/.bin/tsc'), ['-p', project.folder])
 })
@@ -71,6 +116,13 @@ test.each(['shop.mjs', 'shop.cjs'])(
     })
   },
 )
+
+test('a second version keeps the results of the first, and stops its copy', async () => {
+  const env = { PATH: await pathWithNode(NODES.oldest), NODE_OPTIONS: undefined }
+  const options = { cwd: temporaryFolder('program'), env }
+  const { stdout } = await runOk('node', [join(project.folder, 'versions.mjs')], options)
+  expect(stdout).toBe('[ 50, 400 ] 1 OUTDATED\n')
+})
 
 test.each(['js', 'cjs'])(
   'the .%s files of the two logs share no storage or network code',
