@@ -35,8 +35,8 @@
  * - OUT_OF_RANGE: the offset is outside the log.
  * - CORRUPT: stored records fail validation.
  * - INSIDE_BATCH: the offset would split records that were appended together.
- * - BUSY: also when the log is being truncated.
- * - SNAPSHOT_FAILED: a snapshot could not be stored. The log is unchanged.
+ * - BUSY: also when the log is being truncated, or a named reader is open already.
+ * - SNAPSHOT_FAILED: a snapshot or a reader's position could not be stored. The log is unchanged.
  *
  * In both state machines:
  *
@@ -49,7 +49,7 @@
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
  * - ABORTED: the call's AbortSignal has fired.
  * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
- *   option.
+ *   option. Or another program has removed a named reader, or moved it back.
  * - FENCED: another writer has opened the log with `exclusive`.
  * - NOT_ALLOWED: authentication has failed, or the user lacks an ACL permission.
  * - UNSUITABLE: the topic's configuration could lose records, the topic was not created for such a

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 
+import { groupOffsets } from '../../src/client/admin/index.ts'
 import { TEST_CLOCK } from '../../src/client/options/index.ts'
 import { nodeClock } from '../../src/io/index.ts'
 import { fill, HISTORY_STORIES } from '../../src/replicated/history-suite.fixture.ts'
@@ -10,6 +11,7 @@ import { LIST } from '../../src/replicated/log-world.fixture.ts'
 import type { List } from '../../src/replicated/log-world.fixture.ts'
 import { openStateMachine } from '../../src/replicated/package/index.ts'
 import type { LogEvent } from '../../src/replicated/package/index.ts'
+import { testsApache } from '../harness/broker.ts'
 import { sharedBroker, until, whenCount } from './scene.fixture.ts'
 import type { Scene } from './scene.fixture.ts'
 
@@ -54,8 +56,13 @@ describe.concurrent('a replicated state machine', { tags: 'long' }, () => {
     const jobs: string[] = []
     queue.work(({ value }) => void jobs.push(value))
     await whenCount(jobs, 4)
+    await scene.whenUnfinished(0)
+    const offsets = await groupOffsets(scene.client, { group: scene.name, kind: 'share' })
+    const offset = offsets.find(({ topic }) => topic === `log-of-${scene.name}`)?.offset
+    // Apache Kafka stores a group's start offset as it was before the last acknowledgement.
+    expect(offset).toBe(testsApache ? 4 : 5)
     await until('its position', async () =>
-      expect(await list.readers()).toMatchObject([{ lag: 0 }]),
+      expect(await list.readers()).toMatchObject([{ offset }]),
     )
     expect([jobs.join(''), scene.errors]).toEqual(['abcd', []])
   })
