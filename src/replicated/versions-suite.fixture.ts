@@ -142,9 +142,10 @@ export const VERSION_STORIES: Stories = {
       shop.upgrade(),
       shop.commit(302),
       shop.commit(303),
+      shop.upgrade(),
       shop.close(),
     ]
-    expect(await Promise.all(calls)).toEqual([false, undefined, true, true, undefined])
+    expect(await Promise.all(calls)).toEqual([false, undefined, true, true, undefined, undefined])
     const again = await place.open(WAITING)
     await again.upgrade()
     expect([again.version, again.appliedEnd]).toEqual([2, shop.appliedEnd])

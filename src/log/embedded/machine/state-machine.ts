@@ -135,8 +135,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   async upgrade(options: UpgradeOptions = {}): Promise<void> {
     this.#checkOptions('upgrade', options, UPGRADE_OPTIONS)
-    while (this.#upgrading !== null) await this.#upgrading
     this.#checkOpen('upgrade')
+    while (this.#upgrading !== null) await this.#upgrading
     const upgrade = this.#upgradeTo(this.#applied.definition.version, options.force === true)
     const end = (): null => (this.#upgrading = null)
     this.#upgrading = upgrade.then(end, end)
@@ -170,7 +170,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   async #close(): Promise<void> {
     try {
       await this.#history.close()
-      await this.#upgrading
+      while (this.#upgrading !== null) await this.#upgrading
       await this.#commits.idle()
       await this.#snapshotTask.idle()
       // This throws if the program has closed the log, and so given up the directory's lock.
