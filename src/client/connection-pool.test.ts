@@ -33,13 +33,17 @@ for (const [count, options] of [
     options,
     ClientWorld.with(async (world) => {
       await world.startAlone(1)
+      const sends = vi.spyOn(NodeConnection.prototype, 'send')
+      onTestFinished(() => sends.mockRestore())
       const machines = await openMany(world, count)
+      // Each has two topics, and a connection serves one creation at a time.
+      const creations = sends.mock.calls.filter(([{ name }]) => name === 'CreateTopicsRequest')
+      expect(creations.length).toBeLessThan(count)
       await Promise.all(machines.map((it) => it.commit('first')))
       await Promise.all(machines.flatMap((it) => [it.sync(), it.snapshot()]))
       expect(socketCount(world)).toBeLessThanOrEqual(20)
       await world.sleep(30_000)
-      const sends = vi.spyOn(NodeConnection.prototype, 'send')
-      onTestFinished(() => sends.mockRestore())
+      sends.mockClear()
       await world.sleep(60_000)
       const requests = sends.mock.calls.filter(([{ name }]) => !name.startsWith('Broker'))
       expect(requests.length).toBeLessThan(10)

@@ -90,6 +90,7 @@ export {
   checkEnoughBrokers,
   createTopic,
   createTopics,
+  createTopicWithOthers,
   deleteTopics,
 } from './topics.ts'
 export type { CreatedTopic, NewTopic } from './topics.ts'

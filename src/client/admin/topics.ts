@@ -58,6 +58,44 @@ export async function createTopics(
   return answer.topics
 }
 
+const SHARED_TOPICS_MAX = 100
+
+interface SharedRequest {
+  readonly topics: Map<string, NewTopic>
+  readonly results: Promise<readonly CreatedTopic[]>
+  isSent: boolean
+}
+
+/** By the connection pool: its last request that creates, and its last that only validates. */
+const lastRequests = {
+  create: new WeakMap<object, SharedRequest>(),
+  validate: new WeakMap<object, SharedRequest>(),
+}
+
+/**
+ * As {@link createTopics} for one topic. The calls that a pool's clients make during a request share
+ * the next. Otherwise they would wait on their common connection for one flush after another.
+ */
+export async function createTopicWithOthers(
+  client: ClusterClient,
+  topic: NewTopic,
+  { validateOnly = false } = {},
+): Promise<CreatedTopic | undefined> {
+  const requests = validateOnly ? lastRequests.validate : lastRequests.create
+  let request = requests.get(client.pool)
+  if (request?.isSent !== false || request.topics.size >= SHARED_TOPICS_MAX) {
+    const send = (): Promise<readonly CreatedTopic[]> => {
+      next.isSent = true
+      return createTopics(client, [...next.topics.values()], { validateOnly })
+    }
+    const results = Promise.resolve(request?.results).then(send, send)
+    const next: SharedRequest = { topics: new Map(), results, isSent: false }
+    requests.set(client.pool, (request = next))
+  }
+  request.topics.set(topic.name, topic)
+  return (await request.results).find(({ name }) => name === topic.name)
+}
+
 function pairsOf(configs: NewTopic['configs'] = []): Array<readonly [string, string]> {
   return Symbol.iterator in configs ? [...configs] : Object.entries(configs)
 }

@@ -4,7 +4,7 @@
  */
 import {
   checkEnoughBrokers,
-  createTopics,
+  createTopicWithOthers,
   describeTopicConfigs,
   listBrokers,
 } from '../../client/admin/index.ts'
@@ -104,7 +104,7 @@ async function setUpOnce(
 
 /** Another program may have created it a moment ago. */
 async function existsAtController(client: ClusterClient, name: string): Promise<boolean> {
-  const [result] = await createTopics(client, [{ name }], { validateOnly: true })
+  const result = await createTopicWithOthers(client, { name }, { validateOnly: true })
   return result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
 }
 
@@ -112,7 +112,7 @@ async function existsAtController(client: ClusterClient, name: string): Promise<
 async function chooseReplicas(client: ClusterClient, name: string) {
   const brokerCount = (await listBrokers(client)).length
   if (brokerCount >= REPLICAS_MAX) return { replicationFactor: REPLICAS_MAX, minInsync: 2 }
-  const [trial] = await createTopics(client, [{ name }], { validateOnly: true })
+  const trial = await createTopicWithOthers(client, { name }, { validateOnly: true })
   checkEnoughBrokers(trial)
   if (trial !== undefined && isRetriable(trial.errorCode))
     checkError(trial.errorCode, `create topic '${name}'`, trial.errorMessage)
@@ -149,7 +149,7 @@ async function create(
   }
   const createWith = async (flush: Record<string, string>) => {
     const configs = { ...settings, ...flush }
-    return (await createTopics(client, [{ name, partitions, replicationFactor, configs }]))[0]
+    return createTopicWithOthers(client, { name, partitions, replicationFactor, configs })
   }
   let result = await createWith({ 'flush.before.ack': 'true' })
   // Apache Kafka does not know that key. It can flush after each append instead.
