@@ -1,13 +1,14 @@
-/** `checkStateMachine`: a replay and a migration that write nothing. */
+/** Replays into a scratch state: for `checkStateMachine`, and to compare with copies that have closed. */
 import { CONNECT_MS, waitForCluster } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import {
   AppliedState,
+  differsFrom,
   LogError,
   MachineDefinition,
   RuleCheck,
 } from '../log/embedded/machine/index.ts'
-import type { MachineCheck } from '../log/embedded/machine/index.ts'
+import type { Fingerprint, MachineCheck } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
@@ -61,8 +62,59 @@ async function openExisting(
 
 async function replay(store: Store, definition: MachineDefinition): Promise<AppliedState> {
   const applied = new AppliedState(definition)
-  applied.check = new RuleCheck(definition, await store.fingerprints.read(), store.report)
-  const snapshot = await store.snapshots.load()
+  applied.check = await store.fingerprints.checkNew(
+    (all) => new RuleCheck(definition, all, store.report),
+  )
+  await replayInto(applied, store, Infinity, () => false)
+  return applied
+}
+
+/**
+ * Call it before a snapshot, after which no opening compares its replay with the copies that have
+ * closed. If one of them had another state, it stops all trimming. Rejects with LogError.
+ */
+export function checkClosedCopies(store: Store, definition: MachineDefinition): Promise<void> {
+  return store.fingerprints.checkNew(async (all) => {
+    const checkable = all.filter((it) => it.checksum !== null && it.offset > store.records.start)
+    const offset =
+      checkable.length === 0 ? null : await firstDifference(store, definition, checkable)
+    if (offset === null) return
+    await store.retention.holdForDispute()
+    const message = `A copy of ${definition.path} has closed with another state at offset ${offset} than this program gives, so results that it has confirmed may be lost. Either apply is not deterministic, or its rules were edited without a new version. No copy trims the log until you call removeReader('highwater.diverged')`
+    store.report({ level: 'error', event: 'log.machine.differs', message })
+  })
+}
+
+async function firstDifference(
+  store: Store,
+  definition: MachineDefinition,
+  fingerprints: readonly Fingerprint[],
+): Promise<number | null> {
+  const applied = new AppliedState(definition)
+  const offsets = fingerprints.map(({ offset }) => offset)
+  const offsetEnd = Math.max(...offsets)
+  let found: number | null = null
+  try {
+    await replayInto(applied, store, Math.min(...offsets) - 1, () => {
+      if (fingerprints.some((it) => differsFrom(it, applied))) found = applied.end
+      return found !== null || applied.end >= offsetEnd
+    })
+  } catch (error) {
+    // The snapshot before them is gone, or this program lacks the rules for those records.
+    const codes = ['CORRUPT', 'INVALID', 'OUTDATED', 'FAILED'] as const
+    if (!codes.some((code) => hasCode(error, code))) throw error
+  }
+  return found
+}
+
+/** From the newest snapshot up to `snapshotMax`, until the log ends or `isDone` holds after a record. */
+async function replayInto(
+  applied: AppliedState,
+  store: Store,
+  snapshotMax: number,
+  isDone: () => boolean,
+): Promise<void> {
+  const snapshot = await store.snapshots.load(snapshotMax)
   if (snapshot !== null) applied.load(snapshot)
   const reader = new Reader(store.records, {
     offset: applied.end,
@@ -72,13 +124,15 @@ async function replay(store: Store, definition: MachineDefinition): Promise<Appl
     for (const { end } = store.records; applied.end < end;) {
       for (const { header, records } of await reader.read()) {
         applied.lastEpoch = header.leaderEpoch
-        for (const record of records) applied.applyRecord(record)
+        for (const record of records) {
+          applied.applyRecord(record)
+          if (isDone()) return
+        }
       }
     }
-    return applied
   } catch (error) {
+    if (!hasCode(error, 'OUT_OF_RANGE')) throw error
     // A running copy has trimmed the log.
-    if (hasCode(error, 'OUT_OF_RANGE')) return replay(store, definition)
-    throw error
+    await replayInto(applied, store, snapshotMax, isDone)
   }
 }

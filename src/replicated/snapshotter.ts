@@ -8,6 +8,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask, splitSnapshot } from '../log/embedded/machine/index.ts'
 import type { Fingerprint, MachineDefinition } from '../log/embedded/machine/index.ts'
+import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'
 
@@ -86,6 +87,9 @@ export class Snapshotter {
     const { snapshot, isOwn } = next
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
     const { snapshots, records } = this.#store
+    // A program that names no version does not expect a second replay while it runs.
+    const { namesVersion, acceptDifference } = this.#definition
+    if (namesVersion && !acceptDifference) await checkClosedCopies(this.#store, this.#definition)
     if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
     if (stored !== null && !this.#isSameState(stored, snapshot.data)) {

@@ -72,7 +72,8 @@ export class ReplicatedMachine<
   readonly #holds = new Set<Promise<unknown>>()
   /** Resolves when the calls of `upgrade` so far have ended, in whichever way. */
   #upgraded: Promise<unknown> = Promise.resolve()
-  #upgradeSnapshot: Promise<void> | null = null
+  /** That after the last upgrade or skipped change. Opening and `upgrade` wait for it. */
+  #awaitedSnapshot: Promise<void> | null = null
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
@@ -273,7 +274,9 @@ export class ReplicatedMachine<
     const { fingerprints, report } = this.#store
     this.#encoder.checksFormat = !areRulesTrusted
     if (!areRulesTrusted)
-      applied.check = new RuleCheck(applied.definition, await fingerprints.read(), report)
+      applied.check = await fingerprints.checkNew(
+        (all) => new RuleCheck(applied.definition, all, report),
+      )
     await this.#loadSnapshot()
     const { end } = this.log
     void this.#follow()
@@ -315,7 +318,7 @@ export class ReplicatedMachine<
       if (this.#lastAttemptOffset >= endBefore) await this.#snapshotOrReport(true)
       throw error
     }
-    await this.#upgradeSnapshot
+    await this.#awaitedSnapshot
     if (applied.lacksSnapshot) await this.#snapshotOrReport(true)
   }
 
@@ -378,8 +381,9 @@ export class ReplicatedMachine<
     this.#appliedBytes += BATCH_HEADER_SIZE + (value?.length ?? 0)
     if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)
     const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
-    if (isSkipped || this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) {
-      void this.#snapshotOrReport(isSkipped || isOwn)
+    if (isSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
+    else if (this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) {
+      void this.#snapshotOrReport(isOwn)
     }
   }
 
@@ -387,8 +391,8 @@ export class ReplicatedMachine<
   #noteUpgrade(record: LogRecord, isOwn: boolean): void {
     const upgrade = upgradeOf(record)
     if (upgrade?.at === record.offset) {
-      this.#upgradeSnapshot = this.#snapshotOrReport(isOwn)
-      if (this.#applied.mustSnapshotFirst) void this.#holdCommits(this.#upgradeSnapshot)
+      this.#awaitedSnapshot = this.#snapshotOrReport(isOwn)
+      if (this.#applied.mustSnapshotFirst) void this.#holdCommits(this.#awaitedSnapshot)
     } else if (upgrade !== null) {
       this.#lastAttemptOffset = record.offset
       const isUpgraded = (): boolean => this.version >= upgrade.version

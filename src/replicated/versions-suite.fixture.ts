@@ -5,13 +5,15 @@
 import { deserialize, serialize } from 'node:v8'
 import * as v from 'valibot'
 import { expect } from 'vitest'
-import type { LogEvent, MachineCheck, StateMachine } from '../log/embedded/index.ts'
+import type { LogEvent, MachineCheck, StateAt, StateMachine } from '../log/embedded/index.ts'
 import { failureOf } from './log-world.fixture.ts'
 
 type Machine = Pick<
   StateMachine<object, unknown, unknown>,
   'state' | 'version' | 'appliedEnd' | 'commit' | 'snapshot' | 'upgrade' | 'close'
->
+> & {
+  readonly log: { readonly start: number; loadSnapshot(): StateAt | null | Promise<StateAt | null> }
+}
 
 /** One log. */
 export interface Place {
@@ -178,7 +180,7 @@ export const VERSION_STORIES: Stories = {
   async 'only warns of changed rules if the program names no version'(place) {
     await run(place, UNNAMED, 300)
     expect(await run(place, { ...UNNAMED, apply: payUpTo(500) })).toEqual({ paid: [300] })
-    expect(warningsOf(place)).toEqual([expect.stringContaining('last clean close')])
+    expect(warningsOf(place)).toEqual([expect.stringContaining('clean close')])
   },
 
   async 'sees no difference in the order of keys, nor in what the format leaves out'(place) {
@@ -203,7 +205,7 @@ export const VERSION_STORIES: Stories = {
     await run(place, { ...V1, initial, acceptDifference: true })
     await run(place, { ...V1, initial })
     await run(place, V2)
-    await expectRefusal(place.open({ ...V2, initial }), 'DIVERGED', /'refunded'/)
+    await expectRefusal(place.open({ ...V2, initial }), 'DIVERGED', /'refunded'.*adds no field/)
   },
 
   async 'takes no field that apply has deleted for a new one, even without a clean close'(place) {
@@ -287,7 +289,9 @@ export const VERSION_STORIES: Stories = {
     await expectRefusal(poison, 'FAILED', /skip: \[1\].*drops this change.*confirmed/)
     await next
     await shop.close()
-    await run(place, { ...V2, apply, skip: [1] })
+    const skipping = await place.open({ ...V2, apply, skip: [1] })
+    expect((await skipping.log.loadSnapshot())?.offset).toBeGreaterThan(1)
+    await skipping.close()
     expect(await run(place, { ...V2, apply })).toEqual({ paid: [60], points: 1 })
   },
 }
@@ -323,6 +327,29 @@ const ledger = (version: number, previous?: object) => ({
 
 /** These need several writers. */
 export const ROLLING_STORIES: Stories = {
+  async 'keeps the records that a copy with edited rules has confirmed and closed on'(place) {
+    const old = await place.open(V1)
+    await run(place, V1, 50)
+    await old.snapshot()
+    expect(place.events).toEqual([])
+    await run(place, { ...V1, apply: payUpTo(500) }, 400)
+    for (const cents of [1, 2, 3]) await old.commit(cents).then(() => old.snapshot())
+    expect(warningsOf(place)).toEqual([expect.stringMatching(/offset 2.*highwater.diverged/)])
+    expect(old.log.start).toBeLessThanOrEqual(1)
+  },
+
+  async 'compares an opening with each of the copies that ran side by side'(place) {
+    const old = await place.open(V1)
+    const edited = { ...V1, apply: payUpTo(500) }
+    await run(place, edited, 400)
+    await old.commit(50)
+    await old.close()
+    await expectRefusal(place.open(V1), 'DIVERGED', /offset 1/)
+    await expectRefusal(place.open(edited), 'DIVERGED', /offset 2/)
+    await run(place, { ...edited, acceptDifference: true })
+    expect(await run(place, edited)).toEqual({ paid: [400, 50] })
+  },
+
   async 'fails no commit and keeps their order while copies under traffic upgrade'(place) {
     const options = ledger(2, ledger(1))
     const copies = await Promise.all([1, 2, 3].map(() => place.open(options)))

@@ -129,7 +129,7 @@ export class AppliedState implements CheckedState {
       }
     }
     this.#advance(value)
-    if (this.end === this.check?.stored?.offset) this.check.afterReplay(this)
+    this.check?.afterRecord(this)
     return result
   }
 
@@ -164,7 +164,7 @@ export class AppliedState implements CheckedState {
     const removed = missingFields(this.state, rules.fields)
     const missing = missingFields(state, target.fields).filter((it) => !removed.includes(it))
     if (missing.length === 0 || definition.acceptDifference) return state
-    const message = `Cannot upgrade ${definition.path} to version ${version}: initial has ${quoted(missing)}, which the migrated state lacks. Correct migrate, or pass acceptDifference: true`
+    const message = `Cannot upgrade ${definition.path} to version ${version}: initial has ${quoted(missing)}, which the migrated state lacks. Correct migrate. Or pass acceptDifference: true, which adds no field`
     throw new LogError('INVALID', message)
   }
 

@@ -133,5 +133,7 @@ function ruleCheckOf(
   options: OpenLogOptions | ReadOnlyOptions,
 ): RuleCheck {
   const stored = readFingerprint(ioOf(options).disk, definition.path)
-  return new RuleCheck(definition, stored, (event) => emitOrWarn(event, options.onEvent))
+  return new RuleCheck(definition, stored === null ? [] : [stored], (event) =>
+    emitOrWarn(event, options.onEvent),
+  )
 }

@@ -23,7 +23,10 @@ export interface CheckedState {
 }
 
 export class RuleCheck {
+  /** The newest. */
   readonly stored: Fingerprint | null
+  /** Several if copies have run side by side. */
+  readonly #fingerprints: readonly Fingerprint[]
   /** See {@link Fingerprint}. False if unknown. */
   beganWithVersions: boolean
   readonly #definition: MachineDefinition
@@ -36,12 +39,13 @@ export class RuleCheck {
 
   constructor(
     definition: MachineDefinition,
-    stored: Fingerprint | null,
+    fingerprints: readonly Fingerprint[],
     report: (event: LogEvent) => void,
   ) {
     this.#definition = definition
-    this.stored = stored
-    this.beganWithVersions = stored?.beganWithVersions ?? false
+    this.#fingerprints = fingerprints
+    this.stored = fingerprints.at(-1) ?? null
+    this.beganWithVersions = fingerprints.some((it) => it.beganWithVersions)
     this.#report = report
   }
 
@@ -55,17 +59,18 @@ export class RuleCheck {
     // Without a list, an inner field may as well be an entry of a table, which `apply` has deleted.
     const certain = (fields ?? stored) === null ? gained.filter((it) => !it.includes('.')) : gained
     if (!this.#definition.acceptDifference) this.#newFields = certain
-    const found = `initial has ${quoted(gained)}, which the snapshot at offset ${end} lacks`
+    const found = `initial has ${quoted(gained)}, which the snapshot at offset ${end} lacks. Only the migrate of a new version can add that: acceptDifference adds no field, so apply would find undefined`
     this.#differs(rules, found, certain.length > 0)
   }
 
-  /** Call it when the replay is at the stored fingerprint's offset. Throws LogError DIVERGED. */
-  afterReplay(applied: CheckedState): void {
-    const { stored } = this
-    if (stored === null || stored.checksum === null || stored.lastRecord !== applied.lastRecord)
-      return
-    const checksum = checksumOrNull(applied)
-    if (checksum === null || checksum === stored.checksum) return
+  /** Throws LogError DIVERGED. */
+  afterRecord(applied: CheckedState): void {
+    for (const stored of this.#fingerprints) {
+      if (differsFrom(stored, applied)) return this.#replayDiffers(stored, applied)
+    }
+  }
+
+  #replayDiffers(stored: Fingerprint, applied: CheckedState): void {
     // The snapshot may be the one that another copy has stored right after the skipped change.
     const { skip, path } = this.#definition
     const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
@@ -79,7 +84,7 @@ export class RuleCheck {
       gained.length > 0
         ? `initial has gained ${quoted(gained)}`
         : 'initial or apply has changed, or is not deterministic, or the state was changed outside apply'
-    const found = `the replay up to offset ${stored.offset} gives another state than the last clean close had, because ${cause}`
+    const found = `the replay up to offset ${stored.offset} gives another state than a clean close had there, because ${cause}`
     this.#differs(applied.rules, found, true)
   }
 
@@ -140,6 +145,13 @@ export class RuleCheck {
     this.#hasDiffered = true
     this.#report({ level: 'warn', event: 'log.machine.differs', message })
   }
+}
+
+/** False too if the fingerprint is of another place in the log, or they cannot be compared. */
+export function differsFrom(stored: Fingerprint, applied: CheckedState): boolean {
+  if (stored.offset !== applied.end || stored.checksum === null) return false
+  if (stored.lastRecord !== applied.lastRecord) return false
+  return (checksumOrNull(applied) ?? stored.checksum) !== stored.checksum
 }
 
 export function quoted(fields: readonly string[]): string {
