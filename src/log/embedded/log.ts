@@ -36,6 +36,7 @@ import { Truncations } from './truncations.ts'
 import { encodeRecords, toRecordDrafts } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
 import type { Retention } from './history/retention.ts'
+import { flatten } from './flatten.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
@@ -216,10 +217,12 @@ export class OpenedLog implements Log {
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
     this.#checkOptions('iterate', options, ITERATE_OPTIONS)
-    return this.#iterate(this.#createReader(offset, options), options.offsetEnd ?? this.end)
+    const reader = this.#createReader(offset, options)
+    const chunks = this.#readChunks(reader, options.offsetEnd ?? this.end)
+    return flatten(chunks, (record) => reader.validateOrRewind(record))
   }
 
-  async *#iterate(reader: Reader, offsetEnd: number): AsyncGenerator<LogRecord, void, undefined> {
+  async *#readChunks(reader: Reader, offsetEnd: number): AsyncGenerator<readonly LogRecord[]> {
     this.#checkOffset(reader.nextOffset)
     while (reader.nextOffset < offsetEnd) {
       reader.throwIfTruncated()
@@ -228,10 +231,7 @@ export class OpenedLog implements Log {
         await this.#changeWaiters.wait(undefined)
         continue
       }
-      for (const record of await reader.read(offsetEnd)) {
-        if (!reader.validateOrRewind(record)) break
-        yield record
-      }
+      yield await reader.read(offsetEnd)
     }
   }
 
