@@ -1,5 +1,5 @@
 /** Reads a state machine's log as decoded changes. It never reads ahead of the machine's state. */
-import { types } from 'node:util'
+import { nodeUtil } from '../node-util.ts'
 import { unlessAborted } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import type { LogRecord } from '../reading.ts'
@@ -86,7 +86,7 @@ export class ChangeFeed<Change> {
     const { source } = this
     if (from === undefined) return source.log.start
     if (isOffset(from)) return from
-    if (types.isDate(from) && !Number.isNaN(from.getTime())) {
+    if (nodeUtil().types.isDate(from) && !Number.isNaN(from.getTime())) {
       return Math.max(await source.offsetAt(Math.max(0, from.getTime())), source.log.start)
     }
     const message = `Cannot read the changes of ${source.label}: from is ${String(from)}, need an offset or a Date`
@@ -154,7 +154,7 @@ export function isOffset(value: unknown): value is number {
 
 /** `log.iterate` takes a bare offset, so a caller may well pass one. Throws LogError INVALID. */
 export function checkIsObject(call: string, options: unknown): void {
-  if (typeof options === 'object' && options !== null && !types.isDate(options)) return
+  if (typeof options === 'object' && options !== null && !nodeUtil().types.isDate(options)) return
   throw new LogError(
     'INVALID',
     `Cannot call ${call} with ${String(options)}: need an object of options`,

@@ -1,5 +1,5 @@
 /** What a state machine stores about its state, so that a later opening can notice changed rules. */
-import { types } from 'node:util'
+import { nodeUtil } from '../node-util.ts'
 import { crc32c } from '../../../base/index.ts'
 import { parseObject } from './format.ts'
 
@@ -114,10 +114,10 @@ function hashObject(value: object, depth: number, visited: Visited): number {
     return mix(7, sum)
   }
   if (Object.getPrototypeOf(value) !== Object.prototype) {
-    if (types.isDate(value)) return mix(8, hash(value.getTime(), depth, visited))
+    if (nodeUtil().types.isDate(value)) return mix(8, hash(value.getTime(), depth, visited))
     if (ArrayBuffer.isView(value))
       return crc32c(Buffer.from(value.buffer, value.byteOffset, value.byteLength))
-    if (types.isMap(value) || types.isSet(value)) {
+    if (nodeUtil().types.isMap(value) || nodeUtil().types.isSet(value)) {
       for (const entry of value) sum = (sum + mix(9, hash(entry, depth, visited))) | 0
     }
   }

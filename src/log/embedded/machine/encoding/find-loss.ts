@@ -1,5 +1,5 @@
 /** Compares a state with the copy that its own `stateFormat` has made of it. */
-import { isDeepStrictEqual, types } from 'node:util'
+import { nodeUtil } from '../../node-util.ts'
 import { classOf, located } from './json-values.ts'
 
 const VALUES_PER_STEP = 1_000
@@ -43,7 +43,7 @@ function differenceOf(original: unknown, copy: unknown): string | null {
   const kind = classOf(original)
   if (typeof copy !== 'object' || copy === null || classOf(copy) !== kind) return kind
   if (Object.isExtensible(copy) && !Object.isExtensible(original)) return 'frozen or sealed object'
-  return isDeepStrictEqual(contentOf(original), contentOf(copy)) ? null : kind
+  return nodeUtil().isDeepStrictEqual(contentOf(original), contentOf(copy)) ? null : kind
 }
 
 /** What an object holds beside its children, in a form that is the same in every realm. */
@@ -51,6 +51,7 @@ function contentOf(value: object): unknown {
   if (Array.isArray(value)) return value.length
   if (ArrayBuffer.isView(value))
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
+  const { types } = nodeUtil()
   if (types.isAnyArrayBuffer(value)) return Buffer.from(value)
   if (types.isDate(value)) return value.getTime()
   if (types.isRegExp(value)) return String(value)
@@ -63,6 +64,7 @@ function* childrenOf(original: object, copy: object): Generator<Pair, void> {
     for (const [index, item] of original.entries()) yield [index, item, Reflect.get(copy, index)]
     return
   }
+  const { types } = nodeUtil()
   if (types.isMap(original) || types.isSet(original)) {
     // In order, because a program can see the order, as when it evicts the oldest entry.
     const others = (copy as typeof original).entries()

@@ -5,7 +5,6 @@
  * `#prototypes [[3,null],[7,"__proto__"]]`. It numbers the objects and arrays in the order of the
  * text, and names the extra key under which a prototype is stored.
  */
-import { StringDecoder } from 'node:string_decoder'
 import {
   classOf,
   droppedOf,
@@ -243,9 +242,9 @@ export function decodeJsonState(bytes: Buffer): unknown {
  */
 function parse(bytes: Buffer): unknown {
   if (bytes.length <= JSON_BYTES_MAX) return JSON.parse(bytes.toString())
-  const decoder = new StringDecoder()
+  const decoder = new TextDecoder()
   let text = ''
   for (let start = 0; start < bytes.length; start += DECODE_CHUNK_BYTES)
-    text += decoder.write(bytes.subarray(start, start + DECODE_CHUNK_BYTES))
+    text += decoder.decode(bytes.subarray(start, start + DECODE_CHUNK_BYTES), { stream: true })
   return JSON.parse(text)
 }
