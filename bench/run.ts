@@ -31,6 +31,7 @@ import { neighboursCase } from './cases/neighbours.ts'
 import { openCase } from './cases/open.ts'
 import { overloadCase } from './cases/overload.ts'
 import { produceCase } from './cases/produce.ts'
+import { queueIdsCase } from './cases/queue-ids.ts'
 import { queueCase } from './cases/queue.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { registryCase } from './cases/registry.ts'
@@ -71,6 +72,7 @@ const CASES: Readonly<Record<string, Case>> = {
   embedded: embeddedCase,
   replicated: replicatedCase,
   queue: queueCase,
+  'queue-ids': queueIdsCase,
   registry: registryCase,
   testing: testingCase,
   tls: tlsCase,

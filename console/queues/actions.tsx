@@ -12,7 +12,7 @@ export type Action =
   | { kind: 'pause' | 'resume' | 'deleteQueue' }
   | { kind: 'cancel' | 'retry' | 'delete'; id: string }
   | { kind: 'retryAll' | 'deleteAll'; dead: number; ends: number[] }
-  | { kind: 'removeSchedule'; name: string }
+  | { kind: 'runSchedule' | 'removeSchedule'; name: string }
 
 export type OnAction = (action: Action) => void
 
@@ -74,6 +74,17 @@ function questionOf(action: Action, detail: JobQueueDetail): Question {
         consequence: `Each job ${IS_LOST} ${ALSO_UNLISTED}`,
         run: () => change('deleteLetters', { queue, id: null, ends: action.ends }),
         name: queue,
+      }
+    case 'runSchedule':
+      return {
+        action: 'Run the schedule now',
+        consequence: [
+          'Schedule ',
+          <code>{action.name}</code>,
+          ' adds one job. Its due times stay.',
+        ],
+        run: () => change('runSchedule', { queue, name: action.name }),
+        isHarmless: true,
       }
     case 'removeSchedule':
       return {

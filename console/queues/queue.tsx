@@ -14,6 +14,7 @@ import { href, useParam, useParams } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import { ConfirmAction } from './actions.tsx'
 import type { Action, OnAction } from './actions.tsx'
+import { FindJob } from './find-job.tsx'
 import { Jobs } from './jobs.tsx'
 import { lacksWorker, rateText } from './parts.tsx'
 import { Schedules } from './schedules.tsx'
@@ -24,6 +25,7 @@ const TABS = {
   dead: 'Dead',
   schedules: 'Schedules',
   workers: 'Workers',
+  find: 'Find a job',
 } as const
 
 type Tab = keyof typeof TABS
@@ -95,7 +97,7 @@ function Details(props: Props) {
               href={href('queue', { queue, show })}
               aria-current={show === tab ? 'page' : undefined}
             >
-              {TABS[show]} <strong>{number(countOf(detail, show))}</strong>
+              {TABS[show]} {show !== 'find' && <strong>{number(countOf(detail, show))}</strong>}
             </a>
           ))}
         </nav>
@@ -103,14 +105,15 @@ function Details(props: Props) {
       {tab === 'workers' && <Workers {...detail} />}
       {tab !== 'workers' && hidden && <p class="soft">This console cannot show them: {hidden}.</p>}
       {tab === 'schedules' && hidden === null && <Schedules {...props} />}
-      {tab !== 'workers' && tab !== 'schedules' && hidden === null && (
+      {tab === 'find' && hidden === null && <FindJob queue={queue} />}
+      {tab !== 'workers' && tab !== 'schedules' && tab !== 'find' && hidden === null && (
         <Jobs key={tab} state={tab} {...props} />
       )}
     </>
   )
 }
 
-function countOf(detail: JobQueueDetail, tab: Tab): number | null {
+function countOf(detail: JobQueueDetail, tab: Exclude<Tab, 'find'>): number | null {
   if (tab === 'workers') return detail.workers?.length ?? null
   return tab === 'schedules' ? detail.scheduleCount : detail[tab]
 }

@@ -18,6 +18,11 @@ const UNITS = [
   ['s', 1_000],
 ] as const
 
+const ACTIONS = [
+  ['Run now', 'runSchedule'],
+  ['Remove', 'removeSchedule'],
+] as const
+
 interface Props {
   detail: JobQueueDetail
   changes: number
@@ -39,15 +44,12 @@ export function Schedules({ detail, changes, onAction }: Props) {
       {it.name}
     </button>
   )
-  const removeButton = ({ name }: ListedSchedule) => (
-    <button
-      class="link"
-      aria-label={`Remove: ${name}`}
-      onClick={() => onAction({ kind: 'removeSchedule', name })}
-    >
-      Remove…
-    </button>
-  )
+  const buttons = ({ name }: ListedSchedule) =>
+    ACTIONS.map(([text, kind]) => (
+      <button class="link" aria-label={`${text}: ${name}`} onClick={() => onAction({ kind, name })}>
+        {text}…
+      </button>
+    ))
   return (
     <>
       <p class="soft">
@@ -75,7 +77,7 @@ export function Schedules({ detail, changes, onAction }: Props) {
                 ['Next', (it) => <Time ms={it.nextDueMs ?? -1} />],
                 ['Last', (it) => <Time ms={it.lastDueMs ?? -1} />],
                 ['Value', (it) => excerpt(it.value.text), 'clip'],
-                mayChange && ['Actions', removeButton, 'actions'],
+                mayChange && ['Actions', buttons, 'actions'],
               ]}
               isStacked
             />

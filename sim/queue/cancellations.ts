@@ -33,6 +33,11 @@ export class Cancellations {
     }
   }
 
+  /** How many calls may have cancelled a job with this id. */
+  possibleCount(id: string): number {
+    return (this.#callsById.get(id) ?? []).filter(({ answer }) => answer !== false).length
+  }
+
   mayBeCancelled({ id, addedMs }: AddedJob): boolean {
     const calls = this.#callsById.get(id) ?? []
     return calls.some(({ answer, endedMs }) => answer !== false && endedMs >= addedMs)

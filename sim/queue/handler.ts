@@ -46,6 +46,7 @@ export class Handler {
       // The worker would take it for the job's failure.
       world.fail(error)
     }
+    this.#ledger.running.add(job)
     try {
       await this.#run(job)
       if (this.#process.isDead) return
@@ -53,6 +54,7 @@ export class Handler {
       this.#note(`has done ${nameOf(job.value)}`)
     } finally {
       this.#limitsMs.delete(job)
+      this.#ledger.running.delete(job)
       this.#scene.onAnswer(this.#process)
     }
   }

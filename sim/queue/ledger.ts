@@ -1,6 +1,6 @@
 /** The shadow of the queue profile: every job, what its handlers have seen, and what must hold. */
 import type { Prng } from '../../src/base/index.ts'
-import type { Job, StoredDeadLetter } from '../../src/queue/index.ts'
+import type { Job, JobCounts, JobStatus, StoredDeadLetter } from '../../src/queue/index.ts'
 import { Violation } from '../violation.ts'
 import { Cancellations } from './cancellations.ts'
 import { DueTimes } from './due-times.ts'
@@ -46,6 +46,10 @@ export class Ledger {
   readonly dueTimes: DueTimes
   /** When `pause` has resolved. Infinity from the next call of `resume`. */
   pausedMs = Infinity
+  /** From when the queue is known to have rows. */
+  rowsSinceMs: number
+  /** Also those whose process has died. */
+  readonly running = new Set<Job<Entry>>()
   readonly #cancellations: Cancellations
   readonly #scene: Scene
   readonly #prng: Prng
@@ -55,6 +59,7 @@ export class Ledger {
 
   constructor(scene: Scene) {
     this.#scene = scene
+    this.rowsSinceMs = scene.profile.queue.isOld ? Infinity : 0
     this.#prng = scene.world.prng('jobs')
     this.dueTimes = new DueTimes(scene)
     this.#cancellations = new Cancellations(scene.world)
@@ -146,10 +151,15 @@ export class Ledger {
     // An own id may belong to another call's job.
     const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
     const wasDone = wasStored && entry.isDone
+    const knownState = this.#watch(String(entry.id))
     const note = this.#cancellations.begin(String(entry.id))
     world.note(`operator: cancels ${entry.id}`)
     return (isCancelled) => {
       note(isCancelled)
+      const known = entry.hasOwnId ? knownState(Number(isCancelled)) : null
+      if (known !== null && isCancelled !== (known === 'delayed')) {
+        throw new Violation('cancel', `it says ${isCancelled} of ${entry.id}, which is ${known}`)
+      }
       world.note(`operator: cancel of ${entry.id} says ${isCancelled}`)
       this.#scene.count(isCancelled ? 'cancelled jobs' : 'cancels that came too late')
       if (isCancelled && wasDone && this.isUndisturbed) {
@@ -160,6 +170,81 @@ export class Ledger {
         throw new Violation('cancel', `it says false of ${nameOf(entry)}, which is delayed`)
       }
     }
+  }
+
+  /** Call it with `get` of an own id. Returns the function that checks the answer. */
+  getting(id: string): (status: JobStatus | null) => JobStatus | null {
+    const knownState = this.#watch(id)
+    const before = this.#entriesOf(id)
+    const hasRow =
+      before.some((it) => it.confirmedMs < Infinity) &&
+      before.every((it) => it.addedMs > this.rowsSinceMs)
+    return (status) => {
+      const [entries, known, state] = [
+        this.#entriesOf(id),
+        knownState(0),
+        status?.state ?? ('unknown' as const),
+      ]
+      const isPossible = {
+        unknown: !hasRow,
+        delayed:
+          (known ?? 'delayed') === 'delayed' && entries.some((it) => it.delayMs > 0 || it.isJob),
+        waiting: known === null,
+        // The row changes after the handler has returned.
+        running: known !== 'delayed',
+        done: entries.some((it) => it.isDone),
+        dead: known === null && (!this.isUndisturbed || entries.some((it) => it.kind !== 'quick')),
+        cancelled: this.#cancellations.possibleCount(id) > 0,
+      }[state]
+      if (!isPossible) throw new Violation('get', `it says ${state} of ${id}; known is ${known}`)
+      this.#scene.count(`gets of ${state} jobs`)
+      return status
+    }
+  }
+
+  /** Call it with `counts`. Jobs move meanwhile, so the ledger has only bounds. */
+  counting(): (counts: JobCounts) => void {
+    const running = [...this.running]
+    return (counts) => {
+      const { ownIdChance, cancels, retriesLetters } = this.#scene.profile.queue
+      const hasDiscards = ownIdChance > 0 || cancels || retriesLetters
+      const waitingMin = hasDiscards ? 0 : running.filter((it) => this.#stillRuns(it)).length
+      const mayDie = this.#entries.filter(({ kind }) => kind !== 'quick')
+      const deadMax = this.isUndisturbed && !retriesLetters ? mayDie.length : Infinity
+      if (counts.waiting >= waitingMin && counts.delayed >= 0 && counts.dead <= deadMax) return
+      throw new Violation('counts', `${JSON.stringify(counts)} with ${waitingMin} running jobs`)
+    }
+  }
+
+  /**
+   * The returned function tells the state that the id's job has certainly had since this call, or null.
+   * It takes how many of the cancellations that may have succeeded are the caller's own.
+   */
+  #watch(id: string): (ownCount: number) => 'delayed' | 'running' | 'done' | null {
+    const before = this.#entriesOf(id)
+    const [wasStored, wasDone] = [
+      before.some((it) => it.confirmedMs < Infinity),
+      before.some((it) => it.isDone),
+    ]
+    const running = [...this.running].filter((it) => it.id === id)
+    return (ownCount) => {
+      if (this.#cancellations.possibleCount(id) > ownCount) return null
+      if (running.some((it) => this.#stillRuns(it))) return 'running'
+      if (wasDone && this.isUndisturbed) return 'done'
+      const { world, profile } = this.#scene
+      if (profile.queue.mishapKinds.includes('clockJump')) return null
+      const isDelayed = (it: Entry) =>
+        world.nowMs < it.addedMs + it.delayMs - this.#clockErrorMs - ROUNDING_MS
+      return wasStored && before.every(isDelayed) ? 'delayed' : null
+    }
+  }
+
+  #stillRuns(job: Job<Entry>): boolean {
+    return this.isUndisturbed && this.running.has(job) && !job.signal.aborted
+  }
+
+  #entriesOf(id: string): Entry[] {
+    return this.#entries.filter((it) => it.id === id)
   }
 
   entryOf(bytes: Buffer | null): Entry {

@@ -2,11 +2,13 @@
 import type { Prng } from '../../src/base/index.ts'
 import { isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
+import { QueueError, SharedState } from '../../src/queue/index.ts'
 import { SCHEDULE } from './due-times.ts'
 import { lettersOf } from './inspector.ts'
 import type { Ledger } from './ledger.ts'
 import { mayJumpNodeClocks } from './profile.ts'
 import type { Program } from './program.ts'
+import { LAYOUT } from './scene.ts'
 import type { Scene } from './scene.ts'
 
 export class Operator {
@@ -28,11 +30,15 @@ export class Operator {
 
   /** Resolves when the faults have ended, and all its calls are answered. */
   async run(): Promise<void> {
-    const { retriesLetters, cancels, pauses, timing } = this.#scene.profile.queue
+    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance } =
+      this.#scene.profile.queue
     await Promise.all([
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
       cancels && this.#repeat(800, () => this.#cancel()),
       cancels && this.#repeat(3_000, () => this.#cancel()),
+      isOld && this.#repeat(8_000, () => this.#upgrade()),
+      ownIdChance > 0 && this.#repeat(600, () => this.#get()),
+      this.#repeat(4_000, () => this.#count()),
       pauses && this.#repeat(3_000, () => this.#pause()),
       timing !== null && this.#repeat(1_000, () => this.#changeSchedule()),
     ])
@@ -81,6 +87,52 @@ export class Operator {
     if (isBehind && !mayJumpNodeClocks(profile)) return 'the schedule is behind'
     const wasThere = await this.#anyProgram()?.call((queue) => queue.removeSchedule(SCHEDULE))
     return wasThere === false ? null : 'the schedule is not removed'
+  }
+
+  /** Call it when the queue is empty. Returns an answer that does not say so, or null. */
+  async checkAtRest(): Promise<string | null> {
+    const [ledger, program] = [this.#ledger, this.#anyProgram()]
+    const counts = JSON.stringify(await program?.call((queue) => queue.counts()))
+    const dead = (await lettersOf(this.#client)).length
+    if (counts !== JSON.stringify({ waiting: 0, delayed: 0, dead })) return `counts says ${counts}`
+    if (ledger.rowsSinceMs === Infinity) return null
+    const ids = [...ledger.ownIds]
+    const jobs = await program?.call((queue) =>
+      Promise.all(ids.map((id) => queue.get(id).then(ledger.getting(id)))),
+    )
+    if (!jobs) return 'get fails'
+    const open = jobs.find((it) => it !== null && !['done', 'dead', 'cancelled'].includes(it.state))
+    if (open) return `get says ${JSON.stringify(open)}`
+    // Counts end at 0, which would hide this.
+    const shared = new SharedState(this.#client, LAYOUT)
+    try {
+      const summary = await shared.summary()
+      return summary?.waiting === 0 && summary.delayed === 0
+        ? null
+        : `counts subtracts ${JSON.stringify(summary)}`
+    } catch (error) {
+      if (error instanceof QueueError) return error.message
+      throw error
+    } finally {
+      await shared.close()
+    }
+  }
+
+  async #upgrade(): Promise<void> {
+    if (!(await this.#anyProgram()?.call((queue) => queue.upgrade().then(() => true)))) return
+    this.#ledger.rowsSinceMs = Math.min(this.#ledger.rowsSinceMs, this.#scene.world.nowMs)
+    this.#scene.count('upgrades')
+  }
+
+  async #get(): Promise<void> {
+    const ids = [...this.#ledger.ownIds].slice(-8)
+    if (ids.length === 0 || this.#ledger.rowsSinceMs === Infinity) return
+    const id = this.#prng.pick(ids)
+    await this.#anyProgram()?.call((queue) => queue.get(id).then(this.#ledger.getting(id)))
+  }
+
+  async #count(): Promise<void> {
+    await this.#anyProgram()?.call((queue) => queue.counts().then(this.#ledger.counting()))
   }
 
   async #repeat(pauseMsMax: number, step: () => Promise<void>): Promise<void> {

@@ -71,6 +71,8 @@ export interface QueuePlan {
   readonly hasUnwritableTopics: boolean
   /** The nodes back up often, and in the end a point is restored (`restored.ts`). */
   readonly restores: boolean
+  /** Highwater 0.3 has created the queue, and it is upgraded at some time, or never. */
+  readonly isOld: boolean
 }
 
 export interface QueueProfile extends ClusterProfile {
@@ -86,7 +88,7 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
   const plan = drawPlan(prng, mayLoseReplica && !isCalm && bounds.faultsMax !== 0)
   // Only with several leaders can the requests of one step of a reading be far apart.
   const restores = plan.ownIdChance > 0 && seed % (cluster.nodes.length > 1 ? 2 : 5) === 0
-  const queue = { ...plan, restores, hasBackup: plan.hasBackup || restores }
+  const queue = { ...plan, restores, isOld: seed % 3 === 1, hasBackup: plan.hasBackup || restores }
   // A queue's first cancel or pause takes up to five seconds.
   const ticks = prng.int(30, 70) + (queue.cancels || queue.pauses ? 50 : 0)
   const faults = isCalm ? 0 : prng.int(1, 8)
@@ -125,7 +127,7 @@ export function mayJumpNodeClocks({ faults, faultKinds }: QueueProfile): boolean
   return faults > 0 && faultKinds.includes('clockJump')
 }
 
-function drawPlan(prng: Prng, mayBeUnwritable: boolean): Omit<QueuePlan, 'restores'> {
+function drawPlan(prng: Prng, mayBeUnwritable: boolean): Omit<QueuePlan, 'restores' | 'isOld'> {
   const lockMs = prng.pick([1_000, 1_500])
   return {
     shareVersion: prng.pick([1, 2]),

@@ -50,7 +50,8 @@ export class QueueScenario extends Scenario<Scene> {
     for (const node of cluster.nodes) node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
     this.spawn(this.keepNodesRunning())
     await scene.until(() => (cluster.isUp ? null : 'a node is down'))
-    if (hasTopic) await this.#createTopic()
+    if (hasTopic) await this.#createTopic(ORDERS, 2)
+    if (this.profile.queue.isOld) await this.#createTopic(LAYOUT.delayed, 20)
   }
 
   protected runWorkload(): Promise<unknown> {
@@ -94,13 +95,13 @@ export class QueueScenario extends Scenario<Scene> {
     await checkRestored(this.scene, this.#ledger, this.#backup)
   }
 
-  async #createTopic(): Promise<void> {
-    const topic = { name: ORDERS, partitions: 2, configs: { 'retention.ms': '-1' } }
+  async #createTopic(name: string, partitions: number): Promise<void> {
+    const topic = { name, partitions, configs: { 'retention.ms': '-1' } }
     await this.scene.until(async () => {
       await createTopic(this.#client, topic).catch((error: unknown) => {
         if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
       })
-      await endsOf(this.#client, [ORDERS])
+      await endsOf(this.#client, [name])
       return null
     })
   }
@@ -156,6 +157,7 @@ export class QueueScenario extends Scenario<Scene> {
       }
       return null
     }, 700)
+    await this.scene.until(() => this.#operator.checkAtRest(), 700)
     for (const program of this.#programs) program.end()
     const haveEnded = (): boolean => this.#programs.every(({ hasEnded }) => hasEnded)
     await this.scene.until(() => (haveEnded() ? null : 'a program has not ended'), 200)

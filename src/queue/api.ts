@@ -33,6 +33,11 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
    * clocks.
    */
   readonly now?: (() => number) | undefined
+  /**
+   * Turns on {@link Queue.history}, and keeps its entries for this long. Pass the same value in every
+   * program that works on the queue.
+   */
+  readonly keepHistoryMs?: number | undefined
 }
 
 export interface Codec<T> {
@@ -49,6 +54,15 @@ export interface Queue<T = unknown> {
    * still run.
    */
   add(value: T, options?: AddOptions): Promise<string>
+  /** As {@link add}, but resolves with false if the id was taken. It loads the queue's shared state. */
+  addIfAbsent(value: T, options: AddOptions & { readonly id: string }): Promise<boolean>
+  /**
+   * The newest job that has this id from `add`'s option or from a schedule. Null if there is none, or
+   * if it was forgotten, which happens a day after the job and its `uniqueForMs` have ended.
+   */
+  get(id: string): Promise<JobStatus | null>
+  /** What has become of the jobs with this id, oldest first. It needs the option `keepHistoryMs`. */
+  history(id: string): Promise<HistoryEntry[]>
   /**
    * Runs jobs until {@link close}. A job is done when the handler returns, and retried if it
    * throws. The worker takes no job while the queue's topics cannot be written, and recreates them
@@ -68,9 +82,21 @@ export interface Queue<T = unknown> {
   schedule(name: string, timing: Timing, value: T): Promise<void>
   /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
   removeSchedule(name: string): Promise<boolean>
+  /**
+   * Adds a job of the schedule now, and resolves with its id. Resolves with null if `overlap: false`
+   * forbids that. The due times stay.
+   */
+  runSchedule(name: string): Promise<string | null>
   /** Sorted by name. */
   schedules(): Promise<Array<Schedule<T>>>
   counts(): Promise<JobCounts>
+  /** For tests: resolves when the workers of all programs have dealt with every job that is due. */
+  idle(options?: IdleOptions): Promise<void>
+  /**
+   * Gives a queue that Highwater 0.3 or earlier has created the present format, for good. Rejects with
+   * `REFUSED` while it has such workers. Afterwards those releases can only add jobs.
+   */
+  upgrade(): Promise<void>
   /**
    * Lists the jobs that wait for a worker (`waiting`), oldest first, or those that are not due yet
    * (`delayed`). The `waiting` list can include jobs that workers have just received.
@@ -109,6 +135,41 @@ export interface Queue<T = unknown> {
   close(): Promise<void>
   /** The same, with a deadline. As a listener, `close` ignores an argument such as an event. */
   close(options?: CloseOptions): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+export interface IdleOptions {
+  /** Also waits for the jobs that are not due yet, such as retries. */
+  readonly delayed?: boolean | undefined
+  /** Makes `idle` reject with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface JobStatus {
+  readonly id: string
+  /** A job whose worker has died is `running` until another worker finds it. */
+  readonly state: 'delayed' | 'waiting' | 'running' | 'done' | 'dead' | 'cancelled'
+  /** How often its handler has failed. */
+  readonly attempts: number
+  /** When it got this state, in milliseconds since 1970. */
+  readonly sinceMs: number
+  /** Null unless it is delayed. */
+  readonly dueMs: number | null
+}
+
+/** The end of an attempt, or a cancellation. */
+export interface HistoryEntry {
+  /** After `failed` the job is retried. */
+  readonly outcome: 'done' | 'failed' | 'dead' | 'cancelled'
+  /** Both are null for a cancellation, and for a job that was interrupted too often. */
+  readonly attempt: number | null
+  readonly startedMs: number | null
+  readonly endedMs: number
+  readonly error: string | null
+  /** What the handler has returned, after a round trip through JSON; otherwise null. */
+  readonly result: unknown
+  /** The result had over 4,096 bytes, or JSON could not hold it. */
+  readonly isResultOmitted: boolean
 }
 
 export interface CloseOptions {
@@ -129,7 +190,7 @@ export interface AddOptions {
   readonly id?: string | undefined
   /**
    * The deduplication window of `id`. It starts at the first call, whether that job later succeeds
-   * or fails. Default: a day.
+   * or fails. Default: a day, and beyond that for as long as the job waits.
    */
   readonly uniqueForMs?: number | undefined
   /** The job starts no earlier than this many milliseconds from now. */
@@ -145,12 +206,15 @@ export type Timing =
       /** Such as 'Europe/Berlin'. Default: 'UTC'. */
       readonly timeZone?: string | undefined
       readonly everyMs?: undefined
+      /** With false, a due time waits until the schedule's last job has ended. Default: true. */
+      readonly overlap?: boolean | undefined
     }
   | {
       /** At least 1,000. The due times are its multiples since 1970. */
       readonly everyMs: number
       readonly cron?: undefined
       readonly timeZone?: undefined
+      readonly overlap?: boolean | undefined
     }
 
 export interface Schedule<T = unknown> {
@@ -158,6 +222,7 @@ export interface Schedule<T = unknown> {
   readonly cron: string | null
   readonly timeZone: string | null
   readonly everyMs: number | null
+  readonly overlap: boolean
   /** Undefined if it cannot be decoded. */
   readonly value: T | undefined
   /** In milliseconds since 1970; null if there is none. */
@@ -193,7 +258,7 @@ export interface WorkOptions {
   readonly attempts?: number | undefined
   /**
    * The initial retry backoff: how long a job waits after its first failure. It doubles with each
-   * further failure, up to an hour. Default: 1,000.
+   * further failure, up to an hour. Jitter adds up to a quarter. Default: 1,000.
    */
   readonly pauseMs?: number | undefined
   /** An attempt that takes longer than this counts as failed. Default: five minutes. */

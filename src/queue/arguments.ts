@@ -5,7 +5,14 @@
 import { types } from 'node:util'
 import { CONNECTION_OPTIONS, isText, ofType, integerBetween } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
-import type { AddOptions, CloseOptions, QueueOptions, Timing, WorkOptions } from './api.ts'
+import type {
+  AddOptions,
+  CloseOptions,
+  IdleOptions,
+  QueueOptions,
+  Timing,
+  WorkOptions,
+} from './api.ts'
 import { QueueError } from './errors.ts'
 import { ID_LENGTH_MAX } from './storage/job-record.ts'
 
@@ -25,6 +32,7 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   },
   onError: ofType('function'),
   now: ofType('function'),
+  keepHistoryMs: integerBetween(1_000, 10 * YEAR_MS),
 }
 
 export const JOB_ID = textRule(ID_LENGTH_MAX)
@@ -39,6 +47,7 @@ export const SCHEDULE_TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
   cron: textRule(1_000),
   timeZone: textRule(100),
   everyMs: integerBetween(1_000, 10 * YEAR_MS),
+  overlap: ofType('boolean'),
 }
 
 export const ADD_OPTIONS: Rules<AddOptions> = {
@@ -54,6 +63,11 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
     expected: 'an AbortSignal',
     isValid: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
   },
+}
+
+export const IDLE_OPTIONS: Rules<IdleOptions> = {
+  delayed: ofType('boolean'),
+  signal: ADD_OPTIONS.signal,
 }
 
 export const WORK_OPTIONS: Rules<WorkOptions> = {

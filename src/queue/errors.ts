@@ -4,6 +4,7 @@
  * - `INVALID_ARGUMENT`, `TOO_LARGE`, `CLOSED`: the call has changed nothing.
  * - `NOT_ALLOWED`: a login has failed, or an ACL denies the operation.
  * - `UNSUITABLE`: the cluster is unsafe for a queue: its configuration or version could lose jobs.
+ *   Or the call needs `upgrade()` or the option `keepHistoryMs` first.
  * - `UNAVAILABLE`: the cluster does not respond, or is temporarily unable to serve the request.
  * - `REFUSED`: the cluster has rejected the request for another reason.
  * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. A job has failed and will be retried, or has

@@ -10,11 +10,20 @@ export {
 } from './admin/queues.ts'
 export type { QueueDeletion } from './admin/queues.ts'
 export { retryOrDeleteDeadLetters } from './admin/remove-dead-letters.ts'
-export type { DeadLetter, Job, QueueOptions, Timing } from './api.ts'
+export type {
+  DeadLetter,
+  HistoryEntry,
+  Job,
+  JobCounts,
+  JobStatus,
+  QueueOptions,
+  Timing,
+} from './api.ts'
 export { FinalError, QueueError } from './errors.ts'
 export { JobQueue } from './job-queue.ts'
 export { backlogLag } from './storage/backlog.ts'
 export { loadReplicatedLog } from './state/replicated-log.ts'
+export { SharedState } from './state/shared-state.ts'
 export type { StoredJob } from './storage/backlog.ts'
 export { countDeadLetters, readDeadLetters } from './storage/dead-letters.ts'
 export type { StoredDeadLetter } from './storage/dead-letters.ts'

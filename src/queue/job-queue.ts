@@ -2,7 +2,8 @@
 import { present, randomUuid } from '../base/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { unlessAborted, within } from '../io/index.ts'
+import { sleep, unlessAborted, within } from '../io/index.ts'
+import { isIdle } from './admin/idle.ts'
 import { QueueAdmin } from './admin/queue-admin.ts'
 import { removeUnderLock } from './admin/remove-dead-letters.ts'
 import type {
@@ -11,7 +12,10 @@ import type {
   Codec,
   DeadLetter,
   Handler,
+  HistoryEntry,
+  IdleOptions,
   JobCounts,
+  JobStatus,
   ListedJob,
   Queue,
   QueueOptions,
@@ -24,6 +28,7 @@ import {
   checkArgument,
   checkOptions,
   closeOptionsOf,
+  IDLE_OPTIONS,
   invalidArgumentError,
   JOB_ID,
   JOB_STATE,
@@ -37,7 +42,8 @@ import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { turnOnFlushing } from './storage/flush.ts'
-import { newDedupClaim, newJob } from './storage/job-record.ts'
+import { JobHistory } from './storage/history.ts'
+import { newIdClaim, newJob } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
@@ -46,7 +52,8 @@ import type { SetupOptions } from './storage/setup.ts'
 import { describeFailure } from './worker/failure.ts'
 import { Worker } from './worker/worker.ts'
 
-export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 'codec' | 'now'> {
+export interface JobQueueOptions<T>
+  extends SetupOptions, Pick<QueueOptions<T>, 'codec' | 'now' | 'keepHistoryMs'> {
   /** Receives the errors for the application's `onError`. Must not throw. */
   readonly report: (error: QueueError) => void
 }
@@ -55,6 +62,7 @@ export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a close waits for the running jobs to be requeued, after its timeout. */
 const REQUEUE_TIMEOUT_MS = 5_000
+const IDLE_POLL_MS = 50
 
 export class JobQueue<T> implements Queue<T> {
   readonly name: string
@@ -65,6 +73,7 @@ export class JobQueue<T> implements Queue<T> {
    */
   readonly #sharedState: SharedState
   readonly #admin: QueueAdmin
+  readonly #history: JobHistory | null
   readonly #options: JobQueueOptions<T>
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
@@ -86,7 +95,8 @@ export class JobQueue<T> implements Queue<T> {
   /** Stays true during a close until the last handler has ended, because handlers may add jobs. */
   #acceptsCalls = true
 
-  private constructor(store: JobStore, options: JobQueueOptions<T>) {
+  private constructor(store: JobStore, history: JobHistory | null, options: JobQueueOptions<T>) {
+    this.#history = history
     this.name = store.layout.name
     this.#store = store
     this.#options = options
@@ -113,10 +123,15 @@ export class JobQueue<T> implements Queue<T> {
         )
       }
       const limits = await setUpQueue(client, layout, options, CONNECT_MS, warn)
-      const { topic, report } = options
+      const { topic, report, keepHistoryMs } = options
+      const history =
+        keepHistoryMs === undefined ? null : new JobHistory(client, layout, keepHistoryMs)
+      await history?.setUp().catch((error: unknown) => {
+        throw asQueueError(error, `keep the history of queue '${name}'`, layout)
+      })
       const source =
         topic === undefined ? null : await SourceLog.open(client, layout, topic, report, warn)
-      return new JobQueue(new JobStore(client, layout, limits, source), options)
+      return new JobQueue(new JobStore(client, layout, limits, source), history, options)
     } catch (error) {
       await client.end()
       throw error
@@ -128,7 +143,43 @@ export class JobQueue<T> implements Queue<T> {
     return this.#closed.promise
   }
 
-  async add(value: T, options?: AddOptions): Promise<string> {
+  add(value: T, options?: AddOptions): Promise<string> {
+    return this.#add(value, options)
+  }
+
+  async addIfAbsent(value: T, options: AddOptions & { readonly id: string }): Promise<boolean> {
+    checkArgument(`add a job to queue '${this.name}'`, 'id', options?.id, JOB_ID)
+    let isDuplicate = false
+    await this.#add(value, options, async (job) => {
+      isDuplicate = await this.#admin.isDuplicate(job)
+    })
+    return !isDuplicate
+  }
+
+  get(id: string): Promise<JobStatus | null> {
+    return this.#call('get a job of', (action) => {
+      checkArgument(action, 'id', id, JOB_ID)
+      return this.#admin.get(id)
+    })
+  }
+
+  history(id: string): Promise<HistoryEntry[]> {
+    return this.#call('read the history of', async (action) => {
+      checkArgument(action, 'id', id, JOB_ID)
+      const entries = await this.#admin.history(id)
+      if (entries !== null || this.#history !== null) return entries ?? []
+      throw new QueueError(
+        'UNSUITABLE',
+        `Cannot ${action}: no program has opened it with the option keepHistoryMs`,
+      )
+    })
+  }
+
+  async #add(
+    value: T,
+    options?: AddOptions,
+    onClaimed?: (job: JobRecord) => Promise<void>,
+  ): Promise<string> {
     const action = `add a job to queue '${this.name}'`
     if (!this.#acceptsCalls) throw closedError(action)
     if (options !== undefined) checkOptions(action, options, ADD_OPTIONS)
@@ -142,7 +193,9 @@ export class JobQueue<T> implements Queue<T> {
       const job = newJob(id, this.#encode(value, action), dueMs)
       if (options?.id === undefined) await this.#store.add(job, options?.signal)
       else
-        await unlessAborted(options.signal, () => this.#track(this.#addDeduplicated(job, options)))
+        await unlessAborted(options.signal, () =>
+          this.#track(this.#addDeduplicated(job, options).then(onClaimed)),
+        )
     } catch (error) {
       if (options?.signal?.aborted && error === options.signal.reason) throw error
       throw asQueueError(error, action, this.#store.layout)
@@ -166,6 +219,7 @@ export class JobQueue<T> implements Queue<T> {
         handler,
         codec: this.#codec,
         queue: queueOptions,
+        history: this.#history,
         ...limits,
       }),
     )
@@ -184,6 +238,13 @@ export class JobQueue<T> implements Queue<T> {
     })
   }
 
+  runSchedule(name: string): Promise<string | null> {
+    return this.#call('run a schedule of', (action) => {
+      checkArgument(action, 'name', name, SCHEDULE_NAME)
+      return this.#admin.runSchedule(name)
+    })
+  }
+
   async schedules(): Promise<Array<Schedule<T>>> {
     const schedules = await this.#call('read the schedules of', () => this.#admin.schedules())
     return schedules.map((it) => ({ ...it, value: this.#tryToDecode(it.value) }))
@@ -194,6 +255,23 @@ export class JobQueue<T> implements Queue<T> {
     const count = (key: keyof JobCounts) =>
       present(status[key], 'status() throws if a count is unavailable')
     return { waiting: count('waiting'), delayed: count('delayed'), dead: count('dead') }
+  }
+
+  async idle(options: IdleOptions = {}): Promise<void> {
+    checkOptions(`wait for queue '${this.name}'`, options, IDLE_OPTIONS)
+    const { client, layout } = this.#store
+    const { topic } = this.#options
+    const check = (): Promise<boolean> => {
+      const dueMs = options.delayed ? Infinity : client.io.clock.wallMs()
+      return isIdle(client.patient, layout, this.#admin, { dueMs, topic })
+    }
+    while (!(await unlessAborted(options.signal, () => this.#call('wait for', check)))) {
+      await this.#track(sleep(client.io.clock, IDLE_POLL_MS))
+    }
+  }
+
+  upgrade(): Promise<void> {
+    return this.#call('upgrade', () => this.#admin.upgrade())
   }
 
   async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {
@@ -261,6 +339,10 @@ export class JobQueue<T> implements Queue<T> {
     return this.closed
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   async #closeWithin(timeoutMs: number): Promise<void> {
     const { client } = this.#store
     const isClosed = this.closed.then(() => true)
@@ -295,18 +377,18 @@ export class JobQueue<T> implements Queue<T> {
    * if storing failed, the caller's retry would be dropped as a duplicate of a job that does not
    * exist.
    */
-  async #addDeduplicated(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
+  async #addDeduplicated(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<JobRecord> {
     const { entropy, clock } = this.#store.client.io
-    const jobWithDedupKey = {
-      ...job,
-      claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs),
-    }
+    const claim = newIdClaim(entropy, job.id, clock.wallMs(), uniqueForMs)
     await this.#sharedState.prepareDeduplication()
     const { client, limits } = this.#store
     if (limits.unflushedTopics?.length)
       await (this.#turningOnFlushing ??= turnOnFlushing(client, limits.unflushedTopics, warn))
+    // The claim tells which topic has the job, and a short delay may have ended by now.
+    const jobWithDedupKey = { ...job, claim, dueMs: job.dueMs > clock.wallMs() ? job.dueMs : 0 }
     await this.#store.add(jobWithDedupKey, signal)
     await this.#sharedState.recordDedupKey(jobWithDedupKey)
+    return jobWithDedupKey
   }
 
   #removeDeadLetters(operation: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {

@@ -390,7 +390,7 @@ export class ReplicatedMachine<
   /** All copies compare their migrated states. After an attempt that does not count, they pause. */
   #noteUpgrade(record: LogRecord, isOwn: boolean): void {
     const upgrade = upgradeOf(record)
-    if (upgrade?.at === record.offset) {
+    if (this.#applied.upgrades.at(-1)?.offset === record.offset) {
       this.#awaitedSnapshot = this.#snapshotOrReport(isOwn)
       if (this.#applied.mustSnapshotFirst) void this.#holdCommits(this.#awaitedSnapshot)
     } else if (upgrade !== null) {

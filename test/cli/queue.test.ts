@@ -141,6 +141,21 @@ test('lists and cancels jobs, pauses, keeps schedules, and deletes the queue', a
   expect((await hw('queue delete managed')).stderr).toContain("there is no job queue 'managed'")
 })
 
+test('runs a schedule now, and shows its job by the id', { tags: 'ci' }, async () => {
+  const queue = await openQueue('asked', { brokers: kafka.bootstrap, keepHistoryMs: 3_600_000 })
+  onTestFinished(() => queue.close())
+  await ok('queue upgrade asked')
+  await ok('queue schedule asked report --cron @yearly --no-overlap')
+  const { id } = JSON.parse(await ok('queue run-schedule asked report --format json')) as {
+    id: string
+  }
+  expect((await hw('queue run-schedule asked report')).stderr).toContain('allows no overlap')
+  queue.work(() => 'sent')
+  await queue.idle()
+  expect(await ok(`queue job asked ${id}`)).toMatch(/is done since .*\n.* done +attempt 1.*"sent"/)
+  expect((await hw('queue job asked none')).code).toBe(1)
+})
+
 test('a deletion spares the letters that have come since they were counted', async () => {
   await bury('spared', ['old'])
   const { ends } = await countDeadLetters(client, layoutOf('spared'))

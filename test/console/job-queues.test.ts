@@ -158,6 +158,13 @@ test(
     mails.work(({ id }) => void ran.push(id))
     await change('cancelJob', { id: 'large' })
     await expect(change('cancelJob', { id: 'large' })).rejects.toThrow('no longer in the queue')
+    expect(await consoleOf(world).read('job', { id: 'large' })).toMatchObject({
+      status: { state: 'cancelled' },
+    })
+    await change('runSchedule', { name: 'report' })
+    const [run] = (await consoleOf(world).read('jobs', { state: 'waiting', search: 'report@' }))
+      .rows
+    await change('cancelJob', { id: run?.id })
     await change('removeSchedule', { name: 'report' })
     await expect(change('removeSchedule', { name: 'report' })).rejects.toThrow('removed already')
     await change('retryLetters', { id: 'bad', ends: [] })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { TEST_CLOCK } from '../../src/client/options/index.ts'
 import { nodeClientIo } from '../../src/io/index.ts'
-import type { DeadLetter, QueueOptions } from '../../src/queue/package/index.ts'
+import type { DeadLetter, JobStatus, QueueOptions } from '../../src/queue/package/index.ts'
 
 export const SCHEDULE = ['tick', { everyMs: 1_000 }] as const
 
@@ -64,6 +64,22 @@ export class Shadow {
     const missing = [...this.confirmed].filter((id) => !ended.has(id) && !this.#cancelled.has(id))
     if (missing.length > 0) {
       throw new Error(`${missing.length} confirmed jobs are missing, first ${missing[0]}`)
+    }
+  }
+
+  /** Takes what `get` says about jobs that have ended. */
+  checkStates(
+    ids: readonly string[],
+    answers: ReadonlyArray<JobStatus | null>,
+    letters: ReadonlyArray<DeadLetter<SoakJob>>,
+  ): void {
+    const [done, dead] = [this.runsFrom(0), letters].map(
+      (jobs) => new Set(jobs.map(({ id }) => id)),
+    )
+    for (const [index, id] of ids.entries()) {
+      const state = answers[index]?.state
+      const isRight = (state === 'done' && done?.has(id)) || (state === 'dead' && dead?.has(id))
+      if (!isRight) throw new Error(`get says that ${id} is ${state}`)
     }
   }
 

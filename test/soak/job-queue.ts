@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 
-import { present } from '../../src/base/index.ts'
+import { present, slices } from '../../src/base/index.ts'
 import { findLeaders } from '../../src/client/index.ts'
 import { openQueue } from '../../src/queue/package/index.ts'
 import type { DeadLetter, Queue, QueueError } from '../../src/queue/package/index.ts'
@@ -58,6 +58,7 @@ const CLOCKS_OFF_MS = [-600_000, 0, 600_000]
 /** More than the deliveries that a broker gives a record. */
 const RESTARTS = 12
 const JOBS_AT_ONCE = 100
+const REMINDER_MS = 86_400_000
 const OWN_ID_CHANCE = 0.2
 const BACKUP_INTERVAL_MS = 5_000
 const PATIENCE_MS = 180_000
@@ -124,6 +125,8 @@ class QueueSoak {
   #lastQuickId: string | null = null
   /** The own ids around the present fault, which are added once more after it. */
   #lastOwnIds: string[] = []
+  /** Their jobs may be stored, and are cancelled at the end. */
+  readonly #failedReminders: string[] = []
 
   constructor(
     power: PoweredCluster,
@@ -176,7 +179,15 @@ class QueueSoak {
     for (const worker of this.#workers) await worker.waitForOutput(/^working$/m, PATIENCE_MS)
     await this.#queue.removeSchedule(SCHEDULE[0])
     const letters = await this.#whenEmpty()
-    return `${this.#addedCount} added; ${this.#shadow.judge(letters)}`
+    const ids = [...this.#shadow.confirmed].filter((id) => id.startsWith('order-'))
+    for (const some of slices(ids, 2_000)) {
+      this.#shadow.checkStates(
+        some,
+        await Promise.all(some.map((id) => this.#rival.get(id))),
+        letters,
+      )
+    }
+    return `${this.#addedCount} added; ${this.#shadow.judge(letters)}; get is right about ${ids.length} ids`
   }
 
   /** Mends the cause of the dead letters, and retries them from two programs at once. */
@@ -220,10 +231,13 @@ class QueueSoak {
   /** Returns the dead letters. */
   #whenEmpty(): Promise<Array<DeadLetter<SoakJob>>> {
     const look = async (): Promise<Array<DeadLetter<SoakJob>>> => {
-      const { waiting, delayed } = await this.#queue.counts()
+      for (const id of this.#failedReminders) await this.#queue.cancel(id)
+      const { waiting, delayed, dead } = await this.#queue.counts()
       if (waiting + delayed > 0) throw new Error(`${waiting} jobs wait, and ${delayed} are delayed`)
       const letters: Array<DeadLetter<SoakJob>> = []
       for await (const letter of this.#queue.deadLetters()) letters.push(letter)
+      if (dead !== letters.length)
+        throw new Error(`${letters.length} dead letters count as ${dead}`)
       this.#shadow.checkAllEnded(letters)
       return letters
     }
@@ -239,7 +253,8 @@ class QueueSoak {
       }
     }
     const operate = async (): Promise<void> => {
-      while (this.#addedCount < total) await Promise.all([this.#operate(), sleep(200)])
+      while (this.#addedCount < total)
+        await Promise.all([this.#operate(), this.#remind(), sleep(200)])
     }
     await Promise.all([add(), operate()])
   }
@@ -264,6 +279,33 @@ class QueueSoak {
     if (kind === 'quick' && ownId === undefined && (delayMs > 0 || chance > 0.95))
       this.#lastQuickId = id
     return id
+  }
+
+  /** Adds a job that is due after the soak, and cancels it. So each answer is known. */
+  async #remind(): Promise<void> {
+    const value = {
+      number: this.#valueCount++,
+      kind: 'quick',
+      dueMs: Date.now() + REMINDER_MS,
+    } as const
+    const id = `reminder-${value.number}`
+    const add = () => this.#queue.add(value, { id, delayMs: REMINDER_MS })
+    if ((await add().catch(nullIfUnavailable)) === null) return void this.#failedReminders.push(id)
+    const expectState = async (expected: string): Promise<void> => {
+      const { status } = await eventually(
+        'get',
+        async () => ({ status: await this.#queue.get(id) }),
+        PATIENCE_MS,
+      )
+      if (status?.state !== expected)
+        throw new Error(`${id} is ${expected}, and get says ${status?.state}`)
+    }
+    await expectState('delayed')
+    const answer = await this.#rival.cancel(id).catch(nullIfUnavailable)
+    if (answer === false) throw new Error(`${id} is delayed, and cancel says false`)
+    if (answer === null)
+      await eventually('cancel', () => this.#rival.cancel(id).then(() => true), PATIENCE_MS)
+    await expectState('cancelled')
   }
 
   async #operate(): Promise<void> {

@@ -14,5 +14,11 @@ export const idClaimedOnlyByItsWriter: Exhibit = {
       find: 'nowMs: number): Verdict {\n  claim(state, job)\n',
       replace: 'nowMs: number): Verdict {\n',
     },
+    {
+      file: 'src/queue/state/row-machine.ts',
+      find: 'nowMs: number): Verdict {\n',
+      replace:
+        "nowMs: number): Verdict {\n  if (job.claim && !rowOfToken(state, job.id, job.claim.token)) return 'run'\n",
+    },
   ],
 }

@@ -8,7 +8,7 @@ import { commands } from './index.ts'
 const DESTRUCTIVE = {
   topic: 'alter delete elect-leaders trim',
   group: 'delete delete-offsets import-offsets reset-offsets skip',
-  queue: 'cancel delete delete-dead remove-schedule',
+  queue: 'cancel delete delete-dead remove-schedule upgrade',
   schema: 'copy delete',
   txn: 'abort',
   config: 'delete set',
@@ -32,7 +32,7 @@ const HARMLESS = {
   '': 'consume doctor dump format kafka-script produce secure start test-cluster',
   topic: 'add-partitions create describe list',
   group: 'describe export-offsets list',
-  queue: 'create dead jobs list pause resume retry schedule schedules',
+  queue: 'create dead job jobs list pause resume retry run-schedule schedule schedules',
   schema: 'check config get list register',
   txn: 'describe hanging list',
   config: 'describe',

@@ -4,11 +4,13 @@ import * as create from './queue/create.ts'
 import * as dead from './queue/dead.ts'
 import * as deleteDead from './queue/delete-dead.ts'
 import * as deleteQueue from './queue/delete.ts'
+import * as job from './queue/job.ts'
 import * as jobs from './queue/jobs.ts'
 import * as list from './queue/list.ts'
 import * as pause from './queue/pause.ts'
 import * as retry from './queue/retry.ts'
 import * as schedules from './queue/schedules.ts'
+import * as upgrade from './queue/upgrade.ts'
 
 export function register(program: Command): void {
   const queue = program
@@ -18,12 +20,14 @@ export function register(program: Command): void {
     list,
     create,
     jobs,
+    job,
     cancel,
     pause,
     schedules,
     dead,
     retry,
     deleteDead,
+    upgrade,
     deleteQueue,
   ]
   for (const module of modules) module.register(queue)

@@ -38,6 +38,8 @@ const DROPPED = new Set<number>([
 
 export interface MembershipOptions {
   readonly groupId: string
+  /** Replaces the start of the random member id. */
+  readonly memberIdPrefix?: string
   readonly topics: readonly string[]
   /** The assignor that the member of a consumer group votes for. */
   readonly assignor?: string | undefined
@@ -95,7 +97,9 @@ export class Membership {
     this.#client = client
     this.#kind = kind
     this.#options = options
-    this.memberId = randomUuid((size) => client.io.entropy.randomBytes(size))
+    const { memberIdPrefix = '' } = options
+    const uuid = randomUuid((size) => client.io.entropy.randomBytes(size))
+    this.memberId = memberIdPrefix + uuid.slice(memberIdPrefix.length)
     this.#running = this.#keepAlive().catch((error: unknown) => {
       this.#failure = error as Error
       this.#loseAll()

@@ -62,6 +62,17 @@ export const resumeQueue: Endpoint<Changes['resumeQueue']> = {
   },
 }
 
+export const runSchedule: Endpoint<Changes['runSchedule']> = {
+  query: v.object({ ...ofQueue, name: v.string() }),
+  async run(context, { queue, name }) {
+    if ((await withQueueAdmin(context, queue, (admin) => admin.runSchedule(name))) !== null)
+      return { done: `Added a job of schedule ${JSON.stringify(name)} to queue ${queue}` }
+    throw new BadRequest(
+      'Cannot run the schedule: it allows no overlap, and its last job has not ended',
+    )
+  },
+}
+
 export const removeSchedule: Endpoint<Changes['removeSchedule']> = {
   query: v.object({ ...ofQueue, name: v.string() }),
   async run(context, { queue, name }) {

@@ -3,7 +3,13 @@ import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
 import type { Clue, Filter, PathsSeen } from '../../client/search/index.ts'
 import type { PlannedSkip, Skip } from './groups.ts'
-import type { JobList, JobState, LetterChoice, ListedSchedule } from './job-queues.ts'
+import type {
+  JobDescription,
+  JobList,
+  JobState,
+  LetterChoice,
+  ListedSchedule,
+} from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { RegistryBroker, SchemaCalls } from './schemas.ts'
 import type { NewTopic, PurgeCut, TopicDefaults, TopicPlan, TopicSize } from './topics.ts'
@@ -35,6 +41,7 @@ export interface MessageCalls extends SchemaCalls {
   record: { query: { topic: string; partition: number; offset: number }; value: Message }
   lines: { query: { topic: string; partition: number; offsets: number[] }; value: Lines }
   jobs: { query: ListQuery & { queue: string; state: JobState }; value: JobList }
+  job: { query: { queue: string; id: string }; value: JobDescription }
   schedules: { query: ListQuery & { queue: string }; value: Listed<ListedSchedule> }
 }
 
@@ -56,6 +63,7 @@ export interface Changes extends AccessChanges {
   cancelJob: { query: { queue: string; id: string }; value: Done }
   pauseQueue: { query: { queue: string }; value: Done }
   resumeQueue: { query: { queue: string }; value: Done }
+  runSchedule: { query: { queue: string; name: string }; value: Done }
   removeSchedule: { query: { queue: string; name: string }; value: Done }
   deleteQueue: { query: { queue: string }; value: Done }
   produce: { query: NewMessage; value: Produced }

@@ -71,6 +71,22 @@ export interface JobList {
   hasMore: boolean
 }
 
+export interface JobDescription {
+  /** Null: the job has no row. */
+  status: { state: string; attempts: number; sinceMs: number; dueMs: number | null } | null
+  history: ReadonlyArray<{
+    outcome: string
+    attempt: number | null
+    startedMs: number | null
+    endedMs: number
+    error: string | null
+    result: unknown
+    isResultOmitted: boolean
+  }>
+  /** Why one of them cannot be had. */
+  notes: readonly string[]
+}
+
 export interface ListedSchedule {
   name: string
   /** It has either `cron` and `timeZone`, or `everyMs`. */

@@ -4,12 +4,20 @@
  */
 import type { ClusterClient } from '../../client/index.ts'
 import type { Timer } from '../../io/index.ts'
-import { QueueAdmin } from '../../queue/index.ts'
+import { QueueAdmin, SharedState } from '../../queue/index.ts'
 import type { QueueLayout } from '../../queue/index.ts'
 import { RateMeter } from './rate-meter.ts'
 
 /** Longer than it takes to count a long list of queues, and to rest after that. */
 const IDLE_MS = 45_000
+/** All users share one copy of each queue's state. By the clock, which stands for their thread. */
+const sharedStates = new WeakMap<object, Set<SharedState>>()
+
+function sharedStatesOf({ io: { clock } }: ClusterClient): Set<SharedState> {
+  const states = sharedStates.get(clock) ?? new Set()
+  sharedStates.set(clock, states)
+  return states
+}
 
 export interface QueueWatch {
   readonly admin: QueueAdmin
@@ -32,7 +40,11 @@ export class QueueWatches {
 
   async use<T>(layout: QueueLayout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
     const entry = this.#entries.get(layout.name) ?? {
-      admin: new QueueAdmin(this.#client, layout),
+      admin: new QueueAdmin(
+        this.#client,
+        layout,
+        new SharedState(this.#client, layout, undefined, sharedStatesOf(this.#client)),
+      ),
       meter: new RateMeter(),
       users: 0,
     }

@@ -46,6 +46,12 @@ export const jobs: Endpoint<MessageCalls['jobs']> = {
     }),
 }
 
+export const describeJob: Endpoint<MessageCalls['job']> = {
+  query: v.object({ queue: topicName, id: v.string() }),
+  run: (context, { queue, id }) =>
+    withQueueAdmin(context, queue, (admin) => admin.describeJob(id, context.signal)),
+}
+
 export const schedules: Endpoint<MessageCalls['schedules']> = {
   query: v.object({ ...listQuery, queue: topicName }),
   async run(context, { queue, search, limit }) {

@@ -10,7 +10,7 @@ import { produce } from '../actions/produce.ts'
 import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../actions/topics.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
 import { lines, ranges, record, scan } from '../messages/calls.ts'
-import { jobs, schedules } from '../messages/jobs.ts'
+import { describeJob, jobs, schedules } from '../messages/jobs.ts'
 import { registryBrokers } from '../schemas/brokers.ts'
 import { schemaCalls } from '../schemas/calls.ts'
 import { events } from '../views/events.ts'
@@ -76,6 +76,7 @@ export const messageCalls: Endpoints<MessageCalls> = {
   lines,
   planSkip,
   jobs,
+  job: describeJob,
   schedules,
 }
 

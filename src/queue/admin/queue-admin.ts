@@ -3,14 +3,12 @@
  * topic. Every method may throw QueueError or an error of the Kafka client.
  *
  * The queue's "shared state" is a replicated state machine on a topic (state/machine.ts). It holds
- * the pause flag, the schedules, the cancellations and the deduplication keys. A job has several
- * "copies" (records) if it was written again, for example when it became due and was promoted from
- * the topic of delayed jobs to the main topic.
+ * the pause flag, the schedules, the cancellations and the deduplication keys.
  */
-import { findGroup } from '../../client/admin/index.ts'
+import { assert } from '../../base/index.ts'
 import { nullOnError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import type { Timing as TimingOptions } from '../api.ts'
+import type { HistoryEntry, JobStatus, Timing as TimingOptions } from '../api.ts'
 import {
   checkArgument,
   checkOptions,
@@ -19,15 +17,24 @@ import {
   SCHEDULE_TIMING_OPTIONS,
 } from '../arguments.ts'
 import { QueueError } from '../errors.ts'
-import { isDiscarded, toJobRef, SCHEDULES_MAX } from '../state/machine.ts'
+import { SCHEDULES_MAX } from '../state/machine.ts'
 import type { JobRef, QueueState, Timing } from '../state/machine.ts'
+import { awaitsLastRun, hasRows, isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
 import { SharedState } from '../state/shared-state.ts'
+import type { Summary } from '../state/summary.ts'
 import { dueTimeAfter } from '../state/timing.ts'
-import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
-import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
+import { needsUpgradeError } from '../state/versions.ts'
+import { countBacklog, readJobs } from '../storage/backlog.ts'
+import type { JobState, StoredJob } from '../storage/backlog.ts'
 import { countDeadLetters } from '../storage/dead-letters.ts'
+import { JobHistory } from '../storage/history.ts'
+import { newScheduledJob } from '../storage/job-record.ts'
+import { JobStore } from '../storage/job-store.ts'
 import type { QueueLayout } from '../storage/layout.ts'
+import { readSizeLimits } from '../storage/setup.ts'
+import { awaitWorkerRegistration, Canceller, findUnacquiredRanges } from './cancel.ts'
 import { checkQueueExists } from './queues.ts'
+import { upgradeQueue } from './upgrade.ts'
 
 /** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
 export interface QueueStatus {
@@ -43,6 +50,7 @@ export interface QueueStatus {
 export type ScheduleEntry = Timing & {
   readonly name: string
   readonly value: Buffer
+  readonly overlap: boolean
   readonly nextDueMs: number | null
   readonly lastDueMs: number | null
 }
@@ -52,20 +60,12 @@ export type ScheduleEntry = Timing & {
  * memory.
  */
 const SCHEDULE_BYTES_MAX = 16 * 1024
-/**
- * How long to wait until every worker has confirmed that it now checks the shared state before each
- * job (state/gate.ts). Longer than the session timeout, so that a dead worker leaves the group
- * first.
- */
-const WORKER_REGISTRATION_TIMEOUT_MS = 60_000
-const WORKER_REGISTRATION_POLL_MS = 250
-/** How long a worker may take to commit a delayed job's offset after it has promoted the job. */
-const PROMOTION_COMMIT_DELAY_MS = 1_000
 
 export class QueueAdmin {
   readonly #client: ClusterClient
   readonly #layout: QueueLayout
   readonly #sharedState: SharedState
+  readonly #history: JobHistory
 
   /**
    * Sends no request. Once a method has loaded the shared state, that state is kept up to date
@@ -79,6 +79,7 @@ export class QueueAdmin {
     this.#client = client
     this.#layout = layout
     this.#sharedState = sharedState
+    this.#history = new JobHistory(client, layout)
   }
 
   /**
@@ -87,22 +88,21 @@ export class QueueAdmin {
    */
   async status(onError?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
-    const [waiting, delayed, dead, isStateReadable] = await Promise.all([
+    const [waiting, delayed, dead, summary] = await Promise.all([
       nullOnError(countBacklog(client, layout, 'waiting'), onError),
       nullOnError(countBacklog(client, layout, 'delayed'), onError),
       nullOnError(countDeadLetters(client, layout), onError),
-      this.#refreshSharedState().catch((error: Error) => {
+      withRetries(client, () => this.#sharedState.summary()).catch((error: Error) => {
         if (onError === undefined) throw error
         onError(error)
-        return false
+        return null
       }),
     ])
-    const state = this.#sharedState.current
     return {
-      ...subtractDiscardedJobs(state, waiting, delayed, client.io.clock.wallMs()),
+      ...subtractDiscardedJobs(summary, waiting, delayed),
       dead: dead?.count ?? null,
-      isPaused: isStateReadable ? (state?.isPaused ?? false) : null,
-      scheduleCount: isStateReadable ? (state?.schedules.size ?? 0) : null,
+      isPaused: summary?.isPaused ?? null,
+      scheduleCount: summary?.scheduleCount ?? null,
     }
   }
 
@@ -112,40 +112,91 @@ export class QueueAdmin {
    */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
     await this.#refreshSharedState()
-    for await (const page of readJobs(
-      this.#client,
-      await this.#findUnacquiredRanges(jobState, false),
-    )) {
-      yield* page.filter(({ job }) => !this.#isDiscarded(job))
+    let state = this.#sharedState.current
+    const ranges = await findUnacquiredRanges(this.#client, this.#sharedState, jobState, false)
+    for await (const page of readJobs(this.#client, ranges)) {
+      state = this.#sharedState.current ?? state
+      yield* page.filter(({ job }) => state === null || !isDiscarded(state, job))
     }
+  }
+
+  /** Null if no job with this id has a row. */
+  async get(id: string): Promise<JobStatus | null> {
+    const state = await this.#readSharedState()
+    if (state === null) return null
+    if (!hasRows(state))
+      throw needsUpgradeError(`get a job of queue '${this.#layout.name}'`, this.#layout)
+    const found = rowOfId(state, id)
+    if (found === null) return null
+    const { status, place, attempts, dueMs, changedMs: sinceMs } = found.row
+    assert(status !== 'duplicate', 'A duplicate never holds an id')
+    const isDelayed = status === 'waiting' && place === 'delayed'
+    return {
+      id,
+      state: isDelayed ? 'delayed' : status,
+      attempts,
+      sinceMs,
+      dueMs: isDelayed ? dueMs : null,
+    }
+  }
+
+  /** Null if the queue keeps no history. */
+  history(id: string, signal?: AbortSignal): Promise<HistoryEntry[] | null> {
+    return withRetries(this.#client, () => this.#history.read(id, signal))
+  }
+
+  /** For people: the row and the history. `notes` say why one of them cannot be had. */
+  async describeJob(id: string, signal?: AbortSignal) {
+    const notes: string[] = []
+    const history = await nullOnError(
+      this.history(id, signal),
+      ({ message }) => void notes.push(message),
+    )
+    if (history === null && notes.length === 0)
+      notes.push('The queue keeps no history: see the option keepHistoryMs')
+    const status = await this.get(id).catch((error: unknown) => {
+      if (!(error instanceof QueueError) || error.code !== 'UNSUITABLE') throw error
+      notes.push(error.message)
+      return null
+    })
+    return { status, history: history ?? [], notes }
+  }
+
+  /** For a job whose claim is recorded. */
+  async isDuplicate(job: JobRef): Promise<boolean> {
+    await this.#sharedState.load()
+    const state = this.#sharedState.current
+    const found = hasRows(state) ? rowOfJob(state, job) : null
+    return found === null
+      ? state !== null && isDiscarded(state, job)
+      : found.row.status === 'duplicate'
   }
 
   /** Resolves with true if the job was waiting or delayed, and will not start. */
   async cancel(id: string): Promise<boolean> {
     await this.#readSharedState()
-    const allCopies = await this.#findUnstartedCopies(id)
-    const copies = allCopies.filter(({ job }) => !this.#isDiscarded(job))
-    if (copies.length === 0) return false
-    const jobs = copies.map(({ job }) => toJobRef(job))
-    const duplicates = allCopies
-      .filter((it) => !copies.includes(it))
-      .map(({ job }) => toJobRef(job))
-    // By default, workers check the shared state only before jobs with a deduplication key. The
-    // command `askForAll` makes them check before every job, so they see the cancellation.
-    const workersCheckEveryJob = this.#sharedState.current?.asksForAll
-    if (!workersCheckEveryJob) await this.#sharedState.commit('askForAll', undefined)
-    await this.#awaitWorkerRegistration(`cancel a job of queue '${this.#layout.name}'`)
-    await this.#sharedState.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
-    // From now on no worker starts a copy. Check whether one was started before that commit.
-    const isWaiting = await this.#isStillWaiting(id, copies)
-    return this.#sharedState.commit('endCancel', { jobs, duplicates, isWaiting })
+    if (!(await new Canceller(this.#client, this.#sharedState).cancel(id))) return false
+    const addToHistory = async (): Promise<void> => {
+      if (await this.#history.exists()) await this.#history.write(id, { outcome: 'cancelled' })
+    }
+    // The job is cancelled, also if this caller may not write the history.
+    await nullOnError(addToHistory(), () => {})
+    return true
+  }
+
+  upgrade(): Promise<void> {
+    return upgradeQueue(this.#client, this.#sharedState)
   }
 
   /** Pauses the queue. Once the promise resolves, no worker starts another job. */
   async pause(): Promise<void> {
     await checkQueueExists(this.#client, this.#layout)
     await this.#sharedState.commit('setPaused', { isPaused: true })
-    await this.#awaitWorkerRegistration(`pause all workers of queue '${this.#layout.name}'`)
+    await awaitWorkerRegistration(
+      this.#client,
+      this.#sharedState,
+      `pause all workers of queue '${this.#layout.name}'`,
+    )
   }
 
   async resume(): Promise<void> {
@@ -161,8 +212,15 @@ export class QueueAdmin {
     const schedules = Array.from(
       (await this.#readSharedState())?.schedules ?? [],
       ([name, schedule]) => {
-        const { timing, value, nextDueMs, lastDueMs } = schedule
-        return { name, ...timing, value: Buffer.from(value, 'base64'), nextDueMs, lastDueMs }
+        const { timing, value, nextDueMs, lastDueMs, overlap = true } = schedule
+        return {
+          name,
+          ...timing,
+          overlap,
+          value: Buffer.from(value, 'base64'),
+          nextDueMs,
+          lastDueMs,
+        }
       },
     )
     return schedules.sort((one, other) => (one.name < other.name ? -1 : 1))
@@ -178,7 +236,13 @@ export class QueueAdmin {
       throw new QueueError('TOO_LARGE', message)
     }
     await checkQueueExists(this.#client, this.#layout)
-    const schedule = { name, timing, nextDueMs, value: value.toString('base64') }
+    const { overlap = true } = options
+    if (!overlap) {
+      await this.#sharedState.load()
+      if (!hasRows(this.#sharedState.current))
+        throw needsUpgradeError(`${action} without overlap`, this.#layout)
+    }
+    const schedule = { name, timing, overlap, nextDueMs, value: value.toString('base64') }
     if (await this.#sharedState.commit('setSchedule', schedule)) return
     throw new QueueError('TOO_LARGE', `Cannot ${action}: it has ${SCHEDULES_MAX} schedules already`)
   }
@@ -187,6 +251,30 @@ export class QueueAdmin {
   async removeSchedule(name: string): Promise<boolean> {
     if (!(await this.#readSharedState())?.schedules.has(name)) return false
     return this.#sharedState.commit('removeSchedule', { name })
+  }
+
+  /** Adds a job of the schedule, and returns its id. Null if that would overlap with the last one. */
+  async runSchedule(name: string): Promise<string | null> {
+    const [client, layout] = [this.#client, this.#layout]
+    const state = await this.#readSharedState()
+    const schedule = state?.schedules.get(name)
+    if (state === null || schedule === undefined) {
+      throw invalidArgumentError(
+        `Cannot run schedule '${name}': queue '${layout.name}' has no such schedule`,
+      )
+    }
+    if (awaitsLastRun(state, schedule)) return null
+    const { entropy, clock } = client.io
+    const job = newScheduledJob(
+      entropy,
+      name,
+      clock.wallMs(),
+      Buffer.from(schedule.value, 'base64'),
+    )
+    await new JobStore(client, layout, await readSizeLimits(client, layout)).add(job)
+    await this.#sharedState.recordDedupKey(job)
+    // Otherwise a duplicate is one of the same millisecond, whose job has this id.
+    return schedule.overlap === false && (await this.isDuplicate(job)) ? null : job.id
   }
 
   /** Leaves the client open. */
@@ -205,106 +293,16 @@ export class QueueAdmin {
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     throw new QueueError('NOT_ALLOWED', message)
   }
-
-  #isDiscarded(job: JobRef): boolean {
-    const state = this.#sharedState.current
-    return state !== null && isDiscarded(state, job)
-  }
-
-  /**
-   * The unconsumed offset range of each partition, without the jobs that workers have acquired.
-   * `takenEnds` has, for each partition, the offset after the last acquired job.
-   */
-  async #findUnacquiredRanges(jobState: JobState, isExact = true): Promise<Backlog[]> {
-    const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
-    const state = this.#sharedState.current
-    return backlogs.map((it) => ({
-      ...it,
-      from: Math.max(it.from, state?.takenEnds.get(it.partitionLabel) ?? 0),
-    }))
-  }
-
-  /** Searches the delayed jobs first, so that a job which becomes due meanwhile is not missed. */
-  async #findUnstartedCopies(id: string): Promise<StoredJob[]> {
-    const delayed = await this.#findCopies(id, await this.#findUnacquiredRanges('delayed'))
-    return [
-      ...delayed,
-      ...(await this.#findCopies(id, await this.#findUnacquiredRanges('waiting'))),
-    ]
-  }
-
-  async #isStillWaiting(id: string, copies: readonly StoredJob[]): Promise<boolean> {
-    const hasCopy = ({ partitionLabel, from }: Backlog): boolean =>
-      copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
-    const [delayed, waiting] = [
-      await this.#findUnacquiredRanges('delayed'),
-      await this.#findUnacquiredRanges('waiting'),
-    ]
-    if (waiting.some(hasCopy)) return true
-    // A delayed copy remains unconsumed until its promotion is complete, and a worker may already
-    // have received the promoted copy. So search the delivered ranges for the job too.
-    const deliveredRanges = waiting.map((it) => ({
-      ...it,
-      from: it.start,
-      to: Math.min(it.from, it.to),
-    }))
-    if (delayed.some(hasCopy) && (await this.#findCopies(id, deliveredRanges)).length === 0)
-      return true
-    await this.#client.sleep(PROMOTION_COMMIT_DELAY_MS)
-    // `claim` holds a job's deduplication key and a random token. The token is the same in all
-    // copies of one job, but differs in a duplicate that was added separately.
-    const dedupTokens = copies.map(({ job }) => job.claim?.token)
-    return (await this.#findUnstartedCopies(id)).some(({ job }) =>
-      dedupTokens.includes(job.claim?.token),
-    )
-  }
-
-  async #findCopies(id: string, backlogs: readonly Backlog[]): Promise<StoredJob[]> {
-    const allCopies: StoredJob[] = []
-    for await (const page of readJobs(this.#client, backlogs)) {
-      allCopies.push(...page.filter(({ job }) => job.id === id))
-    }
-    return allCopies
-  }
-
-  /**
-   * Resolves when each member of the share group has confirmed that it now checks the shared state
-   * before every job (state/gate.ts).
-   */
-  async #awaitWorkerRegistration(action: string): Promise<void> {
-    const client = this.#client
-    const { name, state } = this.#layout
-    for (
-      const deadlineMs = client.nowMs() + WORKER_REGISTRATION_TIMEOUT_MS;
-      ;
-      await client.sleep(WORKER_REGISTRATION_POLL_MS)
-    ) {
-      const { members = [] } = (await findGroup(client, name)) ?? {}
-      const [unregistered] = members.filter(
-        (it) => !this.#sharedState.current?.members.has(it.memberId),
-      )
-      if (unregistered === undefined) return
-      if (client.nowMs() < deadlineMs) continue
-      const message = `Cannot ${action}: the worker '${unregistered.clientId}' at ${unregistered.host} has not registered in the queue's shared state. It may run an older version, or lack ACLs for the topics '${state}' and '${state}.meta'`
-      throw new QueueError('UNAVAILABLE', message)
-    }
-  }
 }
 
 /** Subtracts cancelled jobs and duplicates, which stay in the topics until a worker drops them. */
 function subtractDiscardedJobs(
-  state: Readonly<QueueState> | null,
+  summary: Summary | null,
   waiting: number | null,
   delayed: number | null,
-  nowMs: number,
 ): Pick<QueueStatus, 'waiting' | 'delayed'> {
-  let [dueCount, notDueCount] = [0, 0]
-  for (const { status, dueMs } of state?.discards.values() ?? []) {
-    if (status !== 'waiting') continue
-    if (dueMs > nowMs) notDueCount += 1
-    else dueCount += 1
-  }
-  // While no worker runs, jobs that are already due remain in the topic of delayed jobs.
+  const { waiting: dueCount = 0, delayed: notDueCount = 0 } = summary ?? {}
+  // Version 1 goes by the time. But while no worker runs, due jobs remain in the topic of delayed jobs.
   const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
   return {
     waiting: waiting === null ? null : waiting - dueCount + overdueCount,

@@ -63,7 +63,12 @@ export async function removeUnderLock(
   })
   try {
     const onRemoved = (id: string): void => void notFound.delete(id)
-    const count = await removeDeadLetters(store, operation, ids, { ends, onRemoved, lock })
+    const count = await removeDeadLetters(store, operation, ids, {
+      ends,
+      onRemoved,
+      lock,
+      record: (job, event) => shared.record(job, event),
+    })
     return { count, notFound: [...notFound] }
   } finally {
     await lock?.release()

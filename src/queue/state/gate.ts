@@ -12,7 +12,7 @@
  * joins later reads the state before its first job. A member without a recent heartbeat may have
  * been removed from the group, and then nobody waits for it, so it reads the state before each job.
  */
-import { partitionName } from '../../base/index.ts'
+import { crc32c, partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
 import { isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
@@ -21,8 +21,10 @@ import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
-import { toFinishedJobRef, isFinished, toJobRef, DEDUP_KEYS_MAX } from './machine.ts'
-import type { JobRef, AcquiredEndOffsets, Verdict } from './machine.ts'
+import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
+import type { AcquiredEndOffsets, Verdict } from './machine.ts'
+import type { JobEvent, TakenJob } from './row-machine.ts'
+import { hasRows } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -59,7 +61,7 @@ export class AdmissionGate {
   readonly #onPausedOrResumed: () => void
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
-  readonly #admissionBatcher: Batcher<JobRef, Verdict[] | null>
+  readonly #admissionBatcher: Batcher<TakenJob, Verdict[] | null>
   /** The worker's current share group member for each topic. */
   readonly #members = new Map<string, Membership>()
   /**
@@ -154,6 +156,18 @@ export class AdmissionGate {
     return needsCheck ? this.#checkWithRetries(job, position) : 'run'
   }
 
+  /** Updates the job's row, if it has one. Throws QueueError and the client's errors. */
+  async record(
+    job: JobRecord,
+    event: JobEvent['event'],
+    position?: DeliveryPosition,
+  ): Promise<void> {
+    if (this.#isAccessDenied) return
+    if (this.#sharedState.current === null && (job.claim !== null || !this.#isFresh()))
+      await this.#refreshFromAllBrokers()
+    await this.#sharedState.record(job, event, position && checksumOf(position))
+  }
+
   /**
    * Tells the other workers that a job is done. Never rejects: if the report is lost, at worst
    * another worker runs the job again.
@@ -201,7 +215,11 @@ export class AdmissionGate {
       this.#reportSkippedDeduplication(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
-    const { index, outcome } = this.#admissionBatcher.add(toJobRef(job))
+    const { index, outcome } = this.#admissionBatcher.add({
+      ...toJobRef(job),
+      attempts: job.attempts,
+      delivery: job.claim === null ? 0 : checksumOf(position),
+    })
     return (await outcome)?.[index] ?? null
   }
 
@@ -285,17 +303,18 @@ export class AdmissionGate {
 
   #unregisteredMemberIds(): string[] {
     const state = this.#sharedState.current
-    if (!state?.asksForAll) return []
+    if (state === null || !(state.asksForAll || hasRows(state))) return []
     const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
     return ids.filter((id) => !state.members.has(id))
   }
 
-  /** Commits the `enrol` command, which records that these members now check all jobs. */
+  /** Commits the `enrol` command, which records that these members follow the state. */
   async #registerMembers(): Promise<void> {
     const members = this.#unregisteredMemberIds()
     if (members.length === 0) return
     await this.#sharedState.commitIfMachineOpen('enrol', {
       members,
+      asksForAll: this.#sharedState.current?.asksForAll ?? false,
       ends: this.#listDeliveredEndOffsets(),
     })
   }
@@ -328,7 +347,12 @@ export class AdmissionGate {
     const hasGrown = evictedCount !== null && evictedCount > (this.#evictedKeyCount ?? evictedCount)
     this.#evictedKeyCount = evictedCount
     if (!hasGrown) return
-    const message = `Queue '${this.#sharedState.layout.name}' has over ${DEDUP_KEYS_MAX} custom job ids to deduplicate, and evicts the oldest before they expire. Lower uniqueForMs, or use several queues`
+    const message = `Queue '${this.#sharedState.layout.name}' has too many custom job ids to deduplicate, and evicts the oldest before they expire. Lower uniqueForMs, or use several queues`
     this.#context.report(new QueueError('TOO_LARGE', message))
   }
+}
+
+/** The same for each delivery of one record. */
+function checksumOf({ partition: { partition }, record }: DeliveryPosition): number {
+  return crc32c(Buffer.from(`${partition}@${record.offset}`)) | 0
 }

@@ -35,6 +35,10 @@ export class LazyHandle<T extends Closable> {
     this.#onChange = onChange
   }
 
+  get isOpenOrOpening(): boolean {
+    return this.value !== null || this.#opening !== null
+  }
+
   open(): Promise<T> {
     return (this.#opening ??= this.#open((this.#client = this.#parent.fork()))
       .then((value) => {

@@ -1,7 +1,8 @@
 /**
  * The replicated state machine that all clients of a queue share, for deduplication, cancellation,
  * pausing, schedules and the dead-letter lock. It is deterministic: every client applies the same
- * commands in the same order. ../README.md says how the features use them.
+ * commands in the same order. ../README.md says how the features use them. This is version 1,
+ * on which version 2 builds (row-machine.ts).
  *
  * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
  * change their meaning. Some of these stored names need explaining:
@@ -80,6 +81,9 @@ export interface StoredSchedule {
   readonly timingVersion: number
   /** The log offset of the last change to `nextDueMs` or `isReserved`. */
   version: number
+  /** Both from version 2 on. */
+  overlap?: boolean
+  lastRunId?: string
 }
 
 export interface QueueState {
@@ -143,7 +147,7 @@ export function initialState(): QueueState {
  * The state machine's commands, by type. Each must tolerate being applied twice, because a
  * caller retries a commit whose response was lost.
  */
-const COMMANDS = {
+export const COMMANDS = {
   /** Records the deduplication keys of jobs that have been written. */
   claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
     for (const job of jobs) claim(state, job)
@@ -325,9 +329,8 @@ const COMMANDS = {
 
 export type CommandType = keyof typeof COMMANDS
 export type CommandFields<Type extends CommandType> = Parameters<(typeof COMMANDS)[Type]>[1]
-export type CommandResult<Type extends CommandType> = ReturnType<(typeof COMMANDS)[Type]>
 /** A command as it is stored in the log: its type, and the fields of that type. */
-export type QueueCommand = { readonly type: CommandType }
+type QueueCommand = { readonly type: CommandType }
 
 export function apply(state: QueueState, command: QueueCommand, offset: number): unknown {
   if (!Object.hasOwn(COMMANDS, command.type)) {
@@ -363,11 +366,14 @@ function finishedKey(job: FinishedJob): string {
   return `finished ${job.valueCrc} ${discardKey(job)}`
 }
 
-function discardKey({ id, claim }: JobRef): string {
+export function discardKey({ id, claim }: JobRef): string {
   return `${claim?.token ?? ''} ${id}`
 }
 
-function isDuplicate({ winners: dedupTable }: Readonly<QueueState>, { claim }: JobRef): boolean {
+export function isDuplicate(
+  { winners: dedupTable }: Readonly<QueueState>,
+  { claim }: JobRef,
+): boolean {
   const entry = claim === null ? undefined : dedupTable.get(claim.key)
   if (claim === null || entry === undefined || entry.token === claim.token) return false
   return claim.fromMs < entry.untilMs && entry.fromMs < claim.untilMs
@@ -377,7 +383,7 @@ function isDuplicate({ winners: dedupTable }: Readonly<QueueState>, { claim }: J
  * Records a job's deduplication key, or marks the job as a duplicate if an earlier job has that key
  * and an overlapping time window. Idempotent, because both the producer and the workers record it.
  */
-function claim(state: QueueState, job: JobRef): void {
+export function claim(state: QueueState, job: JobRef): void {
   if (job.claim === null || state.discards.has(discardKey(job))) return
   const { key, token, fromMs, untilMs } = job.claim
   if (isDuplicate(state, job)) {
@@ -392,7 +398,7 @@ function claim(state: QueueState, job: JobRef): void {
 }
 
 /** Decides whether a worker may start the job, and records the outcome. */
-function decideVerdict(state: QueueState, job: JobRef, nowMs: number): Verdict {
+export function decideVerdict(state: QueueState, job: JobRef, nowMs: number): Verdict {
   claim(state, job)
   if (state.discards.has(discardKey(job))) {
     // Complete the cancellation, because the client may have died before it committed `endCancel`.
@@ -420,7 +426,10 @@ function cancel(state: QueueState, job: JobRef): void {
 }
 
 /** The entry for the job's deduplication key, or null unless it belongs to this job. */
-function dedupEntryOf({ winners: dedupTable }: QueueState, { claim }: JobRef): DedupEntry | null {
+export function dedupEntryOf(
+  { winners: dedupTable }: QueueState,
+  { claim }: JobRef,
+): DedupEntry | null {
   const entry = claim === null ? undefined : dedupTable.get(claim.key)
   return entry !== undefined && entry.token === claim?.token ? entry : null
 }

@@ -7,12 +7,13 @@
  * runs.
  */
 import { Wakeup } from '../../io/index.ts'
-import { newDedupClaim, newJob } from '../storage/job-record.ts'
+import { newScheduledJob } from '../storage/job-record.ts'
 import { LeaderClocks } from '../worker/leader-clocks.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { toJobRef } from './machine.ts'
 import type { StoredSchedule } from './machine.ts'
+import { awaitsLastRun } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
 
@@ -81,6 +82,7 @@ export class Scheduler {
     let sleepMs = SLEEP_MS_MAX
     for (const [name, schedule] of state.schedules) {
       const dueMs = schedule.nextDueMs ?? Infinity
+      if (dueMs <= nowMs && !schedule.isReserved && awaitsLastRun(state, schedule)) continue
       if (dueMs > nowMs) sleepMs = Math.min(sleepMs, dueMs - nowMs)
       else if (this.#mayAddJob(name, schedule))
         adding.push(this.#addJob(name, schedule, dueMs, nowMs))
@@ -142,10 +144,12 @@ export class Scheduler {
         !(await this.#sharedState.commitIfMachineOpen('reserveDueTime', { name, version, dueMs }))
       )
         return
-      const id = `${name}@${new Date(dueMs).toISOString()}`
-      // A job's `claim` is its deduplication key and window.
-      const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
-      const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
+      const job = newScheduledJob(
+        store.client.io.entropy,
+        name,
+        dueMs,
+        Buffer.from(value, 'base64'),
+      )
       // `requeue` also enqueues a new job. If the job is too large, it writes a dead letter.
       await store.requeue(job)
       // The job is stored, so advance the schedule to its next due time (command `passDueTime`).

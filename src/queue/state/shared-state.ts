@@ -4,6 +4,7 @@
  * it is needed. A process that only adds jobs appends to the machine's log, and never loads the
  * state.
  */
+import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { repeat } from '../../io/index.ts'
@@ -17,19 +18,25 @@ import type { QueueLayout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
 import { LazyHandle, toQueueErrorCode } from './lazy-handle.ts'
 import type { Closable } from './lazy-handle.ts'
-import { apply, initialState, toJobRef } from './machine.ts'
-import type {
-  QueueCommand,
-  CommandType,
-  CommandFields,
-  JobRef,
-  QueueState,
-  CommandResult,
-} from './machine.ts'
+import * as version1 from './machine.ts'
+import type { JobRef, QueueState } from './machine.ts'
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
-import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import * as version2 from './row-machine.ts'
+import type {
+  CommandFields,
+  CommandResult,
+  CommandType,
+  JobEvent,
+  QueueCommand,
+} from './row-machine.ts'
+import { hasRows, rowOfJob } from './rows.ts'
+import type { RowState, SeenJob } from './rows.ts'
+import { ROW_SNAPSHOT_FORMAT, SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { readSummary, summarize, SUMMARY_OFFSET_MIN } from './summary.ts'
+import type { StoredSummary, Summary } from './summary.ts'
 import { TopicExistenceChecker } from './topic-finder.ts'
 import type { TopicPresence } from './topic-finder.ts'
+import { beginsWithRows, findWorkers } from './versions.ts'
 
 /** A `Change` is a command of the state machine. */
 type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
@@ -38,6 +45,10 @@ type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
 const DELETION_CHECK_MS = 1_000
 /** How long a close waits for a snapshot that is being stored. */
 const CLOSE_GRACE_MS = 5_000
+/** A smaller state is loaded for counting, which is faster than to wait for each summary. */
+const LARGE_STATE_ENTRIES = 10_000
+
+const CLAIM_START = '{"type":"claim",'
 
 const CHANGE_FORMAT = {
   encode: (change: QueueCommand) => JSON.stringify(change),
@@ -54,17 +65,30 @@ export class SharedState {
   readonly #log: LazyHandle<ReplicatedLog>
   /** Batches `claim` changes, each of which reserves jobs' deduplication keys for a time window. */
   readonly #dedupBatcher: Batcher<JobRef, unknown>
+  readonly #eventBatcher: Batcher<JobEvent, unknown>
+  readonly #peers: Set<SharedState> | undefined
+  /** The peer whose copy of the state this one reads. */
+  #lender: SharedState | null = null
+  /** That of the state's topic at the last refresh. */
+  #topicId: Uuid | null = null
+  #callCount = 0
+  /** The offset after the last change that is no summary, and the end of what summaries include. */
+  #ends = { changed: 0, summarized: 0 }
+  #isKnownSmall = false
   #isClosed = false
 
   /**
    * @param onSnapshotError called with errors that concern snapshots. They have the code REFUSED,
    * the catch-all code of QueueError.
+   * @param peers those of other users, which together load only one copy of a state for reading
    */
   constructor(
     client: ClusterClient,
     layout: QueueLayout,
     onSnapshotError?: (error: QueueError) => void,
+    peers?: Set<SharedState>,
   ) {
+    this.#peers = peers?.add(this)
     this.client = client
     this.layout = layout
     this.#topicFinder = new TopicExistenceChecker(client, layout.state)
@@ -84,8 +108,12 @@ export class SharedState {
     )
     this.#log = new LazyHandle(client, async (fork) => {
       const { ReplicatedLog } = await loadReplicatedLog()
-      return ReplicatedLog.open(fork, layout.state, { onEvent })
+      const log = await ReplicatedLog.open(fork, layout.state, { onEvent })
+      return this.#upgradeIfNew(fork, log, log.end, () => appendUpgrade(log))
     })
+    this.#eventBatcher = new Batcher(client.io.clock, (jobs) =>
+      this.commitToRows('record', { jobs, nowMs: client.io.clock.wallMs() }),
+    )
     this.#dedupBatcher = new Batcher(client.io.clock, (jobs) => {
       const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as QueueCommand)
       return this.#useWithRetry(this.#log, (log) => log.commit(change))
@@ -95,12 +123,19 @@ export class SharedState {
   /** The local copy of the state, which may lag. Null unless the state machine is open. */
   get current(): Readonly<QueueState> | null {
     try {
-      return this.#machine.value?.state ?? null
+      return (this.#machine.value ?? (this.#lender && this.#lender.#machine.value))?.state ?? null
     } catch (error) {
       // The machine has stopped, and is about to be dropped.
       if (isLogError(error)) return null
       throw error
     }
+  }
+
+  /** For a caller that has seen version 2. Throws QueueError if the state is gone since. */
+  get currentRows(): RowState {
+    const state = this.current
+    if (!hasRows(state)) throw this.#reloadedError()
+    return state
   }
 
   /**
@@ -115,9 +150,93 @@ export class SharedState {
     const presence = queriesOneBroker
       ? await this.#topicFinder.queryOneBroker(pollCount)
       : await this.#dropIfDeleted()
+    this.#topicId = typeof presence === 'string' ? null : presence.topicId
+    const lender = this.#findLender()
+    if (lender !== null && (await this.#borrowFrom(lender))) return true
+    this.#lender = null
     if (typeof presence === 'string') return presence === 'absent'
     await this.#use(this.#machine, (machine) => machine.sync())
     return true
+  }
+
+  /** Loads a large state only if no worker sums it up. Null if ACLs hide it. Throws as {@link refresh}. */
+  async summary(): Promise<Summary | null> {
+    const { client, layout } = this
+    const { clock } = client.io
+    if (this.current === null && !this.#isKnownSmall) {
+      const presence = await this.#dropIfDeleted()
+      if (presence === 'unauthorized') return null
+      if (presence === 'absent') return summarize(version1.initialState(), 0)
+      // Without an answer, the state itself is read.
+      const hasWorkers = () =>
+        findWorkers(client, layout).then(
+          ({ current }) => current.length > 0,
+          () => false,
+        )
+      const summary = await this.#use(this.#log, (log) => readSummary(log, clock, hasWorkers))
+      this.#isKnownSmall = summary !== null && summary.entryCount < LARGE_STATE_ENTRIES
+      if (summary !== null && clock.wallMs() < (summary.untilMs ?? Infinity)) return summary
+    }
+    if (!(await this.refresh())) return null
+    return summarize(this.current ?? version1.initialState(), clock.wallMs())
+  }
+
+  get changedEnd(): number {
+    return this.#ends.changed
+  }
+
+  /** True if the log needs a summary of the changes below this offset. */
+  lacksSummary(changedEnd: number): boolean {
+    return (
+      this.current !== null &&
+      changedEnd >= SUMMARY_OFFSET_MIN &&
+      this.#ends.summarized < changedEnd
+    )
+  }
+
+  async commitSummary(): Promise<void> {
+    const [state, at] = [this.current, this.#machine.value?.appliedEnd]
+    if (state === null || at === undefined) return
+    const summary: StoredSummary = { at, ...summarize(state, this.client.io.clock.wallMs()) }
+    await this.commitIfMachineOpen('claim', { jobs: [], summary })
+  }
+
+  /** As {@link refresh}, but it creates the state if there is none. */
+  async load(): Promise<void> {
+    await this.#useWithRetry(this.#machine, (machine) => machine.sync())
+  }
+
+  /** Stops every program of Highwater 0.3 that has loaded the state. Throws QueueError. */
+  upgrade(): Promise<void> {
+    return this.#use(this.#machine, upgradeMachine)
+  }
+
+  /** Updates the job's row, if the state is loaded and has rows. Throws QueueError. */
+  async record(job: SeenJob, event: JobEvent['event'], delivery?: number): Promise<void> {
+    const state = this.current
+    if (!hasRows(state)) return
+    if (job.claim === null && !state.discards.has(version1.discardKey(job))) return
+    const { attempts = 0 } = job
+    await this.#eventBatcher.add({ ...version1.toJobRef(job), attempts, event, delivery }).outcome
+  }
+
+  /** Gives those jobs a row that were found in a topic, and lack one. Throws QueueError. */
+  async recordStored(jobs: readonly SeenJob[]): Promise<void> {
+    const state = this.currentRows
+    const unknown = jobs.filter((job) => rowOfJob(state, job) === null)
+    await Promise.all(unknown.map((job) => this.record(job, 'stored')))
+  }
+
+  /** For a command that version 1 lacks, and that would stop it. It is never sent twice. Throws QueueError. */
+  async commitToRows<Type extends CommandType>(
+    type: Type,
+    fields: CommandFields<Type>,
+  ): Promise<CommandResult<Type>> {
+    if (this.current === null) throw this.#reloadedError()
+    return this.#use(this.#machine, (machine) => {
+      if (machine.version < 2) throw this.#reloadedError()
+      return machine.commit({ type, ...fields }) as Promise<CommandResult<Type>>
+    })
   }
 
   /**
@@ -166,12 +285,13 @@ export class SharedState {
    * Throws QueueError.
    */
   recordDedupKey(job: JobRef): Promise<unknown> {
-    return this.#dedupBatcher.add(toJobRef(job)).outcome
+    return this.#dedupBatcher.add(version1.toJobRef(job)).outcome
   }
 
   /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
   async close(graceMs = CLOSE_GRACE_MS): Promise<void> {
     this.#isClosed = true
+    this.#peers?.delete(this)
     await Promise.all([this.#machine.close(graceMs), this.#log.close(graceMs)])
   }
 
@@ -183,21 +303,101 @@ export class SharedState {
     client: ClusterClient,
     onEvent: LogSettings['onEvent'],
   ): Promise<StateMachine> {
-    const { ReplicatedMachine } = await loadReplicatedLog()
-    const machine = await ReplicatedMachine.open(client, this.layout.state, {
-      initial: initialState,
-      apply,
+    const { ReplicatedMachine, TAKES_EARLIER_CHANGE } = await loadReplicatedLog()
+    const ends = (this.#ends = { changed: 0, summarized: 0 })
+    const noting =
+      <State>(apply: (state: State, change: never, offset: number) => unknown) =>
+      (state: State, change: QueueCommand & { summary?: StoredSummary }, offset: number) => {
+        if (change.summary === undefined) ends.changed = offset + 1
+        else ends.summarized = Math.max(ends.summarized, change.summary.at)
+        return apply(state, change as never, offset)
+      }
+    const settings = {
+      version: 2,
+      previous: {
+        initial: version1.initialState,
+        apply: noting(version1.apply),
+        changeFormat: CHANGE_FORMAT,
+        stateFormat: SNAPSHOT_FORMAT,
+      },
+      autoUpgrade: false,
+      initial: () => version2.migrate(version1.initialState()),
+      migrate: version2.migrate,
+      apply: noting(version2.apply),
       changeFormat: CHANGE_FORMAT,
-      stateFormat: SNAPSHOT_FORMAT,
-      [ReplicatedMachine.TRUSTED_RULES]: true,
+      stateFormat: ROW_SNAPSHOT_FORMAT,
+      // Who only adds jobs does not know the version, and appends its claims as version 1.
+      [TAKES_EARLIER_CHANGE]: (bytes: Buffer | null) =>
+        bytes?.toString('latin1', 0, CLAIM_START.length) === CLAIM_START,
+      [ReplicatedMachine.TRUSTED_RULES]: true as const,
       onEvent,
-    })
+    }
+    const machine = await ReplicatedMachine.open<RowState, QueueCommand, unknown, QueueState>(
+      client,
+      this.layout.state,
+      settings,
+    )
+    await this.#upgradeIfNew(client, machine, machine.appliedEnd, () => upgradeMachine(machine))
+    if (ends.summarized === 0) ends.changed = machine.appliedEnd
     const notifyAndKeepWaiting = (): boolean => {
       this.#notifyListeners()
       return false
     }
     machine.waitFor(notifyAndKeepWaiting).catch(() => this.#machine.drop(machine))
     return machine
+  }
+
+  /** Each client that finds the log of a new queue empty upgrades it, so no change comes first. */
+  async #upgradeIfNew<T extends Closable>(
+    client: ClusterClient,
+    opened: T,
+    end: number,
+    upgrade: () => Promise<void>,
+  ): Promise<T> {
+    try {
+      if (end === 0 && (await beginsWithRows(client.patient, this.layout))) await upgrade()
+      return opened
+    } catch (error) {
+      void client.end()
+      void opened.close()
+      throw error
+    }
+  }
+
+  #findLender(): SharedState | null {
+    if (this.#topicId === null) return null
+    for (const peer of this.#peers ?? []) {
+      if (peer.#topicId === this.#topicId && peer.#machine.isOpenOrOpening)
+        return peer === this ? null : peer
+    }
+    return null
+  }
+
+  /** False if the lender has failed, as when its user has lost a right. */
+  async #borrowFrom(lender: SharedState): Promise<boolean> {
+    // The brokers decide whether this user may read the state.
+    await this.#use(this.#log, async (log) => {
+      await log.sync()
+      await log.read(Math.max(log.start, log.end - 1), { maxBytes: 1 })
+    })
+    const syncing = lender.#use(lender.#machine, (machine) => machine.sync())
+    if (
+      !(await syncing.then(
+        () => true,
+        () => false,
+      ))
+    )
+      return false
+    this.#lender = lender
+    // A commit has needed a copy with this user's own rights.
+    if (this.#machine.value !== null && this.#callCount === 0)
+      this.#machine.drop(this.#machine.value)
+    return true
+  }
+
+  #reloadedError(): QueueError {
+    const message = `Cannot use the shared state of queue '${this.layout.name}': it was closed or deleted meanwhile`
+    return new QueueError('UNAVAILABLE', message)
   }
 
   /**
@@ -242,6 +442,7 @@ export class SharedState {
     const checkDeleted = (): void => void this.#dropIfDeleted().catch(() => {})
     const timer = repeat(this.client.io.clock, DELETION_CHECK_MS, checkDeleted)
     let opened = handle.value
+    this.#callCount += 1
     try {
       opened ??= await handle.open()
       return await call(opened)
@@ -250,7 +451,22 @@ export class SharedState {
       if (opened !== null && cause.code === 'FAILED') handle.drop(opened)
       throw new QueueError(toQueueErrorCode(cause), `Cannot ${action}: ${cause.message}`, { cause })
     } finally {
+      this.#callCount -= 1
       timer.cancel()
     }
   }
+}
+
+/** It counts at any offset: those who add jobs would not pause for it, and `migrate` cannot fail. */
+async function appendUpgrade(log: ReplicatedLog): Promise<void> {
+  const { encodeUpgrade, ANY_OFFSET } = await loadReplicatedLog()
+  await log.commit(encodeUpgrade({ version: 2, at: ANY_OFFSET, pauseMs: 0 }))
+}
+
+async function upgradeMachine(machine: StateMachine): Promise<void> {
+  if (machine.version < 2) await appendUpgrade(machine.log)
+  await machine.sync()
+  assert(hasRows(machine.state), 'An upgrade that is stored counts')
+  // The commits of all copies wait for it.
+  await machine.snapshot()
 }

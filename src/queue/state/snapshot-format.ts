@@ -6,6 +6,8 @@
 import { slices } from '../../base/index.ts'
 import { initialState } from './machine.ts'
 import type { QueueState } from './machine.ts'
+import { RowTable } from './row-table.ts'
+import type { RowState } from './rows.ts'
 
 /**
  * The maps of `QueueState`, by their stored names:
@@ -40,6 +42,19 @@ export const SNAPSHOT_FORMAT = {
       for (const [key, value] of entries) state[name].set(key, value)
     }
     return state
+  },
+}
+
+/** Version 2: the same lines, an empty line, and the bytes of the rows (row-table.ts). */
+export const ROW_SNAPSHOT_FORMAT = {
+  encode({ rows, ...rest }: RowState): Buffer {
+    return Buffer.concat([SNAPSHOT_FORMAT.encode(rest), Buffer.of(NEWLINE), ...rows.encode()])
+  },
+
+  decode(bytes: Buffer): RowState {
+    const linesEnd = bytes.indexOf('\n\n') + 1
+    const rest = SNAPSHOT_FORMAT.decode(bytes.subarray(0, linesEnd)) as RowState
+    return { ...rest, rows: new RowTable(bytes.subarray(linesEnd + 1)) }
   },
 }
 

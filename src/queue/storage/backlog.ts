@@ -52,11 +52,13 @@ export async function backlogLag(
   client: ClusterClient,
   layout: QueueLayout,
   state: JobState,
+  externalTopic?: string,
 ): Promise<PartitionLag[]> {
   const group = groupOf(layout, state)
   // Each group consumes the topic of the same name. Include it even without a committed offset.
-  const jobsPartition = { topic: group.group, partition: 0 }
-  const partitions = await groupLag(client, [], await offsetsOf(client, group), [jobsPartition])
+  const topics = externalTopic === undefined ? [group.group] : [group.group, externalTopic]
+  const included = topics.map((topic) => ({ topic, partition: 0 }))
+  const partitions = await groupLag(client, [], await offsetsOf(client, group), included)
   if (partitions.some(({ end }) => end === null)) {
     checkError(errorCodes.LEADER_NOT_AVAILABLE, `count the jobs of group '${group.group}'`)
   }
@@ -121,6 +123,18 @@ export async function* readJobs(
       yield stored.filter(({ job }) => !isClockProbe(job))
     }
   }
+}
+
+/** True if a delayed job, even a cancelled one, is due by then. Throws the client's errors. */
+export async function hasDelayedJob(
+  client: ClusterClient,
+  layout: QueueLayout,
+  dueMs: number,
+): Promise<boolean> {
+  for await (const page of readJobs(client, await findBacklogs(client, layout, 'delayed'))) {
+    if (page.some(({ job }) => job.dueMs <= dueMs)) return true
+  }
+  return false
 }
 
 /**

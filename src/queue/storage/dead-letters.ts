@@ -61,6 +61,8 @@ interface RemovalOptions {
   /** End offsets from {@link countDeadLetters}. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
   readonly onRemoved: (id: string) => void
+  /** Updates the job's row in the shared state. */
+  readonly record: (job: JobRecord, event: 'dead' | 'stored') => Promise<void>
   /**
    * The lock that excludes other callers. Null if ACLs deny access to the queue's replicated state
    * machine, which stores the lock.
@@ -80,7 +82,7 @@ export async function removeDeadLetters(
   store: JobStore,
   purpose: 'retry' | 'delete',
   ids: readonly string[] | null,
-  { ends, onRemoved, lock }: RemovalOptions,
+  { ends, onRemoved, record, lock }: RemovalOptions,
 ): Promise<number> {
   const { client, layout } = store
   const idsToRemove = ids === null ? null : new Set(ids)
@@ -89,13 +91,17 @@ export async function removeDeadLetters(
   const retryOrKeep = async (letter: StoredDeadLetter): Promise<void> => {
     const { job, origin, timestampMs } = letter
     if (!shouldRemove(letter)) return store.writeDeadLetter(job, letter, timestampMs)
+    // Nobody has recorded that yet if the broker has written the letter, or its worker has crashed.
+    if (!letter.isForeign) await record(job, 'dead')
     if (purpose === 'delete') return
     // A claim is a deduplication key with a time window. Deduplication needs the same replicated
     // state machine as the lock, so without the lock the job is requeued without a claim.
     const claim =
       lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
     // `interruptions` counts the deliveries that a worker never acknowledged, as after a crash.
-    await store.requeue({ ...job, attempts: 0, interruptions: 0, claim })
+    const retried = { ...job, attempts: 0, interruptions: 0, claim }
+    await store.requeue(retried)
+    await record(retried, 'stored')
   }
   let count = 0
   for (const range of await rangesOf(client, layout, ends)) {

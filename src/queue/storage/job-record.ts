@@ -92,6 +92,37 @@ export function newDedupClaim(
   return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + windowMs }
 }
 
+/** The claim of a job with an own id. Without a window, it also holds the id while the job waits. */
+export function newIdClaim(
+  entropy: Entropy,
+  id: string,
+  fromMs: number,
+  windowMs?: number,
+): DedupClaim {
+  const claim = newDedupClaim(entropy, id, fromMs, windowMs)
+  return windowMs === undefined ? { ...claim, token: claim.token + 2 ** 31 } : claim
+}
+
+/** It is a bit of the token, because that survives the workers and the state of Highwater 0.3. */
+export function holdsIdWhileWaiting({ token }: DedupClaim): boolean {
+  return token >= 2 ** 31
+}
+
+export function newScheduledJob(
+  entropy: Entropy,
+  name: string,
+  dueMs: number,
+  value: Buffer,
+): JobRecord {
+  const id = `${name}@${new Date(dueMs).toISOString()}`
+  return { ...newJob(id, value), claim: newDedupClaim(entropy, `schedule ${id}`, dueMs) }
+}
+
+/** True if `add` or {@link decodeJob} may have made up this id. */
+export function isGeneratedId(id: string): boolean {
+  return /^[\w-]{22}\.\d+$|-\d+@\d+$/.test(id)
+}
+
 export function encodeJob(job: JobRecord, failure?: JobFailure): ProducedRecord {
   const headers = [...job.headers]
   const addHeader = (name: JobHeaderName, value: string | number | null | undefined): void => {

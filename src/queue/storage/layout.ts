@@ -13,6 +13,8 @@ export interface QueueLayout {
    * The replicated log with the state that all clients of the queue share. Created at first use.
    */
   readonly state: string
+  /** What has become of the jobs, if the queue keeps that. The ACLs of `state` cover it by prefix. */
+  readonly history: string
 }
 
 const DEAD_PREFIX = 'dlq.'
@@ -38,12 +40,13 @@ export function layoutOf(name: string): QueueLayout {
     delayed: name + DELAYED_SUFFIX,
     dead: DEAD_PREFIX + name,
     state: name + STATE_SUFFIX,
+    history: `${name}${STATE_SUFFIX}.history`,
   }
 }
 
 /** All topics that a queue can have. */
-export function topicsOf({ name, delayed, dead, state }: QueueLayout): string[] {
-  return [name, delayed, dead, state, `${state}.meta`]
+export function topicsOf({ name, delayed, dead, state, history }: QueueLayout): string[] {
+  return [name, delayed, dead, state, `${state}.meta`, history]
 }
 
 /** The names of the queues whose topics are among these. */

@@ -71,6 +71,12 @@ const ALLOW_FUTURE_TIMESTAMPS = {
   'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER),
 }
 
+/**
+ * Marks `NAME.delayed` of a queue whose shared state may begin at version 2. A topic has no labels,
+ * so this is Kafka's default and 2 ms.
+ */
+export const NEW_QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
+
 const GROUP_SETTINGS: Settings = {
   'share.auto.offset.reset': 'earliest',
   'share.isolation.level': 'read_committed',
@@ -320,7 +326,11 @@ function topicsToCreate(
       name: delayed,
       // One partition for each delay level, like the levels of a hierarchical timing wheel.
       partitions: DELAY_LEVEL_COUNT,
-      configs: { ...configs, [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value },
+      configs: {
+        ...configs,
+        [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value,
+        [NEW_QUEUE_MARK.name]: NEW_QUEUE_MARK.value,
+      },
     },
     { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },
     { name, partitions, configs },
@@ -343,7 +353,7 @@ async function findTopics(
 }
 
 /** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
-async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<void> {
+export async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<void> {
   const [result] = await createTopics(client, [topic])
   checkEnoughBrokers(result)
   const { errorCode = -1, errorMessage } = result ?? {}

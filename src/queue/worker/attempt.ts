@@ -21,7 +21,8 @@ export interface AttemptOptions<T> {
  * - `shutdownTimeout`: the timeout of `close` expired, so the job is requeued unchanged.
  */
 export type Outcome =
-  | { readonly kind: 'done' | 'aborted' | 'shutdownTimeout' }
+  | { readonly kind: 'done'; readonly result: unknown }
+  | { readonly kind: 'aborted' | 'shutdownTimeout' }
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 export class Attempt<T> {
@@ -70,8 +71,8 @@ export class Attempt<T> {
     { codec, handler }: AttemptOptions<T>,
   ): Promise<Outcome> {
     const job = (this.#job = new RunningJob(record, decode(record, delivery, codec)))
-    await handler(job)
-    return { kind: job.mayHaveSeenAbort ? 'aborted' : 'done' }
+    const result = await handler(job)
+    return job.mayHaveSeenAbort ? { kind: 'aborted' } : { kind: 'done', result }
   }
 
   #abort(code: QueueErrorCode, message: string): QueueError {

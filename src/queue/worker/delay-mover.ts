@@ -51,6 +51,11 @@ const CLOCK_CHECK_MS = 5_000
 /** Highwater reassigns a member's partitions this long after its connection has closed. */
 const REBALANCE_TIMEOUT_MS = 2_000
 
+interface MoverContext extends WorkerContext {
+  /** Called with the jobs that have reached the main topic. */
+  readonly onDue: (jobs: readonly JobRecord[]) => void
+}
+
 interface DelayedJob {
   readonly job: JobRecord
   readonly offset: number
@@ -77,7 +82,7 @@ interface DelayLevel extends AssignedPartition {
  * Otherwise delays are measured by the partition leaders' clocks.
  */
 export async function moveDelayedJobs(
-  context: WorkerContext,
+  context: MoverContext,
   hasCustomClock: boolean,
 ): Promise<void> {
   const { store, stopping } = context
@@ -119,14 +124,14 @@ export async function moveDelayedJobs(
 }
 
 class DelayMover {
-  readonly #context: WorkerContext
+  readonly #context: MoverContext
   readonly #member: Membership
   readonly #assignment: Assignment
   /** Null if the application supplies its own clock with the option `now`. */
   readonly #clocks: LeaderClocks | null
   readonly #wakeup: Wakeup
 
-  constructor(context: WorkerContext, member: Membership, clocks: LeaderClocks | null) {
+  constructor(context: MoverContext, member: Membership, clocks: LeaderClocks | null) {
     this.#context = context
     this.#member = member
     this.#assignment = member.acceptAssignment()
@@ -274,6 +279,7 @@ class DelayMover {
     )
     if (moving.length === 0) return
     const commits: Commit[] = []
+    const due: JobRecord[] = []
     const writes = moving.flatMap((level) => {
       const firstStayingIndex = level.bufferedJobs.findIndex((it) => it.exitTimeMs > nowMs)
       const count = firstStayingIndex < 0 ? level.bufferedJobs.length : firstStayingIndex
@@ -281,9 +287,15 @@ class DelayMover {
       level.bufferedJobs = level.bufferedJobs.slice(count)
       const leaderEpoch = leaving.at(-1)?.leaderEpoch ?? -1
       commits.push({ ...level, offset: firstUnmovedOffset(level), leaderEpoch })
-      return leaving.filter(({ job }) => !isClockProbe(job)).map(({ job }) => store.requeue(job))
+      return leaving
+        .filter(({ job }) => !isClockProbe(job))
+        .map(({ job }) => {
+          if (job.dueMs <= client.io.clock.wallMs()) due.push({ ...job, dueMs: 0 })
+          return store.requeue(job)
+        })
     })
     await Promise.all(writes)
+    if (due.length > 0) this.#context.onDue(due)
     // `lost` is aborted when the coordinator has removed this member from the group.
     await commitAsMember(client, this.#member, layout.delayed, commits, this.#assignment.lost)
   }

@@ -77,6 +77,11 @@ export class FinishedJobs {
     return isRedelivered || job.interruptions > finished.task.job.interruptions
   }
 
+  /** For a redelivery of a finished attempt: true if its handler has succeeded. */
+  hasSucceeded({ job }: DeliveredJob): boolean {
+    return this.#attempts.get(job.id)?.isDone === true
+  }
+
   #dropExpired(): void {
     for (const [id, { finishedMs }] of this.#attempts) {
       if (this.#clock.monotonicMs() - finishedMs < RETENTION_MS) return

@@ -10,6 +10,7 @@ import { findLeaders, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
+import { MEMBER_ID_PREFIX } from '../state/versions.ts'
 import { reportDeletedRecords } from './deleted-records.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
@@ -61,6 +62,7 @@ export class Subscription {
     const options = {
       groupId: layout.name,
       topics: [topic],
+      memberIdPrefix: MEMBER_ID_PREFIX,
       heartbeatIntervalMsMin,
       warn: () => {},
     }

@@ -10,18 +10,22 @@
  * worker then writes a new copy, and increments the job's stored count of `interruptions`.
  */
 import { setMaxListeners } from 'node:events'
-import { partitionName, retryDelayMs } from '../../base/index.ts'
+import { assert, crc32c, partitionName, retryDelayMs } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { AdmissionGate } from '../state/gate.ts'
+import type { JobEvent } from '../state/row-machine.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import type { SourceLog } from '../state/source-log.ts'
+import { keepUp } from '../state/upkeep.ts'
+import type { JobHistory, NewEntry } from '../storage/history.ts'
 import { decodeJob } from '../storage/job-record.ts'
 import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import type { SetupOptions } from '../storage/setup.ts'
+import { asQueueError } from '../wrap-error.ts'
 import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
@@ -52,9 +56,14 @@ export interface WorkerOptions<T> {
   readonly pauseMs: number
   readonly timeoutMs: number
   readonly rateLimit: RateLimit | undefined
+  readonly history: JobHistory | null
 }
 
 const RETRY_BACKOFF_MS_MAX = 3_600_000
+/** A backoff is longer by up to this part, so that jobs which fail together do not return together. */
+const JITTER = 0.25
+/** While the shared state is unavailable, the rows of further due jobs stay `delayed` until they start. */
+const UNRECORDED_MOVES_MAX = 100_000
 /**
  * A job with this many interruptions may be a poison job that crashes the process, so it runs
  * alone.
@@ -88,8 +97,9 @@ export class Worker<T> {
   readonly #startedDeliveries = new WeakSet<Delivery>()
   /** The long jobs that were already reported for head-of-line blocking (error code HELD_UP). */
   readonly #reportedAsBlocking = new WeakSet<Delivery>()
-  /** Resolves when all calls of `#publishCompletion` so far have finished. */
+  /** Resolves when all calls of `#publishCompletion` and `#onDue` so far have finished. */
   #completionsPublished: Promise<void> = Promise.resolve()
+  #unrecordedMoveCount = 0
   /** Tasks that wait for {@link AdmissionGate.admit}. */
   #admittingCount = 0
   /** Tasks that have started, and whose ACCEPT the leader has not confirmed yet. */
@@ -132,12 +142,15 @@ export class Worker<T> {
         }),
       ),
       runWithRestarts(context, `move the delayed jobs of queue '${layout.name}'`, () =>
-        moveDelayedJobs(context, hasCustomClock),
+        moveDelayedJobs({ ...context, onDue: this.#onDue }, hasCustomClock),
       ),
       runWithRestarts(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
         new Scheduler(context, shared, hasCustomClock).run(),
       ),
       this.#gate.run(),
+      runWithRestarts(context, `update the shared state of queue '${layout.name}'`, () =>
+        keepUp(context, shared),
+      ),
     ])
   }
 
@@ -188,7 +201,10 @@ export class Worker<T> {
     for (const delivery of deliveries) {
       const task = { delivery, job: this.#jobOf(delivery) }
       if (this.#finished.isRedeliveryOfFinished(task))
-        this.#startTask(task, false, () => Promise.resolve())
+        this.#startTask(task, false, async () => {
+          if (task.job.claim !== null && this.#finished.hasSucceeded(task))
+            await this.#record(task, 'done')
+        })
       else tasks.push(task)
     }
     const interrupted = tasks.filter(({ delivery }) => delivery.deliveryCount > 1)
@@ -203,6 +219,19 @@ export class Worker<T> {
     this.#waiting.push(...tasks.filter(({ delivery }) => delivery.deliveryCount <= 1))
     this.#waiting.sort(byInterruptions)
     this.#dispatch()
+  }
+
+  /** Moving does not wait for the shared state. If this fails, a job's start corrects its row. */
+  readonly #onDue = (jobs: readonly JobRecord[]): void => {
+    if (this.#unrecordedMoveCount > UNRECORDED_MOVES_MAX) return
+    const { length } = jobs
+    this.#unrecordedMoveCount += length
+    const recorded = Promise.allSettled(
+      jobs.map((job) => this.#gate.record({ ...job, value: null }, 'moved')),
+    )
+    this.#completionsPublished = Promise.all([this.#completionsPublished, recorded]).then(() => {
+      this.#unrecordedMoveCount -= length
+    })
   }
 
   readonly #onBlockedByLongJob = (delivery: Delivery): void => {
@@ -290,16 +319,31 @@ export class Worker<T> {
     if (verdict === 'requeue' || this.#context.stopping.aborted) {
       return void (await this.#requeue(task, job))
     }
+    assert(delivery.deliveryCount <= 1, 'A job runs only at the first delivery of its record')
+    const { history, clock } = this.#options
+    const startedMs = history && clock.monotonicMs()
     const attempt = new Attempt(job, delivery, this.#options)
     this.#attempts.add(attempt)
     this.#useRateLimitPermit(delivery)
     const outcome = await attempt.outcome
     this.#attempts.delete(attempt)
-    if (outcome.kind === 'done') this.#finished.add(task, true)
+    if (outcome.kind === 'done') {
+      this.#finished.add(task, true)
+      if (history !== null) {
+        const { result } = outcome
+        await this.#addToHistory(job, {
+          outcome: 'done',
+          attempt: job.attempts + 1,
+          startedMs,
+          result,
+        })
+      }
+      if (job.claim !== null) await this.#record(task, 'done')
+    }
     if (outcome.kind === 'shutdownTimeout') await this.#requeue(task, job)
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLockLost) return
-    if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
+    if (await this.#retry(task, outcome.cause, startedMs)) this.#finished.add(task, false)
   }
 
   #useRateLimitPermit(delivery: Delivery): void {
@@ -318,35 +362,48 @@ export class Worker<T> {
    * Requeues a failed job with a backoff, or makes it a dead letter. Like the methods below, it
    * resolves with false if the lock was lost before the new copy was stored.
    */
-  async #retry(task: DeliveredJob, cause: unknown): Promise<boolean> {
+  async #retry(task: DeliveredJob, cause: unknown, startedMs: number | null): Promise<boolean> {
     const { store, report } = this.#context
-    const { attempts: attemptsMax, pauseMs: initialBackoffMs, clock } = this.#options
+    const { attempts: attemptsMax, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
     const failure = describeFailure(cause)
     if (isFinalError(cause) || job.attempts >= attemptsMax) {
-      return this.#moveToDeadLetters({ ...task, job }, failure, cause)
+      return this.#moveToDeadLetters({ ...task, job }, failure, cause, startedMs)
     }
     if (!store.isSmallEnoughToRetry(job)) {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
-      return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause)
+      return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause, startedMs)
     }
-    const backoffMs =
-      requestedRetryDelayMs(cause) ??
-      retryDelayMs(
-        job.attempts - 1,
-        Math.max(RETRY_BACKOFF_MS_MAX, initialBackoffMs),
-        initialBackoffMs,
-      )
-    const isStored = await this.#writeCheck.write(task.delivery, () =>
-      store.requeue({ ...job, dueMs: clock.wallMs() + backoffMs }),
-    )
+    const backoffMs = requestedRetryDelayMs(cause) ?? this.#backoffMs(job)
+    await this.#addToHistory(job, {
+      outcome: 'failed',
+      attempt: job.attempts,
+      startedMs,
+      error: failure.error,
+    })
+    const delayed = () => ({ ...job, dueMs: backoffMs > 0 ? clock.wallMs() + backoffMs : 0 })
+    const isStored = await this.#writeCheck.write(task.delivery, async () => {
+      if (job.claim !== null) await this.#gate.record(delayed(), 'released', task.delivery)
+      if (!task.delivery.isLockLost) await store.requeue(delayed())
+      else throw new QueueError('LOCK_LOST', 'The job has lost its lock')
+    })
     const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${backoffMs} ms: ${failure.error}`
     report(new QueueError('JOB_FAILED', message, { cause, jobId: job.id }))
     return isStored
   }
 
+  #backoffMs({ id, attempts }: JobRecord): number {
+    const { pauseMs, queue } = this.#options
+    const backoffMs = retryDelayMs(attempts - 1, Math.max(RETRY_BACKOFF_MS_MAX, pauseMs), pauseMs)
+    // A test with a clock of its own skips exactly the backoff.
+    if (queue.now !== undefined) return backoffMs
+    const fraction = (crc32c(Buffer.from(`${attempts} ${id}`)) >>> 0) / 2 ** 32
+    return Math.floor(backoffMs * (1 + JITTER * fraction))
+  }
+
   async #handleRedelivery(task: DeliveredJob, countsAsInterruption: boolean): Promise<boolean> {
-    if (isPoisonSuspect(task) && (await this.#gate.isCompletionPublished(task.job))) return true
+    if (isPoisonSuspect(task) && (await this.#gate.isCompletionPublished(task.job)))
+      return this.#record(task, 'done')
     const job = {
       ...task.job,
       interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
@@ -360,18 +417,48 @@ export class Worker<T> {
     { job, delivery }: DeliveredJob,
     failure: JobFailure,
     cause?: unknown,
+    startedMs: number | null = null,
   ): Promise<boolean> {
     const { store, report } = this.#context
     const isStored = await this.#writeCheck.write(delivery, () =>
       store.writeDeadLetter(job, failure),
     )
     if (!isStored) return false
+    const attempt = startedMs === null ? null : job.attempts
+    await this.#addToHistory(job, { outcome: 'dead', attempt, startedMs, error: failure.error })
+    const isRecorded = await this.#record({ job, delivery }, 'dead')
     const message = `Job ${job.id} of queue '${store.layout.name}' is a dead letter: ${failure.error}`
     report(new QueueError('JOB_DEAD', message, { cause, jobId: job.id }))
-    return true
+    return isRecorded
   }
 
-  #requeue({ delivery }: DeliveredJob, job: JobRecord): Promise<boolean> {
+  /** Updates the job's row. Resolves with false if that has failed until the lock was lost. */
+  async #record({ job, delivery }: DeliveredJob, event: JobEvent['event']): Promise<boolean> {
+    if (job.claim === null) return true
+    const record = () => this.#gate.record(job, event, delivery)
+    if (!delivery.isLockLost || event === 'released')
+      return this.#writeCheck.write(delivery, record)
+    // The job has ended all the same, and its row keeps the next worker from repeating it.
+    return record().then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** A failure is only reported, because the job must not run again for it. */
+  async #addToHistory({ id }: JobRecord, entry: NewEntry): Promise<void> {
+    const {
+      store: { layout },
+      report,
+    } = this.#context
+    await this.#options.history?.write(id, entry).catch((error: unknown) => {
+      report(asQueueError(error, `add job ${id} to the history of queue '${layout.name}'`, layout))
+    })
+  }
+
+  /** The row changes first, because another worker may start the copy at once. */
+  async #requeue({ delivery }: DeliveredJob, job: JobRecord): Promise<boolean> {
+    await this.#record({ job, delivery }, 'released')
     return this.#writeCheck.write(delivery, () => this.#context.store.requeue(job))
   }
 }

@@ -1,4 +1,9 @@
 /** The log and the machine without the moves, which need the embedded log's engine. */
+export {
+  ANY_OFFSET,
+  encodeUpgrade,
+  TAKES_EARLIER_CHANGE,
+} from '../../log/embedded/machine/index.ts'
 export type { LogError } from '../../log/embedded/machine/index.ts'
 export type { LogSettings } from '../api.ts'
 export { ReplicatedLog } from '../log.ts'

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
+import { QueueError } from '../../../queue/index.ts'
 import type { QueueLayout, QueueAdmin } from '../../../queue/index.ts'
 import { examples, failPartly, note, printJson, printText, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
@@ -59,6 +60,15 @@ function noteNotWaiting(name: string, ids: readonly string[]): void {
 
 async function findJobs(admin: QueueAdmin, ids: ReadonlySet<string>): Promise<Set<string>> {
   const found = new Set<string>()
+  for (const id of ids) {
+    const status = await admin.get(id).catch((error: unknown) => {
+      // The queue has no rows, or this user may not read them.
+      if (error instanceof QueueError) return null
+      throw error
+    })
+    if (status?.state === 'waiting' || status?.state === 'delayed') found.add(id)
+  }
+  if (found.size === ids.size) return found
   for (const state of ['delayed', 'waiting'] as const) {
     for await (const { job } of admin.jobs(state)) if (ids.has(job.id)) found.add(job.id)
   }

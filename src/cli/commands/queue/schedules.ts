@@ -1,4 +1,4 @@
-/** `queue schedules`, `queue schedule` and `queue remove-schedule`. */
+/** `queue schedules`, `queue schedule`, `queue run-schedule` and `queue remove-schedule`. */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '../../../base/index.ts'
@@ -28,6 +28,7 @@ interface ScheduleOptions extends CommonOptions {
   readonly timeZone?: string
   readonly every?: number
   readonly value: string
+  readonly overlap: boolean
 }
 
 export function register(queue: Command): void {
@@ -48,6 +49,7 @@ export function register(queue: Command): void {
     .option('--cron <pattern>', 'five fields, or six with the seconds first')
     .option('--time-zone <zone>', 'of --cron (default: UTC)')
     .option('--every <duration>', 'instead of --cron, such as 5m', durationArgument)
+    .option('--no-overlap', 'a due time waits until the last job has ended')
     .option('--value <json>', "the jobs' value", jsonArgument, '{}')
     .addHelpText(
       'after',
@@ -57,6 +59,13 @@ export function register(queue: Command): void {
     )
     .action((layout: QueueLayout, name: string, options: ScheduleOptions) =>
       runOnQueue(options, layout, (admin) => set(admin, layout, name, options)),
+    )
+
+  withCommon(withQueue(queue.command('run-schedule').description("Add a schedule's job now")))
+    .argument('<name>', 'the name of the schedule')
+    .addHelpText('after', examples('highwater queue run-schedule reports nightly'))
+    .action((layout: QueueLayout, name: string, options: CommonOptions) =>
+      runOnQueue(options, layout, (admin) => runNow(admin, layout, name, options)),
     )
 
   const removing = queue
@@ -98,10 +107,10 @@ async function set(
   admin: QueueAdmin,
   { name: queue }: QueueLayout,
   name: string,
-  { cron, timeZone, every: everyMs, value, format }: ScheduleOptions,
+  { cron, timeZone, every: everyMs, overlap, value, format }: ScheduleOptions,
 ): Promise<void> {
   try {
-    await admin.schedule(name, { cron, timeZone, everyMs } as Timing, Buffer.from(value))
+    await admin.schedule(name, { cron, timeZone, everyMs, overlap } as Timing, Buffer.from(value))
   } catch (error) {
     const isUsage = error instanceof QueueError && error.code === 'INVALID_ARGUMENT'
     throw isUsage ? new UsageError(error.message) : error
@@ -109,6 +118,22 @@ async function set(
   const nextDueMs = (await admin.schedules()).find((it) => it.name === name)?.nextDueMs ?? null
   if (format === 'json') printJson({ queue, schedule: name, nextDueMs })
   else printText(oneLine(`Schedule '${name}' of queue '${queue}' is due at ${timeText(nextDueMs)}`))
+}
+
+async function runNow(
+  admin: QueueAdmin,
+  { name: queue }: QueueLayout,
+  name: string,
+  { format }: CommonOptions,
+): Promise<void> {
+  const id = await admin.runSchedule(name)
+  if (format === 'json') printJson({ queue, schedule: name, id })
+  else if (id !== null) printText(oneLine(`Added job '${id}' to queue '${queue}'`))
+  if (id !== null) return
+  note(
+    oneLine(`Cannot run schedule '${name}': it allows no overlap, and its last job has not ended`),
+  )
+  failPartly()
 }
 
 async function remove(

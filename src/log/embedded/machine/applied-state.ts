@@ -119,7 +119,7 @@ export class AppliedState implements CheckedState {
     const upgrade = upgradeOf(record)
     let result: unknown = NOT_APPLIED
     if (upgrade !== null) {
-      if (upgrade.at === offset) this.#upgrade(upgrade.version)
+      if (upgrade.at === offset && upgrade.version > this.version) this.#upgrade(upgrade.version)
     } else if (this.#counts(record)) {
       const { rules, state } = this
       try {
@@ -200,7 +200,7 @@ export class AppliedState implements CheckedState {
     const { skip, path } = this.definition
     if (skip.size > 0 && skip.has(record.offset)) return false
     const version = versionOf(record)
-    if (version <= this.version) return version === this.version
+    if (version <= this.version) return version === this.version || this.rules.takesEarlier(record)
     const message = `Cannot apply offset ${record.offset} of ${path}: the change has version ${version}, but no upgrade from version ${this.version} came before it`
     throw new LogError('CORRUPT', message)
   }

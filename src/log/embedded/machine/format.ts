@@ -21,6 +21,9 @@ export interface Upgrade {
   readonly offset: number
 }
 
+/** As `at`, for rules that come with Highwater: the first such upgrade to a version counts. */
+export const ANY_OFFSET = -1
+
 export interface UpgradeRecord {
   readonly version: number
   /** It counts only at this offset, because `migrate` was tried on the state there. */
@@ -60,7 +63,8 @@ export function encodeUpgrade(upgrade: UpgradeRecord): RecordInput & { readonly 
 export function upgradeOf({ headers, value, offset }: LogRecord): UpgradeRecord | null {
   if (headers.length === 0 || headers[0]?.key !== UPGRADE_HEADER) return null
   const { version, at, pauseMs } = decodeLine(value ?? MAGIC) as UpgradeRecord
-  if ([version, at, pauseMs].every(Number.isSafeInteger)) return { version, at, pauseMs }
+  if ([version, at, pauseMs].every(Number.isSafeInteger))
+    return { version, at: at === ANY_OFFSET ? offset : at, pauseMs }
   throw new LogError('CORRUPT', `Cannot read the upgrade at offset ${offset}: it is malformed`)
 }
 

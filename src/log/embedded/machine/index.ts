@@ -50,7 +50,15 @@ export { MachineDefinition } from './definition.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
-export { encodeUpgrade, splitSnapshot, upgradeOf, versionAt, versionOf } from './format.ts'
+export {
+  ANY_OFFSET,
+  encodeUpgrade,
+  splitSnapshot,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from './format.ts'
 export type { Upgrade } from './format.ts'
 export { differsFrom, RuleCheck } from './rule-check.ts'
 export type { EncodedChange } from './rules.ts'
+export { TAKES_EARLIER_CHANGE } from './rules.ts'

@@ -14,7 +14,12 @@ const ENCODE_STATE = 'encode the state (see stateFormat)'
 /** Node reads a file of less than 2 GiB in one piece. The rest is room for headers. */
 const CUSTOM_BYTES_MAX = 2 ** 31 - 2 ** 20
 
-export type AnyVersion = MachineVersion<object, unknown, unknown>
+/** For rules that come with Highwater: tells which changes count although they name an earlier version. */
+export const TAKES_EARLIER_CHANGE = Symbol('takes earlier change')
+
+export type AnyVersion = MachineVersion<object, unknown, unknown> & {
+  readonly [TAKES_EARLIER_CHANGE]?: (bytes: Buffer | null) => boolean
+}
 
 export interface EncodedChange {
   readonly version: number
@@ -150,6 +155,10 @@ export class Rules {
     } catch (error) {
       throw this.#error('FAILED', `decode the change at offset ${offset}`, error)
     }
+  }
+
+  takesEarlier({ value }: { readonly value: Buffer | null }): boolean {
+    return this.#options[TAKES_EARLIER_CHANGE]?.(value) ?? false
   }
 
   apply(state: object, change: unknown, offset: number): unknown {

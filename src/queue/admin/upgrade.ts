@@ -1,0 +1,31 @@
+/** Gives a queue of Highwater 0.3 version 2 of the shared state. */
+import { withRetries } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { QueueError } from '../errors.ts'
+import { hasRows } from '../state/rows.ts'
+import type { SharedState } from '../state/shared-state.ts'
+import { findWorkers } from '../state/versions.ts'
+import { readJobs } from '../storage/backlog.ts'
+import { findUnacquiredRanges } from './cancel.ts'
+import { checkQueueExists } from './queues.ts'
+
+/** A second call finishes what an interrupted one has left. Throws QueueError and the client's errors. */
+export async function upgradeQueue(client: ClusterClient, shared: SharedState): Promise<void> {
+  const { layout } = shared
+  await checkQueueExists(client, layout)
+  await withRetries(client, () => shared.refresh())
+  if (!hasRows(shared.current)) {
+    const { older } = await findWorkers(client, layout)
+    if (older.length > 0) {
+      const hosts = [...new Set(older.map(({ host }) => host))].join(', ')
+      const message = `Cannot upgrade queue '${layout.name}': it has workers of an older Highwater or of another client, at ${hosts}. Replace them first. A killed worker stays a group member for up to 45 s`
+      throw new QueueError('REFUSED', message)
+    }
+    await shared.upgrade()
+  }
+  for (const list of ['delayed', 'waiting'] as const) {
+    for await (const page of readJobs(client, await findUnacquiredRanges(client, shared, list))) {
+      await shared.recordStored(page.map(({ job }) => job))
+    }
+  }
+}

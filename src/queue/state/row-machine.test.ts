@@ -1,0 +1,95 @@
+import { expect, it } from 'vitest'
+import { initialState } from './machine.ts'
+import type { JobRef } from './machine.ts'
+import { apply, migrate } from './row-machine.ts'
+import type { CommandFields, CommandType, JobEvent } from './row-machine.ts'
+import { DAY_MS, rowOfId } from './rows.ts'
+import { ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
+
+const HOLDS = 2 ** 31
+
+function jobWith(id: string, token: number, day = 0, key = id): JobRef {
+  return { id, dueMs: 0, claim: { key, token, fromMs: day * DAY_MS, untilMs: (day + 1) * DAY_MS } }
+}
+
+function newMachine() {
+  const state = migrate(initialState())
+  const commit = <Type extends CommandType>(type: Type, fields: CommandFields<Type>) =>
+    apply(state, { type, ...fields }, 0)
+  return {
+    state,
+    commit,
+    take: (day: number, jobs: JobRef[], delivery = 1) =>
+      commit('take', {
+        jobs: jobs.map((it) => ({ ...it, delivery })),
+        ends: [],
+        nowMs: day * DAY_MS,
+      }),
+    record: (event: JobEvent['event'], jobs: JobRef[], day = 0) =>
+      commit('record', {
+        jobs: jobs.map((it) => ({ ...it, event, delivery: 1 })),
+        nowMs: day * DAY_MS,
+      }),
+    statusOf: (id: string) => rowOfId(state, id)?.row.status,
+  }
+}
+
+it('an id is taken while its job waits, unless the job has a window of its own or has started', () => {
+  const { commit, take } = newMachine()
+  const jobs = [jobWith('a', HOLDS), jobWith('a', 2, 3), jobWith('b', 1), jobWith('b', 2, 3)]
+  commit('claim', { jobs })
+  expect(take(7, [...jobs, jobWith('a', 3, 7)])).toEqual(['run', 'drop', 'run', 'run', 'run'])
+})
+
+it('late changes of a stalled program neither make a running job wait nor revive one that is done', () => {
+  const { commit, take, record, statusOf } = newMachine()
+  const jobs = [jobWith('a', 1)]
+  take(0, jobs, 2)
+  for (const event of ['released', 'moved'] as const) record(event, jobs)
+  expect(commit('cancel', { jobs: [{ key: 'a', token: 1 }], nowMs: 0 })).toBe(false)
+  for (const event of ['done', 'dead', 'stored'] as const) record(event, jobs)
+  expect([take(0, jobs), statusOf('a')]).toEqual([['drop'], 'done'])
+})
+
+it('the delayed job of a failed add does not take the place of a cancelled one', () => {
+  const { commit, take, record } = newMachine()
+  commit('claim', { jobs: [jobWith('a', 2)] })
+  commit('cancel', { jobs: [{ key: 'a', token: 2 }], nowMs: 1 })
+  record('moved', [jobWith('a', 1)], 3)
+  expect(take(3, [jobWith('a', 1)])).toEqual(['drop'])
+})
+
+it('rows outlast a snapshot and the removal of others, and those of vanished jobs are forgotten', () => {
+  const { state, commit, take, record, statusOf } = newMachine()
+  const jobs = Array.from({ length: 2_500 }, (_, index) => jobWith(`ü\n\n${index}`, index))
+  commit('claim', { jobs })
+  record(
+    'done',
+    jobs.filter((_, index) => index % 3 > 0),
+  )
+  take(2, [])
+  const copy = ROW_SNAPSHOT_FORMAT.decode(ROW_SNAPSHOT_FORMAT.encode(state))
+  for (const it of [state, copy]) {
+    expect(jobs.map(({ id }) => rowOfId(it, id)?.row.token)).toEqual(
+      jobs.map((_, index) => (index % 3 > 0 ? undefined : index)),
+    )
+  }
+  commit('claim', { jobs: [{ ...jobWith('later', 1), dueMs: 9 * DAY_MS }] })
+  commit('forgetOverdue', { nowMs: 2 * DAY_MS })
+  expect([state.rows.size, statusOf('later')]).toEqual([1, 'waiting'])
+})
+
+it('due times beyond their limit push out only other due times', { tags: 'long' }, () => {
+  const { state, record, statusOf } = newMachine()
+  record('done', [jobWith('own', 1)])
+  record(
+    'done',
+    Array.from({ length: 250_001 }, (_, at) => jobWith(`s@${at}`, 1, 0, `schedule s@${at}`)),
+  )
+  expect([...['own', 's@0', 's@250000'].map(statusOf), state.overflowCount]).toEqual([
+    'done',
+    undefined,
+    'done',
+    0,
+  ])
+})

@@ -1,0 +1,237 @@
+/**
+ * How a job with a claim gets, finds and loses its row. These are rules of version 2 of the shared
+ * state, so a change of their effect needs a version 3.
+ *
+ * The newest job of a key is its holder, and has the row under that key. Duplicates and earlier jobs
+ * have theirs under the key and their token. So a job is judged once, however often it is seen.
+ */
+import { assert } from '../../base/index.ts'
+import { holdsIdWhileWaiting } from '../storage/job-record.ts'
+import type { DedupClaim } from '../storage/job-record.ts'
+import * as version1 from './machine.ts'
+import type { JobRef, QueueState, StoredSchedule } from './machine.ts'
+import type { Row, RowKind, RowTable } from './row-table.ts'
+
+/** `winners` and `discards` remain for plain jobs, dead letters, and the jobs of version 1. */
+export interface RowState extends QueueState {
+  readonly rows: RowTable
+  rowsSweptMs: number
+  /** A job may wait without a row, because the table was full. */
+  hasForgottenJobs: boolean
+}
+
+/** A job, and how often it has failed. Those who add a job leave that out. */
+export type SeenJob = JobRef & { readonly attempts?: number }
+
+interface FoundRow {
+  readonly key: string
+  readonly isHolder: boolean
+  readonly row: Row
+}
+
+export const DAY_MS = 86_400_000
+const SWEEP_INTERVAL_MS = 3_600_000
+const SCHEDULE_PREFIX = 'schedule '
+
+/** Each class has its own limit, so that none pushes out another. A cancelled job that waits has none. */
+const LIMITS: ReadonlyArray<readonly [rowsMax: number, matches: (kind: RowKind) => boolean]> = [
+  [version1.DEDUP_KEYS_MAX, (it) => isOver(it) && it.isOwn],
+  [250_000, (it) => isOver(it) && !it.isOwn],
+  [4_000_000, (it) => isOpen(it) && it.isOwn],
+  [4_000_000, (it) => !isOver(it) && !it.isOwn && it.status !== 'cancelled'],
+]
+
+export function hasRows(state: Readonly<QueueState> | null): state is RowState {
+  return state !== null && 'rows' in state
+}
+
+function isOpen({ status }: RowKind): boolean {
+  return status === 'waiting' || status === 'running'
+}
+
+export function mustNotRun({ status }: RowKind): boolean {
+  return status === 'cancelled' || status === 'duplicate'
+}
+
+/** No record of the job is left for a worker. */
+export function isOver(kind: RowKind): boolean {
+  return !isOpen(kind) && kind.place === 'none'
+}
+
+/** The row of the newest job with this id. */
+export function rowOfId(state: RowState, id: string): FoundRow | null {
+  return holderOf(state, id) ?? holderOf(state, SCHEDULE_PREFIX + id)
+}
+
+export function rowOfJob(state: RowState, { id, claim }: JobRef): FoundRow | null {
+  return claim && rowOfToken(state, isRetriedLetter(id, claim) ? id : claim.key, claim.token)
+}
+
+export function rowOfToken(state: RowState, key: string, token: number): FoundRow | null {
+  const holder = holderOf(state, key)
+  if (holder?.row.token === token) return holder
+  const row = state.rows.get(`${token} ${key}`)
+  return row && { key, isHolder: false, row }
+}
+
+export function holderOf({ rows }: RowState, key: string): FoundRow | null {
+  const row = rows.get(` ${key}`)
+  return row && { key, isHolder: true, row }
+}
+
+/** True if a worker will drop the job. For both versions. */
+export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
+  const found = hasRows(state) ? rowOfJob(state, job) : null
+  return found === null ? version1.isDiscarded(state, job) : mustNotRun(found.row)
+}
+
+/** True while a schedule with `overlap: false` must add no job. */
+export function awaitsLastRun(state: Readonly<QueueState>, schedule: StoredSchedule): boolean {
+  const { overlap, lastRunId } = schedule
+  if (overlap !== false || lastRunId === undefined || !hasRows(state)) return false
+  const found = rowOfId(state, lastRunId)
+  return found !== null && isOpen(found.row)
+}
+
+/** Returns the job's row, and makes it if it is new. Null for a plain job, and one in `discards`. */
+export function admit(state: RowState, job: SeenJob, isDuplicate = false): FoundRow | null {
+  const { id, claim } = job
+  if (claim === null) return null
+  const known = rowOfJob(state, job)
+  if (known !== null) return known
+  const isLetter = isRetriedLetter(id, claim)
+  if (isLetter) version1.claim(state, job)
+  if (state.discards.size > 0 && state.discards.has(version1.discardKey(job))) return null
+  const row = newRow(job, claim)
+  if (isLetter) return admitLetter(state, id, row)
+
+  const { key } = claim
+  const holder = holderOf(state, key)?.row ?? null
+  const isScheduled = key !== id && key === SCHEDULE_PREFIX + id
+  const schedule = isScheduled ? state.schedules.get(id.slice(0, id.lastIndexOf('@'))) : undefined
+  if (version1.dedupEntryOf(state, job) !== null) state.winners.delete(key)
+  else if (
+    isDuplicate ||
+    version1.isDuplicate(state, job) ||
+    (holder !== null && excludes(holder, row)) ||
+    (schedule !== undefined && row.attempts === 0 && awaitsLastRun(state, schedule))
+  ) {
+    return store(state, key, false, { ...row, status: 'duplicate' })
+  }
+  if (schedule !== undefined) schedule.lastRunId = id
+  const isNewest = holder === null || holder.untilMs === 0 || row.fromMs >= holder.fromMs
+  return insert(state, key, holder, row, isNewest)
+}
+
+export function update(state: RowState, found: FoundRow, change: Partial<Row>): void {
+  const { key, isHolder, row: before } = found
+  const row = { ...before, ...change }
+  assert(isOpen(before) || !isOpen(row), 'A job that has ended never waits or runs again')
+  assert(!mustNotRun(before) || mustNotRun(row), 'A cancelled job or a duplicate stays one')
+  assert(
+    row.status !== 'cancelled' || before.status === 'waiting' || before.status === 'cancelled',
+    'Only a job that waits is cancelled',
+  )
+  store(state, key, isHolder, row)
+  const holder = !isHolder && isOpen(before) && !isOpen(row) ? holderOf(state, key)?.row : null
+  if (holder?.otherCount) store(state, key, true, { ...holder, otherCount: holder.otherCount - 1 })
+}
+
+/** Removes the rows whose jobs and time windows have been over for a day. */
+export function sweep(state: RowState, nowMs: number): void {
+  if (nowMs - state.rowsSweptMs < SWEEP_INTERVAL_MS) return
+  state.rowsSweptMs = nowMs
+  state.rows.rewrite((row) => {
+    const isExpired =
+      Math.max(row.changedMs, row.dueMs, row.isOwn ? row.untilMs : 0) + DAY_MS <= nowMs
+    return isExpired && isOver(row) && row.otherCount === 0 ? null : row
+  })
+}
+
+/** Evicts a twentieth of a class that is too large: first the rows that deduplicate nothing. */
+export function enforceLimits(state: RowState): void {
+  const { rows, sweptMs } = state
+  for (const [rowsMax, matches] of LIMITS) {
+    if (rows.size <= rowsMax || rows.count(matches) <= rowsMax) continue
+    let excess = rows.count(matches) - (rowsMax - rowsMax / 20)
+    for (const evictsNeeded of [false, true]) {
+      if (excess === 0) break
+      rows.rewrite((row) => {
+        const isNeeded = !isOver(row) || row.otherCount > 0 || (row.isOwn && row.untilMs > sweptMs)
+        if (excess === 0 || !matches(row) || (isNeeded && !evictsNeeded)) return row
+        excess -= 1
+        if (isNeeded) state.overflowCount += 1
+        state.hasForgottenJobs ||= isOpen(row) || row.otherCount > 0
+        return null
+      })
+    }
+    assert(excess === 0, 'The table has as many rows as it has counted')
+  }
+}
+
+export function placeOf({ dueMs }: JobRef): Row['place'] {
+  return dueMs > 0 ? 'delayed' : 'waiting'
+}
+
+export function isRetriedLetter(id: string, { key }: DedupClaim): boolean {
+  return key !== id && key.startsWith('letter ')
+}
+
+function excludes(holder: Row, { fromMs, untilMs, attempts }: Row): boolean {
+  const isHeld = holder.holdsId && holder.status === 'waiting' && attempts === 0
+  return (isHeld || fromMs < holder.untilMs) && holder.fromMs < untilMs
+}
+
+/** A retried dead letter takes over the row of its id, with its time window. */
+function admitLetter(state: RowState, id: string, row: Row): FoundRow {
+  const holder = holderOf(state, id)?.row ?? null
+  const { fromMs = 0, untilMs = 0, holdsId = false, isOwn = false } = holder ?? {}
+  const isNewest = holder === null || !isOpen(holder)
+  return insert(state, id, holder, { ...row, fromMs, untilMs, holdsId, isOwn }, isNewest)
+}
+
+function insert(
+  state: RowState,
+  key: string,
+  holder: Row | null,
+  row: Row,
+  isNewest: boolean,
+): FoundRow {
+  if (holder === null) return store(state, key, true, row)
+  const [newest, other] = isNewest ? [row, holder] : [holder, row]
+  const otherCount = holder.otherCount + Number(isOpen(other))
+  const asHolder = store(state, key, true, { ...newest, otherCount })
+  const asOther = store(state, key, false, other)
+  return isNewest ? asHolder : asOther
+}
+
+function store({ rows }: RowState, key: string, isHolder: boolean, given: Row): FoundRow {
+  const row = isHolder ? given : { ...given, isOwn: false, otherCount: 0 }
+  assert(!isHolder || row.status !== 'duplicate', 'A duplicate never holds an id')
+  assert(
+    mustNotRun(row) || (row.status === 'waiting') === (row.place !== 'none'),
+    'A job is in a list exactly while it waits',
+  )
+  rows.set(`${isHolder ? '' : row.token} ${key}`, row)
+  return { key, isHolder, row }
+}
+
+function newRow(job: SeenJob, claim: DedupClaim): Row {
+  const { key, token, fromMs, untilMs } = claim
+  const isOwn = key === job.id
+  return {
+    status: 'waiting',
+    place: placeOf(job),
+    isOwn,
+    token,
+    fromMs,
+    untilMs,
+    holdsId: holdsIdWhileWaiting(claim),
+    freesId: isOwn,
+    dueMs: job.dueMs,
+    changedMs: fromMs,
+    attempts: job.attempts ?? 0,
+    delivery: 0,
+    otherCount: 0,
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * The history of a queue's jobs: a record for each attempt that has ended, and each cancellation.
+ * Its key is the job's id, and its value a {@link HistoryEntry} as JSON. The topic's retention
+ * deletes it.
+ */
+import { crc32c, partitionName } from '../../base/index.ts'
+import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
+import { checkError, retry } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { HistoryEntry } from '../api.ts'
+import { plainJson } from '../codecs.ts'
+import type { QueueLayout } from './layout.ts'
+import { fetchRecordPages } from './pages.ts'
+import { createIfAbsent } from './setup.ts'
+import { TopicWriter } from './topic-writer.ts'
+
+/** An id's partition is its CRC-32C modulo this, so a search reads only that one. */
+const PARTITION_COUNT = 16
+const RESULT_BYTES_MAX = 4_096
+const ERROR_LENGTH_MAX = 4_000
+const ENTRIES_MAX = 1_000
+const BATCH_BYTES_MAX = 1024 * 1024
+/** A write that takes this long may be waiting for a topic that has been deleted. */
+const DELETION_CHECK_MS = 1_000
+const RESULT_CODEC = plainJson(() => {})
+
+/** `startedMs` is by the monotonic clock. */
+export type NewEntry = Pick<HistoryEntry, 'outcome'> & Partial<HistoryEntry>
+
+export class JobHistory {
+  readonly #client: ClusterClient
+  readonly #topic: string
+  readonly #keepMs: number | undefined
+  #writer: TopicWriter | null = null
+  #settingUp: Promise<void> | null = null
+
+  /** @param keepMs without it, the topic is never created or changed */
+  constructor(client: ClusterClient, layout: QueueLayout, keepMs?: number) {
+    this.#client = client
+    this.#topic = layout.history
+    this.#keepMs = keepMs
+  }
+
+  /** Like all methods, it throws the client's errors. */
+  setUp(): Promise<void> {
+    const [client, name, keepMs] = [this.#client, this.#topic, this.#keepMs]
+    if (keepMs === undefined) return Promise.resolve()
+    const configs = {
+      'retention.ms': String(keepMs),
+      'retention.bytes': '-1',
+      'cleanup.policy': 'delete',
+      // Retention deletes only whole segments.
+      'segment.ms': '86400000',
+      'message.timestamp.type': 'LogAppendTime',
+      'max.message.bytes': String(BATCH_BYTES_MAX),
+    }
+    return (this.#settingUp ??= retry(client, async () => {
+      if (!(await this.exists()))
+        return createIfAbsent(client, { name, partitions: PARTITION_COUNT, configs })
+      if ((await this.#retentionMs()) === keepMs) return
+      const change = { name: 'retention.ms', value: String(keepMs) }
+      await alterConfigs(client, { kind: 'topic', name }, [change], false)
+    }).finally(() => (this.#settingUp = null)))
+  }
+
+  async exists(): Promise<boolean> {
+    const errorCode = (await this.#client.metadata([this.#topic])).topics[0]?.errorCode ?? -1
+    if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
+    checkError(errorCode, `describe topic '${this.#topic}'`)
+    return true
+  }
+
+  async write(id: string, { outcome, attempt, startedMs, error, result }: NewEntry): Promise<void> {
+    const { clock } = this.#client.io
+    const endedMs = clock.wallMs()
+    const entry: HistoryEntry = {
+      outcome,
+      attempt: attempt ?? null,
+      startedMs:
+        typeof startedMs === 'number'
+          ? endedMs - Math.round(clock.monotonicMs() - startedMs)
+          : null,
+      endedMs,
+      error: error?.slice(0, ERROR_LENGTH_MAX) ?? null,
+      ...storedResult(result),
+    }
+    const [key, value] = [Buffer.from(id), Buffer.from(JSON.stringify(entry))]
+    this.#writer ??= new TopicWriter(this.#client, this.#topic, BATCH_BYTES_MAX)
+    // If that fails, so does the write.
+    const timer = clock.after(DELETION_CHECK_MS, () => void this.setUp().catch(() => {}))
+    try {
+      await this.#writer.write({ key, value, headers: [], partition: partitionOf(key) })
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** The newest entries of the id, oldest first. Null if the queue keeps no history. */
+  async read(id: string, signal?: AbortSignal): Promise<HistoryEntry[] | null> {
+    if (!(await this.exists())) return null
+    const [client, key] = [this.#client, Buffer.from(id)]
+    const oldestMs = client.io.clock.wallMs() - (await this.#retentionMs())
+    const partition = { topic: this.#topic, partition: partitionOf(key) }
+    const ends = await listStartAndEndOffsets(client, [partition])
+    const { start = 0, end = 0 } = ends.get(partitionName(partition)) ?? {}
+    let entries: HistoryEntry[] = []
+    for await (const page of fetchRecordPages(client, { ...partition, from: start, to: end })) {
+      signal?.throwIfAborted()
+      const found = page.filter((it) => it.key?.equals(key)).flatMap((it) => decodeEntry(it.value))
+      entries = [...entries, ...found.filter((it) => it.endedMs > oldestMs)].slice(-ENTRIES_MAX)
+    }
+    return entries
+  }
+
+  async #retentionMs(): Promise<number> {
+    const configs = (await describeTopicConfigs(this.#client, [this.#topic], null)).get(this.#topic)
+    const retentionMs = Number(configs?.find(({ name }) => name === 'retention.ms')?.value)
+    return retentionMs >= 0 ? retentionMs : Infinity
+  }
+}
+
+function partitionOf(key: Buffer): number {
+  return (crc32c(key) >>> 0) % PARTITION_COUNT
+}
+
+function storedResult(result: unknown): Pick<HistoryEntry, 'result' | 'isResultOmitted'> {
+  try {
+    const text = RESULT_CODEC.encode(result ?? null) as string
+    if (Buffer.byteLength(text) <= RESULT_BYTES_MAX)
+      return { result: JSON.parse(text), isResultOmitted: false }
+  } catch {
+    // A handler may return anything, and its job is done all the same.
+  }
+  return { result: null, isResultOmitted: true }
+}
+
+/** Nothing for a record of another producer. */
+function decodeEntry(value: Buffer | null): HistoryEntry[] {
+  try {
+    const entry = Object(JSON.parse(String(value))) as HistoryEntry
+    return typeof entry.outcome === 'string' && Number.isFinite(entry.endedMs) ? [entry] : []
+  } catch (error) {
+    if (error instanceof SyntaxError) return []
+    throw error
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The rows of jobs on a real broker, and the way there from Highwater 0.3.
+ *
+ * @module-tag long
+ */
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+
+import type { openQueue, Queue } from '../../src/queue/package/index.ts'
+import { ROW_TESTS } from '../../src/queue/rows-suite.fixture.ts'
+import { installCommit } from '../deploy/earlier-version.ts'
+import { required } from '../harness/install.ts'
+import { HOUR_MS, sharedBroker, until, whenCount } from './scene.fixture.ts'
+
+const sceneOf = sharedBroker()
+
+for (const [title, run] of Object.entries(ROW_TESTS)) {
+  test(title, { concurrent: false }, (context) => {
+    const scene = sceneOf(context)
+    return run({ open: (options) => scene.open(options), sleep })
+  })
+}
+
+test('a rolling deploy from b0ed1216 under load runs each job once, and stops no worker', async (context) => {
+  const scene = sceneOf(context)
+  const [main = ''] = await required(installCommit('b0ed1216'))
+  const earlier: unknown = createRequire(main)(join(main, '../../queue/package/index.ts'))
+  const openOld = () => scene.open({}, (earlier as { openQueue: typeof openQueue }).openQueue)
+  const [added, ran] = [[] as string[], [] as string[]]
+  const start = (queue: Queue<string>) => {
+    const own: string[] = []
+    queue.work(({ id }) => [own.push(id), ran.push(id)], { concurrency: 2 })
+    return { queue, goesOn: () => whenCount(own, own.length + 10) }
+  }
+  const adder = await openOld()
+  await adder.add('', { id: 'before', delayMs: HOUR_MS })
+  const load = new AbortController()
+  const adding = (async () => {
+    for (let index = 0; index < 20_000 && !load.signal.aborted; index++) {
+      const options = { id: `order ${index}`, delayMs: index % 5 === 0 ? 500 : 0 }
+      const [plain] = await Promise.all([
+        adder.add(''),
+        adder.add('', options),
+        adder.add('', options),
+        sleep(20),
+      ])
+      added.push(plain, options.id)
+    }
+  })()
+  const queue = await scene.open()
+  try {
+    const workers = [start(await openOld()), start(await openOld())]
+    for (let count = 0; count < 2; count++) {
+      workers.push(start(await scene.open()))
+      for (const { goesOn } of workers) await goesOn()
+      await expect(queue.upgrade()).rejects.toMatchObject({ code: 'REFUSED' })
+      await workers.shift()?.queue.close()
+    }
+    await queue.upgrade()
+    for (const { goesOn } of workers) await goesOn()
+  } finally {
+    load.abort()
+    await adding
+  }
+  await adder.add('', { id: 'after', delayMs: HOUR_MS })
+  for (const id of ['before', 'after']) {
+    expect([
+      (await queue.get(id))?.state,
+      await queue.addIfAbsent('', { id }),
+      await queue.cancel(id),
+    ]).toEqual(['delayed', false, true])
+  }
+  await queue.idle({ delayed: true })
+  expect([ran.toSorted(), scene.errors]).toEqual([added.toSorted(), []])
+  await until('no job', async () =>
+    expect(await queue.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 }),
+  )
+})
