@@ -43,10 +43,11 @@ const QUEUE_RARE =
   'cancelled jobs, pauses, concurrent retries, restarts with unwritable topics, working backups'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
-const REPLICATED_COMMON = 'commits, syncs, openings from a snapshot'
+const REPLICATED_COMMON = 'commits, syncs, openings of a trimmed log'
 const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
-  'changes stored after an error, snapshots loaded by a running copy, deposed leaders'
+  'changes stored after an error, upgrades and snapshots that a running copy took, ' +
+  'deposed leaders'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'
