@@ -1,11 +1,15 @@
 import { expect, it, vi } from 'vitest'
-import { alterConfigs } from '../client/admin/index.ts'
+import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { alterConfigs, deleteTopics } from '../client/admin/index.ts'
 import { FetchLoop, Membership } from '../client/consumer/index.ts'
+import { patternTypes } from '../metadata/index.ts'
 import { failureOf, inWorld } from './queue-world.fixture.ts'
 import { ROW_TESTS } from './rows-suite.fixture.ts'
 import { SharedState } from './state/shared-state.ts'
-import { layoutOf } from './storage/layout.ts'
-import { NEW_QUEUE_MARK } from './storage/setup.ts'
+import { newIdClaim, newJob } from './storage/job-record.ts'
+import { JobStore } from './storage/job-store.ts'
+import { layoutOf, topicsOf } from './storage/layout.ts'
+import { NEW_QUEUE_MARK, readSizeLimits } from './storage/setup.ts'
 
 for (const [title, run] of Object.entries(ROW_TESTS)) {
   it(
@@ -78,3 +82,102 @@ it(
     expect(other.current?.isPaused).toBe(true)
   }),
 )
+
+for (const delayMs of [0, 30_000]) {
+  it(
+    `among many jobs, cancel finds those of failed adds and other producers, with a delay of ${delayMs} ms`,
+    { tags: 'ci' },
+    inWorld(async (world) => {
+      const [queue, client, layout] = [await world.open('q'), world.client(), layoutOf('q')]
+      const { clock, entropy } = client.io
+      const store = new JobStore(client, layout, await readSizeLimits(client, layout))
+      const write = (id: string, hasClaim: boolean) =>
+        store.add({
+          ...newJob(id, Buffer.from('""'), delayMs && clock.wallMs() + delayMs),
+          claim: hasClaim ? newIdClaim(entropy, id, clock.wallMs()) : null,
+        })
+      await Promise.all(
+        Array.from({ length: 1_100 }, (_, at) => queue.add('', { id: `r${at}`, delayMs: 1e8 })),
+      )
+      for (const id of ['repeated', 'failed', 'kept']) await write(id, true)
+      await write('foreign', false)
+      await queue.add('', { id: 'repeated', delayMs })
+      for (const id of ['repeated', 'failed', 'foreign'])
+        expect(await queue.cancel(id), id).toBe(true)
+
+      const scans = vi.spyOn(FetchLoop.prototype, 'run')
+      const answers = [
+        await queue.cancel('r0'),
+        await queue.cancel('none'),
+        scans.mock.calls.length,
+      ]
+      scans.mockRestore()
+      expect(answers).toEqual([true, false, 0])
+      await write('r0', true)
+      expect(await queue.cancel('r0')).toBe(true)
+
+      const ran: string[] = []
+      queue.work(({ id }) => ran.push(id))
+      await world.sleep(delayMs)
+      await queue.idle()
+      expect(ran).toEqual(['kept'])
+    }),
+  )
+}
+
+it(
+  'cancel finds the ids of another producer beyond those that it remembers',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const [queue, client, layout] = [await world.open('q'), world.client(), layoutOf('q')]
+    const store = new JobStore(client, layout, await readSizeLimits(client, layout))
+    await queue.pause()
+    await Promise.all(Array.from({ length: 1_100 }, (_, at) => store.add(newJob(`f${at}`, null))))
+    for (const id of ['f0', 'f999', 'f1000', 'f1099']) expect(await queue.cancel(id), id).toBe(true)
+  }),
+)
+
+it(
+  'a program that may not see the workers does not stop old ones',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const queue = await world.open('q')
+    const creations = ['ALL TOPIC q', 'ALL TOPIC dlq.q', 'DESCRIBE_CONFIGS GROUP q'].map((right) =>
+      grant('alice', right, {
+        resourceName: right.split(' ')[2],
+        resourcePatternType: patternTypes.PREFIXED,
+      }),
+    )
+    await ask(await world.admin(), 'CreateAcls', { creations })
+    const member = new Membership(world.client(), 'share', {
+      groupId: 'q',
+      topics: ['q'],
+      warn: () => {},
+    })
+    await world.until(() => member.epoch > 0)
+    await (await world.open('q', {}, world.client('alice'))).add('', { id: 'a' })
+    expect(await failureOf(queue.get('a'))).toMatchObject({ code: 'UNSUITABLE' })
+  }),
+)
+
+for (const kind of ['old', 'upgraded', 'new']) {
+  it(
+    `a worker recreates a queue in the format that it had: ${kind}`,
+    { tags: 'ci' },
+    inWorld(async (world) => {
+      const queue = await world.open('q', { keepsOldFormat: kind !== 'new' })
+      ;(await world.open('q')).work(() => {})
+      if (kind === 'upgraded') await queue.upgrade()
+      await world.sleep(6_000)
+      await deleteTopics(
+        world.client(),
+        topicsOf(layoutOf('q')).map((name) => ({ name })),
+      )
+      await world.sleep(30_000)
+      await queue.add('', { id: 'a' })
+      expect((await failureOf(queue.get('a')))?.code).toBe(
+        kind === 'old' ? 'UNSUITABLE' : undefined,
+      )
+    }),
+  )
+}

@@ -184,7 +184,8 @@ describe.concurrent('jobs', { tags: 'ci' }, () => {
       await whenCount(runs, 1)
       await scene.whenUnfinished(0)
       expect(runs.splice(0)).toEqual([`${soon} 1`])
-      skippedMs = HOUR_MS
+      // Jitter has added up to a quarter to the pause.
+      skippedMs = 1.25 * HOUR_MS
       await whenCount(runs, 2)
       expect(runs.toSorted()).toEqual([`${delayed} 1`, `${paused} 2`])
     })

@@ -13,8 +13,9 @@ import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
 import { isGeneratedId } from '../storage/job-record.ts'
+import { findCopiesWithoutRow, hasRowForEachRecord } from './jobs-without-rows.ts'
 
-/** So few records are searched anyway: a failed `add` or another producer leaves a job without a row. */
+/** So few records are read faster than they are compared with the rows. */
 const SHORT_SCAN_RECORDS = 1_000
 /**
  * How long to wait until every worker has confirmed that it now checks the shared state before each
@@ -38,8 +39,10 @@ export class Canceller {
   /** Refresh the state first. Throws QueueError and the client's errors. */
   async cancel(id: string): Promise<boolean> {
     const state = this.#sharedState.current
-    const scans = !hasRows(state) || mayLackRow(state, id) || (await this.#isBacklogShort())
-    const copies = scans ? await this.#findUnstartedCopies(id) : []
+    const copies =
+      !hasRows(state) || mayLackRow(state, id)
+        ? await this.#findUnstartedCopies(id)
+        : await this.#findCopiesWithoutRow(id)
     if (!hasRows(state) && !hasRows(this.#sharedState.current))
       return this.#cancelCopies(id, copies)
     const isCancelled = await this.#cancelRows(
@@ -85,14 +88,23 @@ export class Canceller {
     return awaitWorkerRegistration(this.#client, this.#sharedState, action)
   }
 
-  async #isBacklogShort(): Promise<boolean> {
-    let count = 0
-    for (const list of ['delayed', 'waiting'] as const) {
-      const ranges = await findUnacquiredRanges(this.#client, this.#sharedState, list, false)
-      for (const { from, to } of ranges) count += Math.max(0, to - from)
-      if (count > SHORT_SCAN_RECORDS) return false
+  async #findCopiesWithoutRow(id: string): Promise<StoredJob[]> {
+    const [client, shared] = [this.#client, this.#sharedState]
+    const ranges = [
+      ...(await findUnacquiredRanges(client, shared, 'delayed', false)),
+      ...(await findUnacquiredRanges(client, shared, 'waiting', false)),
+    ]
+    const count = ranges.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0)
+    if (count <= SHORT_SCAN_RECORDS) return this.#findUnstartedCopies(id)
+    const copies: StoredJob[][] = []
+    if (!(await hasRowForEachRecord(client, shared, ranges))) {
+      for (const list of ['delayed', 'waiting'] as const) {
+        for (const range of await this.#findUnacquiredRanges(list))
+          copies.push(await findCopiesWithoutRow(client, shared.currentRows, id, range))
+      }
     }
-    return true
+    // A worker may have given a second job of this id its row meanwhile.
+    return mayLackRow(shared.currentRows, id) ? this.#findUnstartedCopies(id) : copies.flat()
   }
 
   #findUnacquiredRanges(list: JobState): Promise<Backlog[]> {

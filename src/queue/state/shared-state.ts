@@ -75,6 +75,7 @@ export class SharedState {
   /** The offset after the last change that is no summary, and the end of what summaries include. */
   #ends = { changed: 0, summarized: 0 }
   #isKnownSmall = false
+  #hadRows: boolean | null = null
   #isClosed = false
 
   /**
@@ -129,6 +130,11 @@ export class SharedState {
       if (isLogError(error)) return null
       throw error
     }
+  }
+
+  /** Whether the state had rows when it was last loaded. Null if it never was. */
+  get hadRows(): boolean | null {
+    return this.#hadRows
   }
 
   /** For a caller that has seen version 2. Throws QueueError if the state is gone since. */
@@ -296,6 +302,8 @@ export class SharedState {
   }
 
   readonly #notifyListeners = (): void => {
+    const state = this.current
+    if (state !== null) this.#hadRows = hasRows(state)
     for (const listener of this.listeners) listener()
   }
 

@@ -3,7 +3,6 @@ import { describeTopicConfigs, findGroup } from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
 import { KafkaError, retry } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { NEW_QUEUE_MARK } from '../storage/setup.ts'
@@ -23,7 +22,7 @@ export async function findWorkers(
   return { current, older: members.filter((it) => !current.includes(it)) }
 }
 
-/** True unless an older release has created the queue, or works on it. Throws the client's errors. */
+/** True unless an older release has created the queue, or may work on it. Throws the client's errors. */
 export function beginsWithRows(client: ClusterClient, layout: QueueLayout): Promise<boolean> {
   return retry(client, async () => {
     const { name, value } = NEW_QUEUE_MARK
@@ -36,8 +35,8 @@ export function beginsWithRows(client: ClusterClient, layout: QueueLayout): Prom
     } catch (error) {
       if (!(error instanceof KafkaError) || !error.code.endsWith('_AUTHORIZATION_FAILED'))
         throw error
-      // Who only adds jobs need not be allowed to describe the group.
-      return error.errorCode === errorCodes.GROUP_AUTHORIZATION_FAILED
+      // Who only adds jobs need not be allowed to describe the group, and then cannot see old workers.
+      return false
     }
   })
 }

@@ -2,6 +2,7 @@
  * Counts and reads the unprocessed jobs: the records between a group's offsets and the log ends.
  */
 import { partitionName } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
 import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.ts'
 import type { CommittedPartitionOffset, GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
@@ -31,6 +32,9 @@ export interface StoredJob {
 export interface Backlog extends PartitionOffsetRange {
   /** The log start offset. */
   readonly start: number
+  /** The group has finished all records below it. */
+  readonly unfinishedFrom: number
+  readonly topicUuid: Uuid
   /**
    * Identifies the partition: the topic's id (its name for delayed jobs) and the partition number.
    * A job without an id header gets the id `partitionLabel@offset`.
@@ -100,6 +104,8 @@ export async function findBacklogs(
     return {
       ...partition,
       start,
+      unfinishedFrom: Math.max(start, committed?.offset ?? 0),
+      topicUuid: topicId,
       from: Math.max(start, acquiredEnd, finishedEnd),
       to: end,
       partitionLabel,

@@ -47,6 +47,8 @@ export interface SetupOptions {
   /** Accepts that `topic` has retention or compaction, which can delete unprocessed records. */
   readonly allowRetention?: boolean | undefined
   readonly partitions?: number | undefined
+  /** Leaves out {@link NEW_QUEUE_MARK}, because programs of Highwater 0.3 may share the queue. */
+  readonly keepsOldFormat?: boolean
 }
 
 export interface QueueLimits {
@@ -56,6 +58,8 @@ export interface QueueLimits {
   /** The longest heartbeat interval that safely keeps a member in its group. */
   readonly heartbeatMsMax?: number
   readonly unflushedTopics?: readonly UnflushedTopic[]
+  /** It has {@link NEW_QUEUE_MARK}. */
+  readonly isMarked?: boolean
 }
 
 type Settings = Readonly<Record<string, string>>
@@ -255,7 +259,8 @@ async function setUpTopics(
     await tryOptional(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
   }
   const unflushedTopics = findUnflushedTopics(topicNames(layout, {}), configs)
-  return { ...sizeLimitsIn(configs, layout), unflushedTopics }
+  const isMarked = valueOf(layout.delayed, NEW_QUEUE_MARK.name) === NEW_QUEUE_MARK.value
+  return { ...sizeLimitsIn(configs, layout), unflushedTopics, isMarked }
 }
 
 /**
@@ -317,7 +322,7 @@ function sizeLimitsIn(
 /** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
 function topicsToCreate(
   { name, delayed, dead }: QueueLayout,
-  { partitions = 1 }: SetupOptions,
+  { partitions = 1, keepsOldFormat = false }: SetupOptions,
 ): NewTopic[] {
   // Small segments, because a broker frees disk space only by deleting whole segments.
   const configs = { ...NO_RETENTION, ...ALLOW_FUTURE_TIMESTAMPS, 'segment.bytes': String(16 * MIB) }
@@ -329,7 +334,7 @@ function topicsToCreate(
       configs: {
         ...configs,
         [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value,
-        [NEW_QUEUE_MARK.name]: NEW_QUEUE_MARK.value,
+        ...(!keepsOldFormat && { [NEW_QUEUE_MARK.name]: NEW_QUEUE_MARK.value }),
       },
     },
     { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },

@@ -121,7 +121,11 @@ export class Worker<T> {
     this.#options = { ...options, clock: client.io.clock }
     this.#slots = new ConcurrencySlots(options.concurrency, options.rateLimit?.jobs)
     this.#finished = new FinishedJobs(client.io.clock)
-    this.#writeCheck = new WritabilityMonitor(context, options.queue, () => this.#dispatch())
+    const setup = (): SetupOptions => ({
+      ...options.queue,
+      keepsOldFormat: !(shared.hadRows ?? store.limits.isMarked),
+    })
+    this.#writeCheck = new WritabilityMonitor(context, setup, () => this.#dispatch())
     this.#gate = new AdmissionGate(context, shared, () => this.#dispatch())
     const callbacks = {
       slots: this.#slots,
