@@ -20,7 +20,7 @@ const UPLOAD_BYTES_PER_MS = 5_000
 const OFFERS_AWAITED_MAX = 6
 
 interface DueSnapshot extends Snapshot {
-  /** Must be stored first. */
+  /** Must be stored before the snapshot, and stay as long. */
   readonly fingerprint: Fingerprint | null
 }
 
@@ -103,6 +103,8 @@ export class Snapshotter {
       this.#onDiverged(this.#failure)
       throw this.#failure
     }
+    // Another copy's manifest may lie between the first one and ours, and trimming goes up to there.
+    if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
     await snapshots.trimTo(snapshot.offset - 1, 'records too')
   }
 

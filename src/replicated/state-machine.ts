@@ -172,9 +172,7 @@ export class ReplicatedMachine<
     this.#store.checkOptions('snapshot', options, CALL_OPTIONS)
     return abortable(options.signal, async () => {
       this.#checkOpen()
-      // If `apply` itself has asked, let it finish.
-      await Promise.resolve()
-      await this.#takeSnapshot(true)
+      await this.#snapshotForCaller()
     })
   }
 
@@ -239,7 +237,7 @@ export class ReplicatedMachine<
   #blocker(): Promise<unknown> | null {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (this.#holds.size > 0) return Promise.all(this.#holds)
-    return this.#applied.mustSnapshotFirst ? this.#takeSnapshot(true) : null
+    return this.#applied.mustSnapshotFirst ? this.#snapshotForCaller() : null
   }
 
   #holdCommits(work: Promise<unknown>): Promise<unknown> {
@@ -407,6 +405,12 @@ export class ReplicatedMachine<
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
       this.#store.report({ level: 'error', event: 'log.snapshot.failed', message })
     })
+  }
+
+  async #snapshotForCaller(): Promise<void> {
+    // If `apply` itself is the caller, let it finish.
+    await Promise.resolve()
+    await this.#takeSnapshot(true)
   }
 
   /** Of the state at the call. */

@@ -226,6 +226,37 @@ describe('a replicated state machine', () => {
     await expectRefusal(other.commit(60), 'DIVERGED', /offset 2/)
   })
 
+  it('still knows that apply has removed a field, after two copies stored snapshots at once', async (place) => {
+    const options = { ...V1, apply: (state: { paid?: unknown }) => delete state.paid }
+    const [one, other] = [await place.open(options), await place.open(options)]
+    await other.commit(1)
+    await one.sync()
+    await Promise.all([one.snapshot(), other.commit(2).then(() => other.snapshot())])
+    expect([other.log.start, await run(place, options), place.events]).toEqual([1, {}, []])
+  })
+
+  it('takes no snapshot in the middle of an apply that commits', async (place) => {
+    let isBroken = (): boolean => false
+    const followUp = Promise.withResolvers<unknown>()
+    const encode = (state: object) => (isBroken() ? expect.unreachable() : JSON.stringify(state))
+    const apply: typeof V2.apply = (state, cents) => {
+      isBroken = () => false
+      const result = V2.apply(state, cents)
+      if (cents === 400) followUp.resolve(copy.commit(7))
+      return result
+    }
+    const copy = await place.open({
+      ...WAITING,
+      apply,
+      stateFormat: { encode, decode: JSON.parse },
+    })
+    // The snapshot after the upgrade fails, so the next commit must take one first.
+    isBroken = () => copy.version === 2
+    await run(place, V2, 300, 400)
+    await followUp.promise
+    expect(await run(place, V2)).toEqual({ paid: [300, 400, 7], points: 3 })
+  })
+
   it('keeps no fingerprint of a program that has failed to open', async (place) => {
     await (await place.open(V1)).commit(300)
     const broken = {
