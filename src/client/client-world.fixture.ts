@@ -63,7 +63,10 @@ export class ClientWorld extends TestWorld {
     return ReplicatedMachine.open(client, name, { ...LIST, onEvent: () => {} })
   }
 
-  openQueue(client = this.client(), name = 'q'): Promise<JobQueue<string>> {
-    return JobQueue.open(client, name, { report: (it) => void this.reports.push(it.message) })
+  openQueue(client = this.client(), name = 'q', options = {}): Promise<JobQueue<string>> {
+    return JobQueue.open(client, name, {
+      ...options,
+      report: (it) => void this.reports.push(it.message),
+    })
   }
 }

@@ -1,11 +1,17 @@
 /** What the client's users see of nodes that restart, hang or lose records. */
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { deleteQueue } from '../queue/admin/queues.ts'
 import { FinalError } from '../queue/errors.ts'
 import { JobQueue } from '../queue/job-queue.ts'
+import * as queueLibrary from '../queue/package/index.ts'
 import { layoutOf } from '../queue/storage/layout.ts'
-import { ReplicatedLog } from '../replicated/index.ts'
-import { createTopic } from './admin/index.ts'
+import { NEW_QUEUE_MARK } from '../queue/storage/setup.ts'
+import { checkMachine } from '../replicated/check.ts'
+import { ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
+import { LIST } from '../replicated/log-world.fixture.ts'
+import * as logLibrary from '../replicated/package/index.ts'
+import { NodeConnection } from '../rpc/index.ts'
+import { alterConfigs, createTopic } from './admin/index.ts'
 import { ClientWorld } from './client-world.fixture.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import { FetchLoop } from './consumer/index.ts'
@@ -25,23 +31,58 @@ const recordOf = (value: string | Buffer, partition = 0) => ({
   partition,
 })
 
+/** Classes, and the one method that is not public. */
+const NO_CALL = /^(constructor|reportFailure)$|Error$/
+const HOURLY = { everyMs: 3_600_000 }
+const HISTORY = { keepHistoryMs: 3_600_000 }
+const LIST_2 = { ...LIST, version: 2, previous: LIST, autoUpgrade: false }
+
+/** Fails unless `calls` has each function of `owner`, and each resolves. Returns their results. */
+async function resultsOf(owner: object, calls: Record<string, Promise<unknown>>) {
+  const names = Object.entries(Object.getOwnPropertyDescriptors(owner))
+    .filter(([name, { value }]) => typeof value === 'function' && !NO_CALL.test(name))
+    .map(([name]) => name)
+  expect.soft(Object.keys(calls).sort()).toEqual(names.sort())
+  const results: Record<string, unknown> = {}
+  const noted = Object.entries(calls).map(async ([name, call]) => {
+    results[name] = await call.catch((error: unknown) => {
+      expect.soft(String(error), name).toBeNull()
+    })
+  })
+  await Promise.all(noted)
+  return results
+}
+
 /** @param afterMs how long the calls have run when the node is killed */
 async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promise<void> {
   await world.startAlone(1)
   const pool = new ConnectionPool()
   const client = () => world.client([1], pool, 30_000)
-  const failing = await world.openQueue(client())
+  const failing = await world.openQueue(client(), 'q', HISTORY)
   failing.work(() => Promise.reject(new FinalError('no')))
   const dead = [await failing.add('a'), await failing.add('b')]
   await world.until(() => world.reports.length === 2)
   await failing.close()
   await (await world.openQueue(client(), 'old')).close()
+  const closingQueue = await world.openQueue(client(), 'other')
   const [queue, other] = [await world.openQueue(client()), await world.openQueue(client(), 'other')]
   const later = await queue.add('later', { delayMs: 3_600_000 })
-  await queue.schedule('old', { everyMs: 3_600_000 }, '')
+  await queue.add('known', { id: 'known' })
+  for (const name of ['old', 'kept']) await queue.schedule(name, HOURLY, '')
+  const released = await world.openQueue(client(), 'released')
+  const unmarked = [{ ...NEW_QUEUE_MARK, value: null }]
+  await alterConfigs(client(), { kind: 'topic', name: 'released.delayed' }, unmarked, false)
+  await world.sleep(500)
+  await released.add('job', { id: 'id' })
+  await expect(released.get('id')).rejects.toThrow('upgrade')
+  const past = await ReplicatedMachine.open(client(), 'past', LIST_2)
+  await past.commit('first')
+  const [reader, acking] = [await past.openReader('reads'), await past.openReader('acks')]
+  await Promise.all([acking.changes().next(), past.openReader('removed')])
   const machine = await world.openList(client())
   const closing = await world.openList(client())
   const log = await ReplicatedLog.open(client(), 'plain')
+  const closingLog = await ReplicatedLog.open(client(), 'plain')
   await log.commitAll(['0', '1'])
 
   const takeover = world.sleep(afterMs).then(async () => {
@@ -49,10 +90,16 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     await world.sleep(3_000)
     await world.startAlone(1)
   })
-  const ofQueue = {
+  const ofQueue = resultsOf(JobQueue.prototype, {
     add: Promise.all([other.add('job'), queue.add('job', { id: 'id' })]),
+    addIfAbsent: Promise.all(['known', 'absent'].map((id) => queue.addIfAbsent('job', { id }))),
+    get: queue.get('known'),
+    history: queue.history(String(dead[0])),
+    idle: other.idle(),
+    upgrade: released.upgrade().then(() => released.get('id')),
+    runSchedule: queue.runSchedule('kept'),
     work: new Promise((resolve) => other.work(resolve)),
-    schedule: other.schedule('new', { everyMs: 3_600_000 }, ''),
+    schedule: other.schedule('new', HOURLY, ''),
     removeSchedule: queue.removeSchedule('old'),
     schedules: queue.schedules(),
     counts: queue.counts(),
@@ -64,20 +111,26 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     deadLetters: queue.deadLetters().next(),
     retryDeadLetters: queue.retryDeadLetters(dead.slice(0, 1)),
     deleteDeadLetters: queue.deleteDeadLetters(dead.slice(1)),
-    close: world.openQueue(client(), 'new').then((it) => it.close()),
-  }
-  expect(new Set(['constructor', 'closed', ...Object.keys(ofQueue)])).toEqual(
-    new Set(Object.getOwnPropertyNames(JobQueue.prototype)),
-  )
-  const calls = {
-    ...ofQueue,
-    deleteQueue: deleteQueue(client(), layoutOf('old')),
-    openMachine: world.openList(client(), 'new-log'),
-    change: machine.commit('item'),
-    syncMachine: machine.sync(),
+    close: Promise.all([closingQueue.add('last'), closingQueue.close()]),
+  })
+  const ofMachine = resultsOf(ReplicatedMachine.prototype, {
+    commit: machine.commit('item'),
+    sync: machine.sync(),
     waitFor: machine.waitFor(({ items }) => items.length > 0),
     snapshot: machine.snapshot(),
-    closeMachine: closing.close(),
+    upgrade: past.upgrade().then(() => past.version),
+    changes: past.changes({ from: new Date(0) }).next(),
+    openReader: past.openReader('new'),
+    readers: past.readers(),
+    removeReader: past.removeReader('removed'),
+    close: closing.close(),
+  })
+  const ofReader = resultsOf(Object.getPrototypeOf(reader) as object, {
+    changes: reader.changes().next(),
+    ack: Promise.resolve(acking.ack(0)),
+    close: acking.close(),
+  })
+  const ofLog = resultsOf(ReplicatedLog.prototype, {
     commit: log.commit('2'),
     commitAll: log.commitAll(['3']),
     sync: log.sync(),
@@ -87,16 +140,35 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     saveSnapshot: log.saveSnapshot({ offset: 1, data: Buffer.from('0') }),
     loadSnapshot: log.loadSnapshot(),
     truncateBefore: log.truncateBefore(0),
-  }
-  const failures: string[] = []
-  const noted = Object.entries(calls).map(([name, call]) =>
-    call.catch((error: Error) => failures.push(`${name}: ${error.message}`)),
-  )
-  await Promise.all([takeover, ...noted])
-  expect(failures).toEqual([])
-  const { cancel, removeSchedule, retryDeadLetters, deleteDeadLetters, change } = calls
-  const results = [cancel, removeSchedule, retryDeadLetters, deleteDeadLetters, change]
-  expect(await Promise.all(results)).toEqual([true, true, 1, 1, 1])
+    close: Promise.all([closingLog.commit('4'), closingLog.close()]),
+  })
+  // The exported functions use the real network. These are what they call.
+  const exported = { ...queueLibrary, ...logLibrary }
+  const ofExports = resultsOf(exported, {
+    openQueue: world.openQueue(client(), 'new', HISTORY),
+    deleteQueue: deleteQueue(client(), layoutOf('old')),
+    openLog: ReplicatedLog.open(client(), 'plain'),
+    openStateMachine: world.openList(client(), 'new-log'),
+    checkStateMachine: checkMachine(client(), 'past', { ...LIST_2, timeoutMs: 30_000 }),
+  })
+  await Promise.all([takeover, ofLog])
+  expect(await ofQueue).toMatchObject({
+    addIfAbsent: [false, true],
+    get: { state: 'waiting' },
+    history: [{ attempt: 1 }],
+    upgrade: { state: 'waiting' },
+    runSchedule: expect.any(String),
+    cancel: true,
+    removeSchedule: true,
+    retryDeadLetters: 1,
+    deleteDeadLetters: 1,
+  })
+  const changes = { value: { offset: 0, change: 'first' } }
+  expect(await ofMachine).toMatchObject({ commit: 1, upgrade: 2, changes, removeReader: true })
+  expect(await ofReader).toMatchObject({ changes })
+  expect(await ofExports).toMatchObject({ checkStateMachine: { state: { items: ['first'] } } })
+  const positions = (await past.readers()).map(({ name, offset }) => `${name} ${offset}`)
+  expect(positions).toEqual(['acks 1', 'new 0', 'reads 0'])
 }
 
 it(
@@ -108,6 +180,63 @@ it.each([3, 10, 30])(
   'no call fails at a takeover %i ms after its start',
   { tags: 'ci' },
   (afterMs) => ClientWorld.with((world) => callAllDuringTakeover(world, afterMs))(),
+)
+
+it(
+  'a call with many requests outlasts a lost connection at each of them',
+  { tags: 'ci' },
+  ClientWorld.with(async (world) => {
+    await world.startAlone(1)
+    const queue = await world.openQueue(world.client([1]), 'q', HISTORY)
+    queue.work(() => {})
+    await queue.add('job', { id: 'id' })
+    await queue.idle()
+    await queue.close()
+    const caller = await world.openQueue(world.client([1]))
+    await caller.schedule('hourly', HOURLY, '')
+    await caller.add('later', { delayMs: 3_600_000 })
+    const machine = await world.openList(world.client([1]))
+    await machine.commit('item')
+    let requestsLeft = 0
+    // oxlint-disable-next-line unbound-method -- it is called with `this` below
+    const { send } = NodeConnection.prototype
+    const sends = vi.spyOn(NodeConnection.prototype, 'send')
+    onTestFinished(() => sends.mockRestore())
+    sends.mockImplementation(function (this: NodeConnection, ...request) {
+      if (--requestsLeft === 0)
+        world.world.network.cut((link) => link.joins(world.clientMachine, world.node(1).machine))
+      return send.apply(this, request)
+    })
+    const calls: Record<string, (id: string) => Promise<unknown>> = {
+      idle: () => caller.idle(),
+      get: () => caller.get('id'),
+      history: () => caller.history('id'),
+      counts: () => caller.counts(),
+      upgrade: () => caller.upgrade(),
+      runSchedule: () => caller.runSchedule('hourly'),
+      async addAndCancel(id) {
+        expect([await caller.addIfAbsent('', { id }), await caller.cancel(id)]).toEqual([
+          true,
+          true,
+        ])
+        expect(await caller.history(id)).toContainEqual(
+          expect.objectContaining({ outcome: 'cancelled' }),
+        )
+      },
+      reader: (name) => machine.openReader(name).then(() => machine.removeReader(name)),
+      check: () => checkMachine(world.client([1]), 'log', { ...LIST_2, timeoutMs: 30_000 }),
+    }
+    for (const [name, call] of Object.entries(calls)) {
+      for (let nth = 1, wasCut = true; wasCut; nth++) {
+        const id = `${name}-${nth}`
+        requestsLeft = nth
+        await call(id).catch((error: unknown) => expect.soft(String(error), id).toBeNull())
+        wasCut = requestsLeft <= 0
+        requestsLeft = 0
+        await world.sleep(500)
+      }
+    }
+  }),
 )
 
 it(

@@ -45,7 +45,7 @@ async function openExisting(
   settings: LogSettings,
 ): Promise<Store> {
   await waitForCluster(client, Math.min(CONNECT_MS, settings.timeoutMs ?? Infinity))
-  const { topics } = await client.metadata([name])
+  const { topics } = await client.patient.metadata([name])
   if (topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
     throw new LogError(
       'NOT_FOUND',

@@ -265,7 +265,8 @@ async function logsOf(
   const logs = { partitionsByTopic: Map.groupBy(all, ({ topic }) => topic), ends }
   const missing = isHasty ? [] : all.filter((it) => ends.get(it) === undefined)
   if (missing.length === 0) return logs
-  const wanted = PartitionMap.of(used)
+  // A command does not wait for a partition that the group has never used.
+  const wanted = PartitionMap.of(client.isPatient ? all : used)
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const asked = byTopic(missing.filter((it) => wanted.get(it))).map(async ({ items }) => {
     const answers = await nullOnError(listStartAndEndOffsets(client, items), () => {})

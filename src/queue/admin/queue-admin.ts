@@ -271,7 +271,8 @@ export class QueueAdmin {
       clock.wallMs(),
       Buffer.from(schedule.value, 'base64'),
     )
-    await new JobStore(client, layout, await readSizeLimits(client, layout)).add(job)
+    const limits = await withRetries(client, () => readSizeLimits(client, layout))
+    await new JobStore(client, layout, limits).add(job)
     await this.#sharedState.recordDedupKey(job)
     // Otherwise a duplicate is one of the same millisecond, whose job has this id.
     return schedule.overlap === false && (await this.isDuplicate(job)) ? null : job.id
