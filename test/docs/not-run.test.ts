@@ -15,6 +15,7 @@ const NOT_RUN = [
   'docs/guides/migrate.md: highwater group describe billing',
   'docs/guides/schema-registry.md: import { SchemaRegistry',
   'docs/operations/backup.md: highwater backup restore --config',
+  'docs/operations/backup.md: highwater backup restore --from s3://backups/prod --join',
 ]
 
 test('only the listed blocks are marked as not run', () => {
