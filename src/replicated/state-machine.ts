@@ -403,7 +403,12 @@ export class ReplicatedMachine<
       if (!(error instanceof LogError)) throw error
       if (this.#failure !== null) return
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
-      this.#store.report({ level: 'error', event: 'log.snapshot.failed', message })
+      this.#store.report({
+        level: 'error',
+        event: 'log.snapshot.failed',
+        message,
+        code: error.code,
+      })
     })
   }
 

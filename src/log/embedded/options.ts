@@ -40,6 +40,8 @@ export interface LogEvent {
    */
   readonly event: string
   readonly message: string
+  /** With a state machine's `log.snapshot.failed`: the code of the error. */
+  readonly code?: LogError['code']
 }
 
 /**

@@ -93,14 +93,15 @@ export class SharedState {
     this.client = client
     this.layout = layout
     this.#topicFinder = new TopicExistenceChecker(client, layout.state)
-    const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
+    const onEvent: LogSettings['onEvent'] = ({ event, message, code }) => {
       // No user can open this machine to settle a dispute, and its log must not grow for ever.
       if (event === 'log.trim.disputed') {
         return void this.#machine.value?.removeReader('highwater.diverged').catch(() => {})
       }
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
-      if (event !== 'log.machine.stopped') onSnapshotError?.(new QueueError('REFUSED', message))
+      if (event === 'log.machine.stopped') return
+      onSnapshotError?.(new QueueError(code === 'UNAVAILABLE' ? code : 'REFUSED', message))
     }
     this.#machine = new LazyHandle(
       client,

@@ -286,7 +286,10 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
       const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
-      emitOrWarn({ level: 'error', event: 'log.snapshot.failed', message }, this.#onEvent)
+      emitOrWarn(
+        { level: 'error', event: 'log.snapshot.failed', message, code: error.code },
+        this.#onEvent,
+      )
     })
   }
 
