@@ -17,8 +17,12 @@ async function json<T>(command: string): Promise<T> {
   return JSON.parse((await hw(`${command} --format json`)).stdout) as T
 }
 
-async function open(name: string) {
-  const queue = await openQueue<number>(name, { brokers: kafka.addresses, onError: () => {} })
+async function open(name: string, options = {}) {
+  const queue = await openQueue<number>(name, {
+    brokers: kafka.addresses,
+    onError: () => {},
+    ...options,
+  })
   onTestFinished(() => queue.close())
   return queue
 }
@@ -44,7 +48,8 @@ test('dead letters are a warning of the doctor and a line of group describe, unt
 })
 
 test('the lag of the group NAME.delayed counts the delayed jobs before it has committed', async () => {
-  const queue = await open('later')
+  // With its own clock a worker writes no clock probe, which counts as lag until it is committed.
+  const queue = await open('later', { now: Date.now })
   await Promise.all([1, 2].map((value) => queue.add(value, { delayMs: 3_600_000 })))
   queue.work(() => {})
   await kafka.group('later.delayed').stable()
