@@ -51,8 +51,13 @@ const STORES = {
 /** The size of the history that is read and replayed, for each millisecond of a turn. */
 const CHANGES_PER_MS = 1000
 
-/** Long enough for V8 to optimize the code of a commit, which runs a few thousand times a second. */
-const WARM_UP_MS = 1500
+/**
+ * The code of a flush runs about a thousand times a second, and `--trace-opt` shows that V8 takes
+ * this long to optimize it. A process that still compiles also slows down the next one's turn.
+ */
+const WARM_UP_MS = 8000
+/** For the floors and the further peers, which run little JavaScript. */
+const SHORT_WARM_UP_MS = 1500
 
 /** A store of this checkout, or `highwater/log` of another one. */
 interface Entrant {
@@ -108,7 +113,8 @@ async function compareStores(
   for (const entrant of entrants) {
     const store = new RunningStore(load.command, entrant)
     try {
-      await store.measure(`${load.line} ${WARM_UP_MS}`)
+      const warmUpMs = STORES.machine.includes(entrant.store) ? WARM_UP_MS : SHORT_WARM_UP_MS
+      await store.measure(`${load.line} ${warmUpMs}`)
       running.push(store)
     } catch (error) {
       if (!(entrant.store in peerStores)) throw error

@@ -38,7 +38,7 @@ const PLAN: Readonly<Record<string, Planned>> = {
   },
   start: { args: '--apache', budgetSeconds: 35 },
   memory: { args: '--apache --seconds 0.5', budgetSeconds: 55 },
-  embedded: { args: '--peers --brief', budgetSeconds: 180 },
+  embedded: { args: '--peers --brief', budgetSeconds: 300 },
   queue: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 420 },
   registry: { args: '--seconds 1 --rounds 4', budgetSeconds: 160 },
 }
