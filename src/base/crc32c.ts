@@ -16,7 +16,7 @@ const DIVISOR = 0x82f6_3b78
 const TABLE = makeTable()
 
 function timesX(polynomial: number): number {
-  return polynomial & 1 ? (polynomial >>> 1) ^ DIVISOR : polynomial >>> 1
+  return (polynomial >>> 1) ^ (-(polynomial & 1) & DIVISOR)
 }
 
 /** Eight rows of 256. Row `n` has the CRC of each byte with `n` zeros after it ("slicing by 8"). */
@@ -83,19 +83,23 @@ export function crc32c(buffer: Uint8Array, start = 0, end = buffer.length, previ
   return native(buffer.subarray(start, end), previous)
 }
 
+/** Entry `n` is x^(8 * 2^n). They are computed when first needed. */
+const POWERS = [0x0080_0000]
+
 /** The CRC of two messages in a row, from their CRCs and the size of the second. */
 export function joinCrc32c(first: number, second: number, secondBytes: number): number {
   let shifted = first
   // Each byte of the second message multiplies the first CRC by x^8.
-  for (let rest = secondBytes, power = 0x0080_0000; rest > 0; rest = Math.floor(rest / 2)) {
+  for (let rest = secondBytes, n = 0; rest > 0; rest = Math.floor(rest / 2), n++) {
+    const power = POWERS[n] as number
     if (rest % 2 === 1) shifted = times(shifted, power)
-    power = times(power, power)
+    if (n + 1 === POWERS.length) POWERS.push(times(power, power))
   }
   return (shifted ^ second) >>> 0
 }
 
 function times(left: number, right: number): number {
   let product = 0
-  for (let bit = 0; bit < 32; bit++) product = timesX(product) ^ ((left >>> bit) & 1 ? right : 0)
+  for (let bit = 0; bit < 32; bit++) product = timesX(product) ^ (-((left >>> bit) & 1) & right)
   return product
 }

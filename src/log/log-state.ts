@@ -157,6 +157,11 @@ export interface DurabilityWaiter {
   readonly offsetEnd: number
   resolve(): void
   reject(error: LogError): void
+  /**
+   * For a waiter that stands for several callers. If `offset` lies among their records, it rejects
+   * those from there on, and lowers `offsetEnd`.
+   */
+  rejectFrom?(offset: number, error: LogError): void
 }
 
 /** What a log needs from the commit queue of its log dir: see flush/commit-queue.ts. */
@@ -168,6 +173,11 @@ export interface GroupCommit {
    * after the log's flush in flight.
    */
   beforeNextFlush(log: LogState, append: () => void): void
+  /**
+   * Begins to write a journal frame with bytes that the caller appends to the log next, before it
+   * yields. Returns null, and does nothing, if the journal cannot take them now.
+   */
+  beginFrame(log: LogState, bytes: Buffer): { onAppended(log: LogState): void } | null
   /** Rejects the log's waiters that need a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void
 }

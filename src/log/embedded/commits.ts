@@ -6,7 +6,7 @@ import { SharedBatchBuilder } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogErrorCode } from '../errors.ts'
-import type { DurabilityWaiter } from '../log-state.ts'
+import type { DurabilityWaiter, LogState } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
 import { buildOrThrow, encodeDrafts } from './encoding.ts'
@@ -27,50 +27,72 @@ const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MAN
 /** The operations of the embedded log that a commit needs. */
 interface LogCallbacks {
   /** Writes as many batches as fit into one write (at least one), and returns their count. */
-  append(batches: readonly Buffer[]): number
+  append(batches: readonly Buffer[], beginsFlush: boolean): number
   /** Fails the log permanently, and returns the error for its callers. */
   failLog(cause: LogError): LogError
 }
 
+/** One call of `commit`. */
+interface PendingCommit {
+  /** Of its first record, in the batch. */
+  readonly index: number
+  readonly resolve: (offset: number) => void
+  readonly reject: (error: unknown) => void
+}
+
 /**
- * One call of `commit`. Once its batch is written, it waits for the fsync in the log dir's commit
- * queue.
+ * The commits of one batch. Once it is written, they wait for the fsync as one entry of the log
+ * dir's commit queue.
  */
-class PendingCommit implements DurabilityWaiter {
-  readonly recordCount: number
+class BatchCommits implements DurabilityWaiter {
   /** The offset after the last record; -1 until the batch is written. */
   offsetEnd = -1
+  readonly #log: LogState
   readonly #callbacks: LogCallbacks
-  readonly #resolve: (offset: number) => void
-  readonly #reject: (error: unknown) => void
+  readonly #commits: PendingCommit[] = []
+  #recordCount = 0
+  #baseOffset = -1
 
-  constructor(
-    callbacks: LogCallbacks,
-    recordCount: number,
-    resolve: (offset: number) => void,
-    reject: (error: unknown) => void,
-  ) {
-    this.recordCount = recordCount
+  constructor(log: LogState, callbacks: LogCallbacks) {
+    this.#log = log
     this.#callbacks = callbacks
-    this.#resolve = resolve
-    this.#reject = reject
+  }
+
+  add(recordCount: number): Promise<number> {
+    const index = this.#recordCount
+    this.#recordCount += recordCount
+    return new Promise((resolve, reject) => this.#commits.push({ index, resolve, reject }))
+  }
+
+  onWritten(baseOffset: number): void {
+    this.#baseOffset = baseOffset
+    this.offsetEnd = baseOffset + this.#recordCount
+    this.#log.env.commitQueue.add(this.#log, this)
   }
 
   resolve(): void {
-    this.#resolve(this.offsetEnd - this.recordCount)
+    for (const { index, resolve } of this.#commits) resolve(this.#baseOffset + index)
   }
 
-  reject(error: unknown): void {
+  reject(cause: unknown): void {
     // ENOSPC and EMFILE tell the caller to retry. If the records are already in the log, a retry
     // would duplicate them, so fail the log instead.
-    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#callbacks.failLog(error) : error)
+    const error = this.offsetEnd >= 0 && isRetriable(cause) ? this.#callbacks.failLog(cause) : cause
+    for (const { reject } of this.#commits) reject(error)
+  }
+
+  rejectFrom(offset: number, error: LogError): void {
+    if (offset <= this.#baseOffset || offset >= this.offsetEnd) return
+    const keptCount = this.#commits.findLastIndex(({ index }) => this.#baseOffset + index <= offset)
+    for (const { reject } of this.#commits.splice(keptCount)) reject(error)
+    this.offsetEnd = offset
   }
 }
 
 /** A complete batch that is not written yet. */
 interface PendingBatch {
   readonly bytes: Buffer
-  readonly commits: readonly PendingCommit[]
+  readonly commits: BatchCommits
 }
 
 /**
@@ -83,7 +105,7 @@ export class BufferedCommits {
   readonly #callbacks: LogCallbacks
   readonly #builder: SharedBatchBuilder
   /** The commits in the builder. They follow those of `#batches`. */
-  #commits: PendingCommit[] = []
+  #commits: BatchCommits | null = null
   #batches: PendingBatch[] = []
   #isScheduled = false
 
@@ -101,80 +123,105 @@ export class BufferedCommits {
    * cut. Throws or rejects with LogError.
    */
   add(records: readonly RecordDraft[], nowMs: number): Promise<number> {
-    const commits = this.#builder.tryAppend(records, nowMs)
-      ? this.#commits
-      : this.#startBatch(records, nowMs)
     if (!this.#isScheduled) {
       this.#isScheduled = true
       const log = this.#partition.state
       log.env.commitQueue.beforeNextFlush(log, this.#beforeFlush)
     }
-    return new Promise((resolve, reject) => {
-      commits.push(new PendingCommit(this.#callbacks, records.length, resolve, reject))
-    })
+    const commits = this.#builder.tryAppend(records, nowMs)
+      ? (this.#commits ??= this.#newCommits())
+      : this.#startBatch(records, nowMs)
+    return commits.add(records.length)
   }
 
   /** Writes the commits in order. Call it before any other operation on the log. */
-  readonly write = (): void => {
-    this.#finishBatch()
-    const batches = this.#batches
-    if (batches.length === 0) return
-    this.#batches = []
-    const log = this.#partition.state
-    let nextIndex = 0
-    try {
-      while (nextIndex < batches.length) {
-        let offsetEnd = log.offsets.logEnd
-        const end = nextIndex + this.#callbacks.append(takeBatchesForOneWrite(batches, nextIndex))
-        while (nextIndex < end) {
-          const { bytes, commits } = batches[nextIndex++] as PendingBatch
-          log.env.writer.buffers.release(bytes)
-          for (const commit of commits) {
-            commit.offsetEnd = offsetEnd += commit.recordCount
-            log.env.commitQueue.add(log, commit)
-          }
-        }
-      }
-    } catch (error) {
-      // Reject all later commits too, or they would overtake the one that has failed.
-      for (const { commits } of batches.slice(nextIndex))
-        for (const commit of commits) commit.reject(error)
-    }
-  }
+  readonly write = (): void => this.#write(false)
 
   readonly #beforeFlush = (): void => {
     this.#isScheduled = false
-    this.write()
+    this.#write(true)
+  }
+
+  #write(isFlushNext: boolean): void {
+    this.#finishBatch()
+    const batches = this.#batches
+    const log = this.#partition.state
+    if (batches.length === 0 || log.flushState.journaledAppendError !== null) return
+    this.#batches = []
+    let nextIndex = 0
+    try {
+      while (nextIndex < batches.length) {
+        let offset = log.offsets.logEnd
+        const taken = takeBatchesForOneWrite(batches, nextIndex)
+        const beginsFlush = isFlushNext && taken.length === batches.length
+        const end = nextIndex + this.#callbacks.append(taken, beginsFlush)
+        while (nextIndex < end) {
+          const { bytes, commits } = batches[nextIndex++] as PendingBatch
+          log.env.writer.buffers.release(bytes)
+          commits.onWritten(offset)
+          offset = commits.offsetEnd
+        }
+      }
+    } catch (error) {
+      this.#batches = [...batches.slice(nextIndex), ...this.#batches]
+      void this.#rejectUnwritten(error)
+    }
+  }
+
+  /**
+   * A rejected commit must leave no record. So if the journal already has the failed append, that
+   * entry is invalidated first.
+   */
+  async #rejectUnwritten(error: unknown): Promise<void> {
+    const log = this.#partition.state
+    const { env, flushState } = log
+    if (flushState.journaledAppendError !== null) {
+      try {
+        await log.lock.run('exclusive', async () => {
+          env.health.throwIfFailed()
+          await env.journal?.detachLog(log)
+        })
+      } catch (cause) {
+        error = this.#callbacks.failLog(env.health.handleBackgroundError(cause))
+      }
+      flushState.journaledAppendError = null
+    }
+    // Reject all later commits too, or they would overtake the one that has failed.
+    this.#finishBatch()
+    for (const { commits } of this.#batches.splice(0)) commits.reject(error)
   }
 
   /**
    * Puts the records into a new batch, which is theirs alone if they are too large to share one.
-   * Returns the list for its commits.
    */
-  #startBatch(records: readonly RecordDraft[], nowMs: number): PendingCommit[] {
+  #startBatch(records: readonly RecordDraft[], nowMs: number): BatchCommits {
     // Full batches do not wait for a flush in flight, so that a slow disk cannot fill the memory.
     if (this.#batches.length === 0) this.#partition.state.env.clock.soon(this.write)
-    if (this.#commits.length > 0) {
+    if (this.#commits !== null) {
       this.#finishBatch()
-      if (this.#builder.tryAppend(records, nowMs)) return this.#commits
+      if (this.#builder.tryAppend(records, nowMs)) return (this.#commits = this.#newCommits())
     }
     const bytesMax = this.#partition.config.maxMessageBytes
     const bytes = encodeDrafts(records, { nowMs, codec: this.#codec, bytesMax })
-    const commits: PendingCommit[] = []
+    const commits = this.#newCommits()
     this.#batches.push({ bytes, commits })
     return commits
   }
 
+  #newCommits(): BatchCommits {
+    return new BatchCommits(this.#partition.state, this.#callbacks)
+  }
+
   #finishBatch(): void {
     const commits = this.#commits
-    if (commits.length === 0) return
-    this.#commits = []
+    if (commits === null) return
+    this.#commits = null
     const { buffers } = this.#partition.state.env.writer
     try {
       const bytes = buildOrThrow(() => this.#builder.build(this.#codec, buffers))
       this.#batches.push({ bytes, commits })
     } catch (error) {
-      for (const commit of commits) commit.reject(error)
+      commits.reject(error)
     }
   }
 }

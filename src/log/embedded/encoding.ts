@@ -5,6 +5,9 @@ import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 
+/** The global is a getter, which each commit would call. */
+const NodeBuffer = Buffer
+
 /** Bytes of a record: text is stored as UTF-8. */
 export type Bytes = Uint8Array | string
 
@@ -35,7 +38,9 @@ export function encodeRecords(records: readonly RecordInput[], options: EncodeOp
 export function toRecordDrafts(records: readonly RecordInput[]): RecordDraft[] {
   checkArray(records, 'the records')
   if (records.length === 0) throw new LogError('INVALID', 'Cannot append: no record was given')
-  return records.map(toRecordDraft)
+  return records.length === 1
+    ? [toRecordDraft(records[0] as RecordInput)]
+    : records.map(toRecordDraft)
 }
 
 /** Like {@link encodeRecords}, for records that are validated. */
@@ -60,6 +65,7 @@ export function buildOrThrow(build: () => Buffer): Buffer {
 }
 
 function toRecordDraft(record: RecordInput): RecordDraft {
+  if (record instanceof NodeBuffer) return { key: null, value: record }
   if (typeof record === 'string' || record instanceof Uint8Array) {
     return { key: null, value: toBuffer(record, 'a record') }
   }

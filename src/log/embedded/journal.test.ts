@@ -66,13 +66,13 @@ test('single commits make the journal grow, so that their segment is flushed les
   expect(ringMiB()).toBe(4)
 })
 
-test('a small commit does not read its bytes back from the segment', async () => {
+test('a commit begins its flush before it writes the segment, and reads nothing back', async () => {
   const faults = new FaultyDisk()
   await openBusy({}, faults)
   const actions: string[] = []
   faults.fault = (action) => (actions.push(action), null)
   await log.commit('x'.repeat(1000))
-  expect(actions).toEqual(['write', 'write', 'sync'])
+  expect(actions).toEqual(['write', 'sync', 'write'])
 })
 
 test('the commits of all callbacks of one turn share one write', async () => {
@@ -81,7 +81,7 @@ test('the commits of all callbacks of one turn share one write', async () => {
   const actions: string[] = []
   faults.fault = (action) => (actions.push(action), null)
   await Promise.all([inCallback('a'), inCallback('b'), inCallback('c')])
-  expect(actions).toEqual(['write', 'write', 'sync'])
+  expect(actions).toEqual(['write', 'sync', 'write'])
 })
 
 test('commits that start together and find the disk full are all rejected', async () => {
@@ -89,7 +89,8 @@ test('commits that start together and find the disk full are all rejected', asyn
   await openBusy({}, faults)
   const { end } = log
   let writes = 0
-  faults.fault = (action) => (action === 'write' && writes++ === 0 ? 'NO_SPACE' : null)
+  faults.fault = (action, file) =>
+    action === 'write' && file.endsWith('.log') && writes++ === 0 ? 'NO_SPACE' : null
   const codes = await Promise.all(Array.from({ length: 64 }, () => codeOf(() => log.commit('x'))))
   expect([new Set(codes), log.end]).toEqual([new Set(['NO_SPACE']), end])
 })

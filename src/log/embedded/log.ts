@@ -106,7 +106,7 @@ export class OpenedLog implements Log {
       parts.partition,
       parts.options.compression ?? 'uncompressed',
       {
-        append: (batches) => this.#appendBufferedBatches(batches),
+        append: (batches, beginsFlush) => this.#appendBufferedBatches(batches, beginsFlush),
         failLog: (cause) => this.#failLog(cause),
       },
     )
@@ -181,9 +181,9 @@ export class OpenedLog implements Log {
     })
   }
 
-  #appendBufferedBatches(batches: readonly Buffer[]): number {
+  #appendBufferedBatches(batches: readonly Buffer[], beginsFlush: boolean): number {
     const { logEnd: offset } = this.#partition
-    const count = this.#partition.appendLeaderBatches(batches, APPEND_OPTIONS)
+    const count = this.#partition.appendLeaderBatches(batches, { leaderEpoch: 0, beginsFlush })
     let sizeBytes = 0
     for (let index = 0; index < count; index++) sizeBytes += batches[index]?.length ?? 0
     this.#onAppended(offset, sizeBytes)

@@ -1,3 +1,5 @@
+import type { LogError } from '../errors.ts'
+
 /**
  * With this many bytes above its recovery point, a log gets a full flush (see {@link FlushState})
  * immediately, so that recovery stays short. Recovery reads about 2 GB/s from the page cache.
@@ -62,4 +64,10 @@ export class FlushState {
    * other code may roll the log or write a producer snapshot, and compaction swaps no segments.
    */
   isTruncationIncomplete = false
+  /**
+   * Set when the segment has refused bytes that were already on their way to the commit journal
+   * (`AppendOptions.beginsFlush`). Until that entry is invalidated, a replay would put them at the
+   * end of the active segment. So every append and roll throws this error meanwhile.
+   */
+  journaledAppendError: LogError | null = null
 }

@@ -54,8 +54,20 @@ export class GroupCommitQueue implements GroupCommit {
     this.#scheduleRoundIf(!this.#waiters.has(log))
   }
 
+  beginFrame(log: LogState, bytes: Buffer): FrameBuilder | null {
+    const journal = this.#journal
+    if (journal === null || this.#waiters.has(log) || !log.lock.isAvailable('shared')) return null
+    if (!journal.wouldWriteAhead(log, bytes.length)) return null
+    const frame = new FrameBuilder()
+    frame.addAhead(log, bytes)
+    this.#waiters.set(log, [])
+    this.#writeFrame(journal, frame)
+    return frame
+  }
+
   /** Rejects the log's waiters that wait for a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void {
+    for (const waiter of this.#waiters.get(log) ?? []) waiter.rejectFrom?.(offset, error)
     for (const waiter of this.#removeWaiters(log, offset, Infinity)) waiter.reject(error)
   }
 

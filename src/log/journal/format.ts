@@ -47,6 +47,7 @@ import {
   writeInt64,
 } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import { crc32cOfBatches } from '../../records/index.ts'
 import { parsePartitionDirName } from '../names.ts'
 
 /**
@@ -106,6 +107,8 @@ export interface PendingDataEntry extends DataEntryFields {
   readonly sizeBytes: number
   /** Copies the bytes into the frame. Returns false on failure, which cancels the frame. */
   readonly fill: (target: Buffer) => boolean
+  /** The bytes, if they are batches that were just built. Their CRCs then save a pass over them. */
+  readonly batches?: Buffer
 }
 
 /** A decoded data entry. */
@@ -218,7 +221,10 @@ export function encodeFrame(
   writeInt64(frame, positions.previousPosition, PREVIOUS_POSITION_AT)
   writeInt64(frame, positions.replayStartPosition, REPLAY_START_AT)
   putInt32(frame, entries.length, ENTRY_COUNT_AT)
-  putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
+  const last = entries.at(-1)
+  const batches = last?.kind === 'data' ? last.batches : undefined
+  const crc = crc32c(frame, SIZE_AT, sizeBytes - (batches?.length ?? 0))
+  putInt32(frame, batches === undefined ? crc : crc32cOfBatches(batches, crc), CRC_AT)
   return frame
 }
 

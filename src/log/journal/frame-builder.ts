@@ -43,6 +43,8 @@ export class FrameBuilder {
   readonly entries: (PendingDataEntry | InvalidationEntry)[] = []
   readonly logs: FlushingLog[] = []
   entriesBytes = 0
+  /** True if the frame's write begins before its segment has the bytes. */
+  isAhead = false
 
   /**
    * @param invalidatedNames the partitions (`topic-partition`) whose older entries the frame
@@ -78,6 +80,39 @@ export class FrameBuilder {
       fill: createEntryFiller(segment, from),
     })
     return true
+  }
+
+  /**
+   * Fills an empty frame with the bytes of the log's next append. All its earlier bytes must be
+   * durable. The frame makes no record durable unless {@link onAppended} follows.
+   */
+  addAhead(log: LogState, bytes: Buffer): void {
+    this.add(log)
+    assert(this.entries.length === 0, 'a frame ahead of its segment follows only durable bytes')
+    const { baseOffset, sizeBytes } = activeSegment(log)
+    this.isAhead = true
+    this.#push({
+      kind: 'data',
+      name: log.name,
+      topicId: topicIdOf(log),
+      segmentBaseOffset: baseOffset,
+      position: sizeBytes,
+      sizeBytes: bytes.length,
+      fill: (into) => (into.set(bytes), true),
+      batches: bytes,
+    })
+  }
+
+  /** Call it when the log has the bytes of {@link addAhead}. */
+  onAppended(log: LogState): void {
+    const segment = activeSegment(log)
+    const { segmentBaseOffset, position, sizeBytes } = this.entries[0] as PendingDataEntry
+    const positionEnd = position + sizeBytes
+    if (segment.baseOffset !== segmentBaseOffset || segment.sizeBytes !== positionEnd)
+      throw log.offsets.failAssertion(
+        'append other bytes than those of the journal frame in flight',
+      )
+    this.logs[0] = { log, segment, positionEnd, target: log.offsets.flushTarget() }
   }
 
   #push(entry: PendingDataEntry | InvalidationEntry): void {

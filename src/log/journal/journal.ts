@@ -15,7 +15,8 @@
  * - Every record that a log reports as durable is in an fsynced segment, or in a frame that a
  *   replay would apply.
  * - A replay never writes stale bytes. Before a log is truncated or its name is reused, an
- *   invalidation entry cancels its older entries.
+ *   invalidation entry cancels its older entries. The same happens when a segment refuses bytes
+ *   whose frame was begun first (`FlushState.journaledAppendError`).
  * - Beyond its fsynced length, a segment file holds only bytes that this process appended. If older
  *   bytes (such as truncated batches) were there, recovery could mistake them for valid batches
  *   that follow the replayed ones (`SegmentDurability.isLengthSynced`).
@@ -131,6 +132,12 @@ export class Journal implements CommitJournal {
   /** False for the KRaft metadata log, which never uses the journal. */
   wouldAcceptCommit(log: LogState): boolean {
     return this.isReady && log.isDataLog && isJournalable(log, this.#entryBytesMax)
+  }
+
+  /** True if a frame with the log's next append could be written now, off the event loop. */
+  wouldWriteAhead(log: LogState, sizeBytes: number): boolean {
+    if (this.#usesBlockingFlush || !this.isIdle || sizeBytes > this.#entryBytesMax) return false
+    return this.isReady && log.isDataLog && isJournalable(log, 0)
   }
 
   /**
@@ -264,6 +271,10 @@ export class Journal implements CommitJournal {
     const startedMs = clock.monotonicMs()
     file.writeFrame(frame, positions.logicalPosition, isBlocking, (error) => {
       writer.buffers.release(frame)
+      if (builder.isAhead) {
+        for (const { log, segment, positionEnd } of logs)
+          this.#segments.add(log, segment, positionEnd, positions.logicalPosition)
+      }
       if (error !== null) {
         this.#pendingStep = 'removal'
         // On a copy-on-write file system, even overwriting can run out of space.

@@ -6,6 +6,7 @@ import { assert, INT32_MAX } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import { BatchWalker, isControl, readBatchHeader, stampBatch } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
+import { LogError } from '../errors.ts'
 import { activeSegment, producerExpiryContextOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
@@ -34,6 +35,11 @@ export interface AppendOptions {
    * other appends. The batch cannot be acknowledged until it is written.
    */
   readonly mayCoalesce?: boolean
+  /**
+   * For {@link appendLeaderBatches}: the flush may begin before the segment is written, so that both
+   * run side by side. After an error, the caller must handle `FlushState.journaledAppendError`.
+   */
+  readonly beginsFlush?: boolean
 }
 
 /**
@@ -141,7 +147,7 @@ function assertInSequence(
 export function appendLeaderBatches(
   log: LogState,
   batches: readonly Buffer[],
-  { leaderEpoch }: AppendOptions,
+  { leaderEpoch, beginsFlush }: AppendOptions,
 ): number {
   const { buffers } = log.env.writer
   const buffer = batches.length === 1 ? (batches[0] as Buffer) : concatBatches(batches, buffers)
@@ -155,7 +161,7 @@ export function appendLeaderBatches(
     offset += header.lastOffsetDelta + 1
     position += header.sizeBytes
   }
-  const count = appendToOneSegment(log, headers, 0, buffer, 0)
+  const count = appendToOneSegment(log, headers, 0, buffer, 0, beginsFlush)
   if (batches.length > 1) buffers.release(buffer)
   return count
 }
@@ -202,6 +208,7 @@ function appendToOneSegment(
   first: number,
   buffer: Buffer,
   catchUpEnd: number,
+  beginsFlush = false,
 ): number {
   const firstHeader = headers[first] as BatchHeader
   const segment = prepareSegmentFor(log, {
@@ -230,7 +237,17 @@ function appendToOneSegment(
   if (sizeBytes > firstHeader.sizeBytes) checkDiskSpace(log, sizeBytes)
   const nowMs = log.env.clock.monotonicMs()
   const bytes = buffer.subarray(firstHeader.position, firstHeader.position + sizeBytes)
-  writeBatches(log, segment, bytes, nowMs)
+  const frame =
+    beginsFlush && next === headers.length ? log.env.commitQueue.beginFrame(log, bytes) : null
+  try {
+    writeBatches(log, segment, bytes, nowMs, false, frame !== null)
+  } catch (error) {
+    if (frame !== null) {
+      log.flushState.journaledAppendError =
+        error instanceof LogError ? error : new LogError('FAILED', String(error), error)
+    }
+    throw error
+  }
   const expiryContext = firstHeader.baseOffset < catchUpEnd ? producerExpiryContextOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
@@ -244,6 +261,7 @@ function appendToOneSegment(
     )
   }
   recordAppend(log, firstHeader.baseOffset, bytes, nowMs)
+  frame?.onAppended(log)
   return next
 }
 
@@ -273,7 +291,8 @@ interface IncomingBatch {
  * index entries. Also records a new leader epoch.
  */
 function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
-  const { env, config } = log
+  const { env, config, flushState } = log
+  if (flushState.journaledAppendError !== null) throw flushState.journaledAppendError
   checkDiskSpace(log, incoming.sizeBytes)
   try {
     let segment = activeSegment(log)
@@ -312,10 +331,11 @@ function writeBatches(
   bytes: Buffer,
   nowMs: number,
   mayCoalesce = false,
+  isInJournal = false,
 ): void {
   const { env } = log
   try {
-    const isForJournal = log.config.flushBeforeAck && env.journal?.isReady === true
+    const isForJournal = !isInJournal && log.config.flushBeforeAck && env.journal?.isReady === true
     segment.append(bytes, nowMs, isForJournal, mayCoalesce)
   } catch (error) {
     const failure = env.health.handleError(error)

@@ -14,6 +14,7 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
  */
 export function rollTo(log: LogState, baseOffset: number): Segment {
   const { flushState } = log
+  if (flushState.journaledAppendError !== null) throw flushState.journaledAppendError
   const active = activeSegment(log)
   if (baseOffset <= active.baseOffset || baseOffset < log.offsets.logEnd) {
     throw log.offsets.failAssertion(

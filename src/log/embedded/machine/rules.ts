@@ -187,8 +187,11 @@ export class Rules {
       // The commit may have to wait, while the format reuses its buffer.
       const bytes =
         typeof encoded === 'string' ? Buffer.from(encoded) : Buffer.from(toBuffer(encoded))
-      const isCopied = this.#options.changeFormat !== undefined
-      const copy = this.#changeFormat.decode(isCopied ? Buffer.from(bytes) : bytes)
+      // JSON escapes lone surrogates, so its text survives UTF-8 unchanged.
+      const copy: unknown =
+        this.#options.changeFormat === undefined
+          ? JSON.parse(encoded as string)
+          : this.#changeFormat.decode(Buffer.from(bytes))
       return { version: this.version, record: this.#recordOf(bytes), bytes, copy }
     } catch (error) {
       return this.#error('INVALID', 'encode a change (see changeFormat)', error)
