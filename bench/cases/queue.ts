@@ -40,17 +40,15 @@ const LOADS: ReadonlyArray<{ readonly name: string; readonly measure: Measure }>
   { name: 'add-ids-100', measure: adding(100, true) },
   { name: 'add-ids-1', measure: adding(1, true) },
   { name: 'latency', measure: latency },
-  // These come last, because they leave their jobs and their workers.
   { name: 'memory', measure: memory },
+  // It comes last, because it leaves its workers.
   { name: 'idle', measure: idle },
 ]
 
 export async function queueCase(table: Table, options: BenchOptions): Promise<void> {
   const loads = chosen(LOADS, options.loads)
-  const systems = [await startOurs('Highwater', projectRoot)]
-  for (const checkout of options.against) systems.push(await startOurs(checkout, checkout))
-  if (options.peers) systems.push(...(await startPeers()))
-  else table.note('BullMQ and pg-boss, and their servers, are installed by --peers')
+  const systems = await startSystems(options)
+  if (!options.peers) table.note('BullMQ and pg-boss, and their servers, are installed by --peers')
   for (const { measure } of loads) {
     for (const { label, values, isMoreBetter = false } of await measure(systems, options)) {
       const [ours = NaN, ...others] = values
@@ -66,6 +64,12 @@ export async function queueCase(table: Table, options: BenchOptions): Promise<vo
     }
   }
   for (const system of systems) await stopSystem(system)
+}
+
+async function startSystems({ against, peers }: BenchOptions): Promise<System[]> {
+  const systems = [await startOurs('Highwater', projectRoot)]
+  for (const checkout of against) systems.push(await startOurs(checkout, checkout))
+  return peers ? [...systems, ...(await startPeers())] : systems
 }
 
 /** The results of each system's turns, without those of a first round that warms it up. */
@@ -123,11 +127,14 @@ async function latency(systems: readonly System[], options: BenchOptions): Promi
   }))
 }
 
-async function memory(systems: readonly System[], options: BenchOptions): Promise<Figure[]> {
+/** In new processes, because a resident set still shows the loads before. */
+async function memory(_used: readonly System[], options: BenchOptions): Promise<Figure[]> {
   const figures: Figure[] = []
   for (const jobs of [0, options.waitingJobs]) {
+    const systems = await startSystems(options)
     // Side by side, because filling is slow and no time is measured.
     const all = await Promise.all(systems.map((system) => memoryTurn(system, jobs)))
+    for (const system of systems) await stopSystem(system)
     for (const part of ['server', 'worker'] as const) {
       figures.push({
         label: `${part}'s MB, ${jobs.toLocaleString('en-US')} waiting`,
