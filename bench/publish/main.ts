@@ -13,6 +13,7 @@ import { kafkaJars } from '../../test/harness/apache.ts'
 import { onEnd, projectRoot, runOk } from '../../test/harness/processes.ts'
 import { installPeers } from '../lib/peers.ts'
 import { installQueuePeers } from '../queue/systems.ts'
+import { runsOf } from './headlines.ts'
 import { pagesOf } from './pages.ts'
 import { beginCase, forgetResults, Results } from './results.ts'
 
@@ -21,7 +22,9 @@ interface Planned {
   readonly case?: string
   /** Of `npm run bench`. */
   readonly args: string
-  /** What the case takes on two quiet cores. */
+  /** Added in the second and third run, which only the README's figures need. */
+  readonly againArgs?: string
+  /** What one run of the case takes on two quiet cores. */
   readonly budgetSeconds: number
 }
 
@@ -29,6 +32,7 @@ const PLAN: Readonly<Record<string, Planned>> = {
   day: { args: '--apache --seconds 2 --rounds 6 --warm-seconds 120', budgetSeconds: 200 },
   limit: {
     args: '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180',
+    againArgs: '--loads plain-default|single-default|backlog',
     budgetSeconds: 560,
   },
   'limit-3': {
@@ -38,15 +42,22 @@ const PLAN: Readonly<Record<string, Planned>> = {
   },
   start: { args: '--apache', budgetSeconds: 35 },
   memory: { args: '--apache --seconds 0.5', budgetSeconds: 55 },
-  embedded: { args: '--peers --brief', budgetSeconds: 300 },
+  embedded: {
+    args: '--peers --brief',
+    againArgs: '--loads (one|64).durable.*',
+    budgetSeconds: 300,
+  },
+  replicated: { args: '--peers', againArgs: '--state-mb 2', budgetSeconds: 240 },
   queue: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 420 },
   registry: { args: '--seconds 1 --rounds 4', budgetSeconds: 160 },
 }
 
+const RUNS = Object.keys(PLAN).flatMap(runsOf)
+
 /** A case that takes this many times its budget is ended, so that the others still run. */
 const PATIENCE = 3
 const TRIAL_ARGS =
-  '--seconds 0.2 --rounds 1 --warm-seconds 0 --backlog-mb 20 --waiting-jobs 10000 --versions 100'
+  '--seconds 0.2 --rounds 1 --warm-seconds 0 --backlog-mb 20 --state-mb 2 --waiting-jobs 10000 --versions 100'
 
 const { values } = parseArgs({
   options: {
@@ -63,8 +74,8 @@ const { only, draw, trial, against, ...overrides } = values
 if (draw && process.argv.length > 3)
   throw new Error('--draw measures nothing, so it takes no other option')
 
-if (!draw) await measure(only?.split(',') ?? Object.keys(PLAN))
-const results = Results.load(Object.keys(PLAN))
+if (!draw) await measure(only?.split(',') ?? RUNS)
+const results = Results.load(RUNS)
 for (const [path, text] of Object.entries(pagesOf(results))) {
   if (text === null) rmSync(join(projectRoot, path), { force: true })
   else writeFileSync(join(projectRoot, path), text)
@@ -75,13 +86,16 @@ if (results.unmeasured.length > 0)
 
 async function measure(names: readonly string[]): Promise<void> {
   const cases = names.map((name) => {
-    const planned = PLAN[name]
-    if (planned !== undefined) return { name, ...planned }
-    throw new Error(`--only ${name}: no such case, allowed are ${Object.keys(PLAN).join(', ')}`)
+    const first = name.replace(/\.\d$/, '')
+    const planned = PLAN[first]
+    if (planned === undefined || !RUNS.includes(name))
+      throw new Error(`--only ${name}: no such run, allowed are ${RUNS.join(', ')}`)
+    const args = name === first ? planned.args : `${planned.args} ${planned.againArgs ?? ''}`
+    return { name, case: first, ...planned, args }
   })
   await runOk('npm', ['run', 'build'])
   await kafkaJars()
-  const problem = names.includes('embedded') ? await installPeers() : null
+  const problem = cases.some((it) => it.case === 'embedded') ? await installPeers() : null
   if (problem !== null) throw new Error(`Cannot install the libraries to compare with: ${problem}`)
   if (names.includes('queue')) await installQueuePeers()
   if (only === undefined) forgetResults()

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { code, table } from '../../tools/reference/markdown.ts'
 import { chart, CHART_TITLE } from './chart.ts'
+import { headlines } from './headlines.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
 import type { CaseRun, Results } from './results.ts'
 import { KAFKA, QUEUES, select } from './selection.ts'
@@ -48,6 +49,7 @@ export function pagesOf(results: Results, read = readPage): Record<string, strin
       byDefault && [DEFAULTS, ...pairTable(byDefault)],
     ),
     ...section('The embedded log', ['embedded'], embeddedParagraphs(selection)),
+    ...section('The replicated log', ['replicated'], replicatedParagraphs(selection)),
     ...section(
       'One node without a flush',
       ['limit'],
@@ -69,7 +71,7 @@ export function pagesOf(results: Results, read = readPage): Record<string, strin
     '## The machine',
     `${hardware}.`,
   ]
-  const summary = headlines(selection)
+  const summary = headlines(results)
   return {
     [PAGE]: withBlock(PAGE, old, page),
     ...(summary.length > 0 && {
@@ -194,6 +196,16 @@ function embeddedParagraphs({ embedded }: Selection): string[] {
   ]
 }
 
+function replicatedParagraphs({ replicated = [] }: Selection): string[] {
+  const rows = replicated.map((pair) => [
+    pair.label,
+    numberText(pair.ours),
+    numberText(pair.theirs),
+    ratioText(ratioOf(pair)),
+  ])
+  return [table(['a state machine on three nodes', 'Highwater', 'etcd', 'ratio'], rows)]
+}
+
 function queueParagraphs({ queue }: Selection): string[] {
   if (queue === undefined) return []
   const rows = queue.rows.map(({ label, figures }) => [label, ...figures.map(numberText)])
@@ -220,32 +232,5 @@ function registryParagraphs({ registry }: Selection): string[] {
       'Both vary severalfold between runs.',
     ].join(' '),
     table(['versions of 1 KB', 'time to load', 'added memory'], rows),
-  ]
-}
-
-function headlines(selection: Selection): string[] {
-  const rates = (nodes: string, limit: Limit | undefined, names: readonly string[]): Labelled[] =>
-    (limit?.loads ?? [])
-      .filter(({ name }) => names.includes(name))
-      .map(({ title, rate }) => ({ label: `${nodes}, ${title}`, ...rate, unit: 'records/s' }))
-  const mean = (nodes: string, limit: Limit | undefined): string[] => {
-    if (limit === undefined) return []
-    const faster = slowerLoads(limit).length
-    const doubt = limit.stillRising.includes(KAFKA) ? ` ${KAFKA} may not have been fully warm.` : ''
-    return [
-      `On ${nodes}, Highwater has ${ratioText(limit.meanRateRatio)} times ${KAFKA}'s rate (the geometric mean of ${limit.loads.length} loads), and ${KAFKA} is faster in ${faster === 0 ? 'none' : faster} of them.${doubt}`,
-    ]
-  }
-  const { day = [], byDefault = [], oneNode, threeNodes } = selection
-  const means = [...mean('one node without a flush', oneNode), ...mean('three nodes', threeNodes)]
-  return [
-    ...pairTable([
-      ...day.map((pair) => ({ ...pair, label: `1,000 records/s in and out: ${pair.label}` })),
-      ...byDefault.map((pair) => ({ ...pair, label: `default settings, ${pair.label}` })),
-      ...costs(selection),
-      ...rates('one node', oneNode, ['backlog']),
-      ...rates('three nodes', threeNodes, ['plain']),
-    ]),
-    ...(means.length === 0 ? [] : [means.join('\n')]),
   ]
 }

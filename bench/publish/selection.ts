@@ -37,6 +37,7 @@ export function select(results: Results) {
     start: part('start', start),
     idleMemory: part('memory', idleMemory),
     embedded: part('embedded', embedded),
+    replicated: part('replicated', replicated),
     queue: part('queue', queue),
     registry: part('registry', registry),
   }
@@ -45,7 +46,7 @@ export function select(results: Results) {
 }
 
 /** One column of the rows of both servers. */
-function both(results: Results, name: string, where: Where, column: string): Pair {
+export function both(results: Results, name: string, where: Where, column: string): Pair {
   const of = (server: string): number => results.figure(name, { ...where, server }, column)
   return { ours: of(OURS), theirs: of(KAFKA) }
 }
@@ -91,7 +92,7 @@ function limit(results: Results, caseName: string) {
   }
 }
 
-function start(results: Results, name: string): Labelled {
+export function start(results: Results, name: string): Labelled {
   const of = (server: string): number =>
     results.figure(name, { case: /^exec to first/ }, `${server}, ms`)
   return {
@@ -102,7 +103,7 @@ function start(results: Results, name: string): Labelled {
   }
 }
 
-function idleMemory(results: Results, name: string): Labelled {
+export function idleMemory(results: Results, name: string): Labelled {
   return {
     label: 'memory of an idle node',
     ...both(results, name, { case: 'memory, idle' }, 'MB'),
@@ -150,6 +151,13 @@ function embedded(results: Results, name: string) {
       history('bytes on disk for each', 'on disk', 'bytes/record'),
     ],
   }
+}
+
+function replicated(results: Results, name: string) {
+  return results.rows(name, {}).map(({ figure }) => {
+    const of = (system: string): number => results.figure(name, { figure: String(figure) }, system)
+    return { label: String(figure), ours: of(OURS), theirs: of('etcd') }
+  })
 }
 
 /** Each row has one figure for each of {@link QUEUES}. */

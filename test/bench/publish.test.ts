@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Row } from '../../bench/lib/table.ts'
 import { DEFAULT_LOADS, LOADS } from '../../bench/limit/loads.ts'
+import { headlines, runsOf } from '../../bench/publish/headlines.ts'
 import { pagesOf } from '../../bench/publish/pages.ts'
 import { Results } from '../../bench/publish/results.ts'
 
@@ -76,6 +77,7 @@ const ROWS: Record<string, Row[]> = {
   ].flatMap((name) =>
     STORES.map((store) => ({ case: name, store, 'records/s': 1000, 'bytes/record': 70 })),
   ),
+  replicated: replicatedRows(100, 100),
   queue: [
     ...[100, 1].flatMap((count) => [`jobs/s, concurrency ${count}`, `adds/s, ${count} in flight`]),
     ...[50, 99].map((percent) => `add to handler, p${percent}, ms`),
@@ -99,6 +101,24 @@ const ROWS: Record<string, Row[]> = {
     ]),
   ],
 }
+
+function replicatedRows(Highwater: number, etcd: number): Row[] {
+  return [1, 64].map((count) => ({ figure: `commits/s, ${count} in flight`, Highwater, etcd }))
+}
+
+test.each([
+  [[100, 150, 120], '300 commits/s | etcd: 120 | 2.50 (1.00 to 4.00)'],
+  [[100, 200, 120], '300 commits/s | etcd: 200 † | 1.50 (0.75 to 2.00)'],
+])('with a peer at %j, the README says: %s', (theirs, text) => {
+  const all = new Map(
+    Object.entries(ROWS).flatMap(([name, it]) => runsOf(name).map((run) => [run, it] as const)),
+  )
+  for (const [at, run] of runsOf('replicated').entries())
+    all.set(run, replicatedRows([400, 150, 300][at] ?? 0, theirs[at] ?? 0))
+  expect(headlines(new Results([], all)).join('')).toContain(`64 callers | ${text} |`)
+  all.delete('day.3')
+  expect(headlines(new Results([], all))).toEqual([])
+})
 
 function pageOf(rowsOfCases: Record<string, Row[]>, old?: string): string {
   const names = Object.keys(rowsOfCases)
