@@ -179,7 +179,7 @@ describe('a failure', () => {
     expect(errors).toMatchObject([{ code: 'LOG_DIR_FAILED' }])
   })
 
-  /** Preloaded in each thread. On request, that of the node has a bug in its background work. */
+  /** Preloaded in each thread, under the name of Yarn's resolver. On request, the node has a bug in its background work. */
   const BUG = `
 if (!require('node:worker_threads').isMainThread) {
   const channel = new BroadcastChannel('bug')
@@ -202,9 +202,9 @@ channel.postMessage('now')
 channel.close()`
 
   function runBuggy(...args: string[]) {
-    project.write('bug.cjs', BUG)
+    project.write('bug.pnp.cjs', BUG)
     project.write('buggy.mjs', BUGGY)
-    const env = { NODE_OPTIONS: '--require ./bug.cjs --unhandled-rejections=none' }
+    const env = { NODE_OPTIONS: '--require ./bug.pnp.cjs --unhandled-rejections=none' }
     const program = ['buggy.mjs', temporaryFolder('data'), ...args]
     return run(process.execPath, program, { cwd: project.folder, env })
   }

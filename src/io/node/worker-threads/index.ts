@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs'
 import type { MessagePort, ResourceLimits } from 'node:worker_threads'
 import { Calls } from './calls.ts'
 import type { Remote } from './calls.ts'
+import { withoutPreloads } from './preloads.ts'
 
 export interface ThreadOptions {
   /** The thread gets a clone of it. */
@@ -49,13 +50,14 @@ export function startThread<Theirs>(entry: URL, options: ThreadOptions = {}): Th
   const { data, functions = {}, limits = {} } = options
   const { MessageChannel, Worker } = process.getBuiltinModule('node:worker_threads')
   const { port1, port2 } = new MessageChannel()
-  const worker = new Worker(entry, {
+  const settings = {
     workerData: { port: port2, data } satisfies WorkerData,
     transferList: [port2],
     // Modules that were preloaded for the program, such as monitoring agents, must not run twice.
     execArgv: [],
     resourceLimits: limits,
-  })
+  }
+  const worker = withoutPreloads(() => new Worker(entry, settings))
   const calls = new Calls<Theirs>(port1, () => functions)
   let crash: Error | undefined
   worker.on('error', (error: unknown) => {
