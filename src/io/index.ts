@@ -60,6 +60,9 @@ export type {
 export type { LogFields, Metric, Metrics, Sample, Samples, Telemetry } from './telemetry.ts'
 export { TimeSlice, Yielder, TimeSliceScheduler } from './time-slices.ts'
 export type { TimeSliceSource } from './time-slices.ts'
+export { errorAttributes } from './instrumentation.ts'
+export type { Attributes, Instrument, Instrumentation, Span } from './instrumentation.ts'
+export { hostInstrumentation } from './node/opentelemetry.ts'
 export type { Usage } from './usage.ts'
 export { aborted, sleepUnlessAborted, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {

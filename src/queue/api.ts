@@ -195,6 +195,11 @@ export interface AddOptions {
   readonly uniqueForMs?: number | undefined
   /** The job starts no earlier than this many milliseconds from now. */
   readonly delayMs?: number | undefined
+  /**
+   * Stored with the job, and given to each attempt as {@link Job.headers}. They count towards its
+   * size. One whose value is undefined is left out.
+   */
+  readonly headers?: Readonly<Record<string, string | Uint8Array | undefined>> | undefined
   /** Makes `add` reject with the signal's reason. A job that was sent already may still run. */
   readonly signal?: AbortSignal | undefined
 }
@@ -281,8 +286,9 @@ export interface Job<T = unknown> {
   readonly attempt: number
   /** Aborted at the time limit, at the deadline of `close`, and when the job's lock is lost. */
   readonly signal: AbortSignal
-  /** The key and the headers of a record that another producer has written. */
+  /** The key of a record that another producer has written. */
   readonly key: Buffer | null
+  /** Those from `add` or from another producer, and the trace context if there is one. */
   readonly headers: ReadonlyArray<{ readonly key: string; readonly value: Buffer | null }>
 }
 

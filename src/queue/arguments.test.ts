@@ -37,6 +37,20 @@ it.each<[string, unknown[], unknown[]]>([
     [JSON, null],
   ],
   ['delayMs', [0, -5, 0.5, 3e11], [Number.NaN, Infinity, 1.7e12, '5', new Date(0)]],
+  [
+    'headers',
+    [{}, { a: '', b: new Uint8Array(1), c: undefined }],
+    [
+      null,
+      'secret',
+      ['secret'],
+      new Map(),
+      new Headers(),
+      { a: 1 },
+      { 'highwater.job.due': '1' },
+      { '__dlq.errors.group': 'a' },
+    ],
+  ],
   ['concurrency', [1, 1_000], [0, 1.5, 1_001, '2', null]],
   ['signal', [AbortSignal.abort()], [new AbortController(), true]],
   [

@@ -14,7 +14,7 @@ import type {
   WorkOptions,
 } from './api.ts'
 import { QueueError } from './errors.ts'
-import { ID_LENGTH_MAX } from './storage/job-record.ts'
+import { ID_LENGTH_MAX, isReservedHeader } from './storage/job-record.ts'
 
 const YEAR_MS = 366 * 86_400_000
 
@@ -58,6 +58,17 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
   delayMs: {
     expected: 'a number of milliseconds, up to ten years',
     isValid: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
+  },
+  headers: {
+    expected: `a plain object of strings or bytes, with no name that begins with 'highwater.job.' or '__dlq.errors.'`,
+    isValid: (headers) =>
+      // A Map or a Headers object has no entries of its own, and would be stored as empty.
+      Object.prototype.toString.call(headers) === '[object Object]' &&
+      Object.entries(headers as object).every(
+        ([key, value]) =>
+          !isReservedHeader(key) &&
+          (value === undefined || typeof value === 'string' || types.isUint8Array(value)),
+      ),
   },
   signal: {
     expected: 'an AbortSignal',

@@ -9,6 +9,29 @@ const RAW = { encode: (bytes: Buffer) => bytes, decode: (bytes: Buffer) => bytes
 
 describe('a handler', () => {
   it(
+    'gets the headers as they were added, after a delay, a retry and a dead letter',
+    { tags: 'ci' },
+    inWorld(async (world) => {
+      const queue = await world.open('q')
+      const bytes = Uint8Array.of(255)
+      const headers = { tenant: 'ä', bytes, absent: undefined }
+      const added = queue.add(1, { id: 'own', delayMs: 500, headers })
+      bytes.fill(0)
+      await added
+      const seen: unknown[] = []
+      queue.work((job) => Promise.reject(seen.push(job.headers)), { attempts: 2 })
+      await queue.idle({ delayed: true })
+      await queue.retryDeadLetters()
+      await world.until(() => seen.length === 3)
+      const stored = [
+        { key: 'tenant', value: Buffer.from('ä') },
+        { key: 'bytes', value: Buffer.of(255) },
+      ]
+      expect(seen).toEqual([stored, stored, stored])
+    }),
+  )
+
+  it(
     'may throw a value whose getters throw, and its slot is still released',
     inWorld(async (world) => {
       const { proxy, revoke } = Proxy.revocable({}, {})

@@ -37,13 +37,15 @@ import {
 } from './arguments.ts'
 import { isKeptByRichJson, plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
+import { observeAdd } from './instruments.ts'
+import type { ObservedAdd } from './instruments.ts'
 import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { turnOnFlushing } from './storage/flush.ts'
 import { JobHistory } from './storage/history.ts'
-import { newIdClaim, newJob } from './storage/job-record.ts'
+import { newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
@@ -189,17 +191,23 @@ export class JobQueue<T> implements Queue<T> {
       throw invalidArgumentError(`Cannot ${action} with uniqueForMs: that needs the option id`)
     }
     const id = options?.id ?? `${this.#idPrefix}.${++this.#addedCount}`
+    let observed: ObservedAdd | null = null
     try {
-      const job = newJob(id, this.#encode(value, action), dueMs)
+      const given = withHeaders(newJob(id, this.#encode(value, action), dueMs), options?.headers)
+      observed = observeAdd(this.#store, given)
+      const job = observed?.job ?? given
       if (options?.id === undefined) await this.#store.add(job, options?.signal)
       else
         await unlessAborted(options.signal, () =>
           this.#track(this.#addDeduplicated(job, options).then(onClaimed)),
         )
     } catch (error) {
-      if (options?.signal?.aborted && error === options.signal.reason) throw error
-      throw asQueueError(error, action, this.#store.layout)
+      const isAborted = options?.signal?.aborted && error === options.signal.reason
+      const cause = isAborted ? error : asQueueError(error, action, this.#store.layout)
+      observed?.end({ cause })
+      throw cause
     }
+    observed?.end()
     return id
   }
 

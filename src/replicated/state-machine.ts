@@ -9,6 +9,7 @@ import { within } from '../io/index.ts'
 import {
   AppliedState,
   CommitQueue,
+  countFailedSnapshot,
   History,
   LogError,
   MachineDefinition,
@@ -402,6 +403,7 @@ export class ReplicatedMachine<
     return this.#takeSnapshot(isOwn).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (this.#failure !== null) return
+      countFailedSnapshot(this.log.name, error)
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
       this.#store.report({
         level: 'error',

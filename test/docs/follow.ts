@@ -6,6 +6,7 @@ import { test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { isLong } from '../harness/depth.ts'
 import { userPath } from '../harness/nodes.ts'
+import { linkOpenTelemetry } from '../harness/opentelemetry.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { pack, Project, TARBALL } from '../package/project.ts'
 import { copyWorkingTree } from '../package/working-tree.ts'
@@ -38,6 +39,7 @@ export function testPages(pages: readonly string[]): void {
 /** Stops at the first step that fails, because the later ones build on it. */
 async function follow(page: string, steps: readonly RunStep[]): Promise<void> {
   const place = await placeFor(page)
+  if (page === 'docs/guides/opentelemetry.md') await linkOpenTelemetry(place.folder)
   const network = await PrivateNetwork.create()
   const reader = new Reader({ ...place, network })
   try {

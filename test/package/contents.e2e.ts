@@ -10,6 +10,7 @@ import { RECIPES } from '../docs/pages.ts'
 import { examplesOf } from '../docs/steps.ts'
 import { installFromNpm } from '../harness/install.ts'
 import { brokenLinks, brokenPointers, shippedPages } from '../harness/links.ts'
+import { linkOpenTelemetry } from '../harness/opentelemetry.ts'
 import { projectRoot, run, runOk, temporaryFolder } from '../harness/processes.ts'
 import { START_TIMEOUT_MS } from './checks.ts'
 import { bareProject } from './installed.ts'
@@ -64,6 +65,7 @@ test('the examples of the README and the manual pass as strict TypeScript', asyn
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
   const scope = join(await installKafkajsRegistry(), '..', '@kafkajs')
   symlinkSync(scope, join(project.folder, 'node_modules', '@kafkajs'))
+  await linkOpenTelemetry(project.folder)
   const pages = shippedPages(installed).filter((page) => page !== RECIPES)
   const files = pages.flatMap((page) =>
     examplesOf(read(page)).map(({ line, code }) => {

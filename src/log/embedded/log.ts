@@ -36,6 +36,7 @@ import { Truncations } from './truncations.ts'
 import { encodeRecords, toRecordDrafts } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
 import type { Retention } from './history/retention.ts'
+import { countFailedSnapshot, measureSnapshot } from './instruments.ts'
 import { flatten } from './flatten.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
@@ -476,7 +477,7 @@ export class OpenedLog implements Log {
     // Advance the recovery point too. With only a flush, a bit flip below the snapshot would make
     // recovery truncate the log there and drop the snapshot.
     await checkpointRecoveryPoint(this.#partition, offset)
-    await this.#snapshots.write(offset, bytes)
+    await measureSnapshot(this.path, bytes, () => this.#snapshots.write(offset, bytes))
     this.#bytesSinceSnapshot = 0
     if (truncate === true) await this.retention.trim(offset)
     if (truncate === 'toPrevious') {
@@ -497,7 +498,8 @@ export class OpenedLog implements Log {
     const { end } = this
     try {
       while (this.#runningSnapshot !== null) await this.#runningSnapshot
-      await this.#trackSnapshot(this.#installSnapshot(offset, bytes))
+      const install = () => this.#installSnapshot(offset, bytes)
+      await this.#trackSnapshot(measureSnapshot(this.path, bytes, install))
     } finally {
       this.#isTruncating = false
       this.#changeWaiters.wake()
@@ -565,6 +567,7 @@ export class OpenedLog implements Log {
         this.#bytesSinceSnapshot = everyBytes
         return
       }
+      countFailedSnapshot(this.path, error)
       const message = `Cannot take a snapshot of ${this.path}: ${String(error)}`
       this.#options.onEvent?.({ level: 'error', event: 'log.snapshot.failed', message })
     }

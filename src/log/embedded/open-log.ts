@@ -23,6 +23,7 @@ import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
 import { emitOrWarn, optionCheckFor } from './warnings.ts'
+import { instrumentCommits } from './instruments.ts'
 
 const PARTITION = 0
 /**
@@ -53,7 +54,8 @@ export async function openLog(
   options: OpenLogOptions | ReadOnlyOptions = {},
 ): Promise<Log | ReadOnlyLog> {
   validateOpenArguments(path, options)
-  return options.readOnly === true ? openForReading(path, options) : openForWriting(path, options)
+  if (options.readOnly === true) return openForReading(path, options)
+  return instrumentCommits(await openForWriting(path, options), 'commitAll', path, 'internal')
 }
 
 /**

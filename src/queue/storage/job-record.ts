@@ -6,6 +6,7 @@ import type { ConsumedRecord, ProducedRecord } from '../../client/index.ts'
 import type { Entropy } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { RecordHeader } from '../../records/index.ts'
+import type { AddOptions } from '../api.ts'
 
 export interface JobRecord {
   readonly id: string
@@ -81,6 +82,19 @@ type JobHeaderName =
 
 export function newJob(id: string, value: Buffer | null, dueMs = 0): JobRecord {
   return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs, claim: null }
+}
+
+export function isReservedHeader(key: string): boolean {
+  return key.startsWith(PREFIX) || key.startsWith(BROKER_PREFIX)
+}
+
+/** Copies the values, so that the caller may reuse its bytes. */
+export function withHeaders(job: JobRecord, given: AddOptions['headers']): JobRecord {
+  if (given === undefined) return job
+  const headers = Object.entries(given).flatMap(([key, value]) =>
+    value === undefined ? [] : [{ key, value: Buffer.from(value) }],
+  )
+  return { ...job, headers }
 }
 
 export function newDedupClaim(
@@ -187,9 +201,7 @@ export function decodeJob(record: ConsumedRecord, partitionLabel: string): JobRe
     id,
     key: record.key,
     value: record.value,
-    headers: record.headers.filter(
-      ({ key }) => !key.startsWith(PREFIX) && !key.startsWith(BROKER_PREFIX),
-    ),
+    headers: record.headers.filter(({ key }) => !isReservedHeader(key)),
     attempts: readNumber('attempts'),
     interruptions: readNumber('interruptions'),
     dueMs: readNumber('due'),

@@ -14,6 +14,7 @@ import { assert, crc32c, partitionName, retryDelayMs } from '../../base/index.ts
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
+import { observeAttempt } from '../instruments.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import type { JobEvent } from '../state/row-machine.ts'
 import { Scheduler } from '../state/scheduler.ts'
@@ -326,11 +327,17 @@ export class Worker<T> {
     assert(delivery.deliveryCount <= 1, 'A job runs only at the first delivery of its record')
     const { history, clock } = this.#options
     const startedMs = history && clock.monotonicMs()
-    const attempt = new Attempt(job, delivery, this.#options)
+    const observed = observeAttempt(this.#context.store, task)
+    const start = () => new Attempt(job, delivery, this.#options)
+    const attempt = observed === null ? start() : observed.run(start)
     this.#attempts.add(attempt)
     this.#useRateLimitPermit(delivery)
     const outcome = await attempt.outcome
     this.#attempts.delete(attempt)
+    observed?.end(
+      outcome,
+      outcome.kind === 'failed' && this.#afterFailure(job, outcome.cause) !== 'retry',
+    )
     if (outcome.kind === 'done') {
       this.#finished.add(task, true)
       if (history !== null) {
@@ -371,10 +378,11 @@ export class Worker<T> {
     const { attempts: attemptsMax, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
     const failure = describeFailure(cause)
-    if (isFinalError(cause) || job.attempts >= attemptsMax) {
+    const next = this.#afterFailure(task.job, cause)
+    if (next === 'dead') {
       return this.#moveToDeadLetters({ ...task, job }, failure, cause, startedMs)
     }
-    if (!store.isSmallEnoughToRetry(job)) {
+    if (next === 'tooLarge') {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
       return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause, startedMs)
     }
@@ -394,6 +402,12 @@ export class Worker<T> {
     const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${backoffMs} ms: ${failure.error}`
     report(new QueueError('JOB_FAILED', message, { cause, jobId: job.id }))
     return isStored
+  }
+
+  #afterFailure(job: JobRecord, cause: unknown): 'retry' | 'dead' | 'tooLarge' {
+    const attempts = job.attempts + 1
+    if (isFinalError(cause) || attempts >= this.#options.attempts) return 'dead'
+    return this.#context.store.isSmallEnoughToRetry({ ...job, attempts }) ? 'retry' : 'tooLarge'
   }
 
   #backoffMs({ id, attempts }: JobRecord): number {

@@ -3,7 +3,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { sharedClient, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
-import { emitOrWarn, LogError } from '../../log/embedded/machine/index.ts'
+import { emitOrWarn, instrumentCommits, LogError } from '../../log/embedded/machine/index.ts'
 import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { checkMachine } from '../check.ts'
@@ -26,7 +26,7 @@ export async function openLog(name: string, options: OpenLogOptions): Promise<Lo
     ReplicatedLog.open(clientFor(options), name, options),
   )
   void withProcessKeptAlive(() => log.closed)
-  return log
+  return instrumentCommits(log, 'commitAll', name, 'client')
 }
 
 /**
@@ -56,6 +56,7 @@ export async function openStateMachine<
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
   void withProcessKeptAlive(() => machine.log.closed)
+  instrumentCommits(machine, 'commit', name, 'client')
   return machine as StateMachine<object, Input, Result> as StateMachine<
     StateOf<State, Previous, AutoUpgrade>,
     Input,

@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:buffer'
 import { crc32c, randomUuid } from '../../base/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { LogError, measureSnapshot } from '../../log/embedded/machine/index.ts'
 import type { LogEvent, LogRecord, Retention } from '../../log/embedded/machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -98,7 +98,9 @@ export class Snapshots {
         const message = `Cannot save a snapshot of '${this.#records.topic.name}': others were faster ${UPLOADS_MAX} times`
         throw new LogError('SNAPSHOT_FAILED', message)
       }
-      ownId = await this.#upload(snapshot)
+      ownId = await measureSnapshot(this.#records.topic.name, snapshot.data, () =>
+        this.#upload(snapshot),
+      )
     }
   }
 

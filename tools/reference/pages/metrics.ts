@@ -233,7 +233,7 @@ const NOTES: Readonly<Record<string, string>> = {
   kafka_server_group_coordinator_metrics_group_count:
     '`protocol` is `classic`, `consumer`, `share` or `streams`. A group that has only offsets is classic.',
   kafka_server_sharegroupmetrics_recordacknowledgements_total:
-    '`ackType` is `Accept`, `Release`, `Reject` or `Renew`.',
+    '`ackType` is `Accept`, `Release`, `Reject` or `Renew`. A job queue also accepts the record of a failed attempt; [its workers count the failures](../guides/opentelemetry.md#metrics).',
   kafka_server_sharepartitionmetrics_inflightmessagecount:
     'Unlike in Kafka, it can exceed `share.partition.max.record.locks`, which counts only unfinished records.',
   kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count:

@@ -1,4 +1,5 @@
 /** `openStateMachine` and `checkStateMachine` of the embedded log. */
+import { instrumentCommits } from '../instruments.ts'
 import { ioOf, openForReading, openForWriting, validateOpenArguments } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import type {
@@ -83,7 +84,7 @@ export async function openStateMachine(
     applied.check = ruleCheckOf(applied.definition, options)
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
-    return machine
+    return instrumentCommits(machine, 'commit', path, 'internal')
   } catch (error) {
     // Ignore an error from `close`, so that it does not mask the original error.
     await log.close().catch(() => undefined)

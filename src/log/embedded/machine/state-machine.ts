@@ -13,6 +13,7 @@ import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { ChangesOptions, OpenReaderOptions } from '../history/contracts.ts'
 import { History } from '../history/history.ts'
+import { countFailedSnapshot } from '../instruments.ts'
 import type { OpenedLog } from '../log.ts'
 import { ioOf } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
@@ -285,6 +286,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       if (!(error instanceof LogError)) throw error
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
+      countFailedSnapshot(this.log.path, error)
       const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
       emitOrWarn(
         { level: 'error', event: 'log.snapshot.failed', message, code: error.code },
