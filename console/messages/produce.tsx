@@ -4,10 +4,12 @@ import { IfAllowed, Outcome } from '../parts/actions.tsx'
 import { Choice, Form, Input } from '../parts/controls.tsx'
 import { SurvivalTable } from '../parts/log.tsx'
 import { Lead, Problem } from '../parts/text.tsx'
+import { OwnerNote } from '../parts/topic-frame.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
 import { change, useTask } from '../state/calls.ts'
 import type { Acks, Message, Produced } from '../state/contract.ts'
 import { size } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
 import { href, useParam } from '../state/route.ts'
 import { useMessage } from './detail.tsx'
 import { DraftInput, draftOf, EMPTY, encodeDraft } from './draft.tsx'
@@ -31,6 +33,7 @@ export function Produce({ topic }: OfTopic) {
           tombstone: it marks the key as deleted.
         </p>
       </Lead>
+      <OwnerNote owner={useLive('topic', { topic }).value?.owner} />
       <IfAllowed action="produce">
         {copy ? <Copy key={copy} topic={topic} id={copy} /> : <Editor topic={topic} />}
       </IfAllowed>

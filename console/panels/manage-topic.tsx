@@ -6,6 +6,7 @@ import { Confirm } from '../parts/confirm.tsx'
 import { Form, Input, ParamInput } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
 import { Lead, Loaded, Problem } from '../parts/text.tsx'
+import { OwnerNote } from '../parts/topic-frame.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
 import { ask, change, useTask } from '../state/calls.ts'
 import type { Done, TopicPlan, TopicSize } from '../state/contract.ts'
@@ -22,11 +23,12 @@ const PURGED = {
 export function ManageTopic({ topic }: OfTopic) {
   return (
     <Loaded live={useLive('topic', { topic })} title="Manage">
-      {({ partitions, size: figures, noChanges, noPurge }) => (
+      {({ partitions, size: figures, noChanges, noPurge, owner }) => (
         <>
           <Lead
             title={`${topic} has ${count(partitions, 'partition')} with ${contents(figures)}.`}
           />
+          <OwnerNote owner={owner} />
           {noChanges ? (
             <p>{noChanges}. So the console does not grow, purge or delete it.</p>
           ) : (

@@ -5,7 +5,7 @@ import { written } from '../parts/setting-value.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
-import { TopicLink } from '../parts/topic-frame.tsx'
+import { OwnerLink, TopicLink } from '../parts/topic-frame.tsx'
 import type { TopicRow } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
@@ -13,7 +13,7 @@ import { setParams, useListQuery, useParam } from '../state/route.ts'
 import { CreateTopic } from './create-topic.tsx'
 
 const COLUMNS: Array<Column<TopicRow>> = [
-  ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+  ['Topic', (it) => <Name {...it} />, undefined, 'topic'],
   ['State', (it) => <State {...it} />, 'word', 'state'],
   ['Partitions', (it) => number(it.partitions), 'number', 'partitions'],
   ['Replicas', (it) => [...new Set(it.replicas)].join(' to '), 'number', 'replicas'],
@@ -39,12 +39,12 @@ function override(text: string) {
 export function Topics() {
   const query = useListQuery()
   const hidesInternal = useParam('internal') === 'hidden'
-  const live = useLive('topics', { ...query, hidesInternal })
+  const live = useLive('topics', { ...query, hidesInternal, foldsOwned: query.search === '' })
   const [isCreating, setCreating] = useState(false)
   const hidden = hidesInternal && live.value?.internal
   const rest = hidden ? ` ${count(hidden, 'internal topic is', 'internal topics are')} hidden.` : ''
   const found =
-    live.value && `${count(live.value.total, 'topic')}${query.search && ' found'}.${rest}`
+    live.value && `${count(live.value.topicCount, 'topic')}${query.search && ' found'}.${rest}`
   return (
     <>
       <Lead title={found ?? 'Topics'}>
@@ -83,6 +83,33 @@ export function Topics() {
           <CreateTopic />
         </Dialog>
       )}
+    </>
+  )
+}
+
+function Name({ topic, owner, folded }: TopicRow) {
+  if (owner === null) return <TopicLink topic={topic} />
+  if (folded.length === 0) {
+    return (
+      <>
+        <TopicLink topic={topic} />
+        <div class="soft">
+          of <OwnerLink {...owner} />
+        </div>
+      </>
+    )
+  }
+  return (
+    <>
+      <OwnerLink {...owner} />
+      <details>
+        <summary>{count(folded.length, 'topic')}</summary>
+        {folded.map((it) => (
+          <div key={it}>
+            <TopicLink topic={it} />
+          </div>
+        ))}
+      </details>
     </>
   )
 }

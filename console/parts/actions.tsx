@@ -23,6 +23,13 @@ export function Outcome({ task }: { task: Omit<Task<Done>, 'run'> }) {
     <>
       <span role="status">{task.result && `${task.result.done}.`}</span>
       <Problem text={task.error} />
+      {task.force && (
+        <p>
+          <button type="button" class="danger" onClick={task.force}>
+            Do it anyway
+          </button>
+        </p>
+      )}
     </>
   )
 }

@@ -1,6 +1,7 @@
 /** What the panels of one topic share. */
 import type { ComponentType } from 'preact'
 import { useRef } from 'preact/hooks'
+import type { TopicOwner } from '../state/contract.ts'
 import { session, useLive } from '../state/live.ts'
 import { href, useListQuery, usePage, useParam } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
@@ -17,6 +18,24 @@ const TABS = ['Replicas', 'Messages', 'Produce', 'Groups', 'Segments', 'Settings
 
 export function TopicLink({ topic, page = 'replicas' }: OfTopic & { page?: string }) {
   return <a href={href(page, { topic })}>{topic}</a>
+}
+
+export function OwnerLink({ kind, name }: TopicOwner) {
+  return (
+    <a href={href(kind, { [kind]: name })}>
+      {kind === 'log' ? 'replicated log' : 'job queue'} {name}
+    </a>
+  )
+}
+
+/** For the panels that change a topic. */
+export function OwnerNote({ owner }: { owner: TopicOwner | null | undefined }) {
+  return owner ? (
+    <p>
+      This topic is a part of <OwnerLink {...owner} />. A change that would break the {owner.kind}{' '}
+      is refused.
+    </p>
+  ) : null
 }
 
 function TopicTabs({ topic }: OfTopic) {

@@ -30,14 +30,18 @@ async function post<T>(
     throw new Error('The node that serves this page did not answer', { cause })
   })
   const body: unknown = await response.json()
-  if (!response.ok) throw new Error((body as { error: string }).error)
-  return body as T
+  if (response.ok) return body as T
+  const { error, canForce } = body as { error: string; canForce?: true }
+  const forced = canForce && (() => post(path, { ...(query as object), force: true }))
+  throw Object.assign(new Error(error), { forced })
 }
 
 export interface Task<T> {
   readonly isBusy?: boolean
   readonly result?: T
   readonly error?: string
+  /** Repeats a change that was refused because it would break a log or a queue. */
+  readonly force?: (() => void) | undefined
   /** Does nothing while the last run is busy, so a double click acts once. */
   readonly run: (work: () => Promise<T>) => void
 }
@@ -49,7 +53,8 @@ export function useTask<T>(): Task<T> {
     setState({ isBusy: true })
     work().then(
       (result) => setState({ result }),
-      (error: Error) => setState({ error: error.message }),
+      ({ message, forced }: Error & { forced?: () => Promise<T> }) =>
+        setState({ error: message, force: forced && (() => run(forced)) }),
     )
   }
   return { ...state, run }

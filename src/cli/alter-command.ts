@@ -7,6 +7,8 @@ import { note, printJson, printText } from './command-kit.ts'
 import { checkAndAsk } from './confirm.ts'
 import type { ConfirmOptions } from './confirm.ts'
 import { UsageError } from './failure.ts'
+import { guardOwners } from './owner-guard.ts'
+import type { ForceOptions } from './owner-guard.ts'
 import { valueToSend } from './setting-values.ts'
 
 /** Changes the configuration and prints the result. Values may have units. */
@@ -14,7 +16,7 @@ export async function alterAndPrint(
   client: ClusterClient,
   target: ConfigTarget,
   written: readonly ConfigChange[],
-  options: ConfirmOptions,
+  options: ConfirmOptions & ForceOptions,
 ): Promise<void> {
   const { format, dryRun = false } = options
   if (written.length === 0)
@@ -23,6 +25,11 @@ export async function alterAndPrint(
     name,
     value: value && valueToSend(name, value, `configure ${targetText(target)}`),
   }))
+  const { kind, name } = target
+  if (kind === 'topic' || kind === 'group') {
+    const part = kind === 'topic' ? { topic: name } : { group: name }
+    await guardOwners(client, options, [{ action: 'configure', ...part, changes }])
+  }
   const losses = await checkAndAsk(
     options,
     () => alterConfigs(client, target, changes, true),
@@ -32,7 +39,6 @@ export async function alterAndPrint(
     }),
   )
   const warning = await alterConfigs(client, target, changes, dryRun)
-  const { kind, name } = target
   if (format === 'json') {
     const shown = kind === 'broker' ? changes.map(withoutSecret) : changes
     return printJson({

@@ -40,6 +40,7 @@ const EXPECTED = new Set([
   'LogError',
   'MetadataError',
   'NetworkError',
+  'OwnedError',
   'QueueError',
   'QuorumError',
   'RangeError',

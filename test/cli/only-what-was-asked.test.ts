@@ -159,7 +159,7 @@ describe('a dry run and the real run', () => {
 
   it('both find what an interrupted deletion has left of a queue', async () => {
     await ok('queue create halved')
-    await ok('topic delete halved')
+    await ok('topic delete halved --force')
     expect((await hw('queue delete halved --dry-run')).stdout).toContain(
       'halved.delayed, dlq.halved',
     )

@@ -146,7 +146,14 @@ describe.concurrent('jobs', { tags: 'ci' }, () => {
       expect(settings.map(({ value }) => value)).toContain(`dlq.${name}`)
     })
     const member = ['--group', name, '--group-type', 'share', '--count', '1', '--ack', 'reject']
-    const rejection = await highwater(['consume', name, ...member, '-b', broker.bootstrap])
+    const rejection = await highwater([
+      'consume',
+      name,
+      ...member,
+      '--force',
+      '-b',
+      broker.bootstrap,
+    ])
     expect(rejection).toMatchObject({ code: 0, stdout: '"rejected"\n' })
 
     const queue = await scene.open()

@@ -17,6 +17,8 @@ import {
 } from '../command-kit.ts'
 import type { ClusterOptions } from '../command-kit.ts'
 import { groupTypeOption } from '../group-type.ts'
+import { guardOwners, withForce } from '../owner-guard.ts'
+import type { ForceOptions } from '../owner-guard.ts'
 import type { ChosenCluster } from '../profile.ts'
 import { Progress } from '../progress.ts'
 import { RecordPrinter } from '../record-printer.ts'
@@ -38,7 +40,8 @@ import {
 import type { SearchFlags } from './consume/search.ts'
 import { waitTeller } from './consume/waits.ts'
 
-interface ConsumeOptions extends ClusterOptions, GroupFlags, SearchFlags, DecodingOptions {
+interface ConsumeOptions
+  extends ClusterOptions, GroupFlags, SearchFlags, DecodingOptions, ForceOptions {
   readonly offset: string
   readonly format: string
   readonly null?: true
@@ -75,7 +78,7 @@ export function register(program: Command): void {
         .choices(['read_committed', 'read_uncommitted'])
         .default('read_committed'),
     )
-  withDecoding(withFilters(command))
+  withForce(withDecoding(withFilters(command)))
     .addHelpText(
       'after',
       FORMAT_HELP +
@@ -129,6 +132,7 @@ async function consume(
   }
   const take = printer.print.bind(printer)
   if (options.group !== undefined) {
+    await guardOwners(client, options, [{ action: 'join', group: options.group }])
     const reading = { ...common, groupId: options.group, topics, range, printer, isGiven }
     return consumeInGroup(client, reading, options)
   }

@@ -7,8 +7,10 @@ import { nodeIo } from '../../io/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../command-kit.ts'
 import type { CommonOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { guardOwners, withForce } from '../owner-guard.ts'
+import type { ForceOptions } from '../owner-guard.ts'
 
-interface MoveOptions extends CommonOptions {
+interface MoveOptions extends CommonOptions, ForceOptions {
   readonly to?: string
   readonly from?: string
   readonly cancel?: boolean
@@ -22,13 +24,17 @@ export function registerMove(log: Command): void {
     .addOption(new Option('--to <name>', 'its new name in the cluster').conflicts('from'))
     .option('--from <name>', 'the replicated log that moves into the directory')
     .option('--cancel', 'give up an interrupted move, so that the log opens where it was')
-  withCommon(command)
+  withForce(withCommon(command))
     .addHelpText('after', HELP)
     .action((dir: string, options: MoveOptions) => {
       const name = options.to ?? options.from
       if (name === undefined) throw new UsageError('Cannot move a log: give --to or --from')
       const path = resolve(dir).replaceAll(sep, '/')
-      return runCommand(options, (client) => move(client, path, name, options))
+      return runCommand(options, async (client) => {
+        if (options.from !== undefined && !options.cancel)
+          await guardOwners(client, options, [{ action: 'move', topic: name }])
+        await move(client, path, name, options)
+      })
     })
 }
 

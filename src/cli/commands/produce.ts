@@ -21,6 +21,8 @@ import type { Encoders } from '../input/encode.ts'
 import { readInput } from '../input/record-input.ts'
 import type { InputOptions } from '../input/record-input.ts'
 import { printErr } from '../output.ts'
+import { guardOwners, withForce } from '../owner-guard.ts'
+import type { ForceOptions } from '../owner-guard.ts'
 import { Progress } from '../progress.ts'
 import { makeEncoders, withEncoding } from '../schemas/encoding.ts'
 import type { EncodingOptions } from '../schemas/encoding.ts'
@@ -30,7 +32,7 @@ import { parseMoment, parseRelativeTime, TIME_UNITS } from '../text/time.ts'
 import type { TimeUnit } from '../text/time.ts'
 import { isUnknown, noteCreation } from './produce/new-topic.ts'
 
-interface ProduceOptions extends EncodingOptions {
+interface ProduceOptions extends EncodingOptions, ForceOptions {
   readonly format: Format
   readonly key?: string
   readonly keyDelimiter?: string
@@ -62,7 +64,7 @@ export function register(program: Command): void {
     .argument('[file...]', 'files to read instead of stdin')
   addInputOptions(withCluster(command))
   addDeliveryOptions(withEncoding(command))
-  command
+  withForce(command)
     .addHelpText(
       'after',
       examples(
@@ -164,6 +166,7 @@ async function produce(
   input: InputOptions,
   options: ProduceOptions,
 ): Promise<void> {
+  await guardOwners(client, options, [{ action: 'produce to', topic }])
   // Kafka's own producer does not say that it has created a topic.
   const isNew = !options.isKafkaScript && (await isUnknown(client, topic))
   const summary: Summary = { records: 0, partitions: new Map() }

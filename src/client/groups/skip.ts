@@ -14,7 +14,6 @@ import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
 import type { ConsumedRecord } from '../record.ts'
 import type { Place } from './commands.ts'
-import { queueDelayedBy } from '../admin/delay-group.ts'
 import { whyNotNow } from './moves.ts'
 
 /** `offset` is the record's. Markers and compaction can leave a gap between `current` and it. */
@@ -52,9 +51,6 @@ export async function planSkip(
       'it is a queue, which gives up a record by itself after share.delivery.count.limit deliveries',
     )
   }
-  const queue = queueDelayedBy(found, [place])
-  if (queue !== null)
-    throw refusal(`it is a job of queue '${queue}' that waits for its time, and would be lost`)
   await partitionsOf(client, [topic], [partition])
   const current = (await committedOffsets(client, group, [place]))[0]?.offset ?? null
   const { start = 0, end = 0 } = (await listStartAndEndOffsets(client, [place])).get(name) ?? {}

@@ -2,19 +2,35 @@
 import * as v from 'valibot'
 import { KafkaError, nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { alterConfigs, alterTopicConfigs, plainSetting } from '../../client/admin/index.ts'
+import {
+  alterConfigs,
+  alterTopicConfigs,
+  checkOwners,
+  plainSetting,
+} from '../../client/admin/index.ts'
 import type { ConfigChange } from '../../client/admin/index.ts'
 import type { Changes } from '../contract/index.ts'
 import { after, BadRequest, namesOf, PartlyDone, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { forceQuery } from '../core/owners.ts'
 import { describeBrokers } from '../views/settings.ts'
 
 export const configure: Endpoint<Changes['configure']> = {
-  query: v.object({ topics: v.array(topicName), key: v.string(), value: v.nullable(v.string()) }),
-  async run(context, { topics, key, value: text }) {
+  query: v.object({
+    topics: v.array(topicName),
+    key: v.string(),
+    value: v.nullable(v.string()),
+    ...forceQuery,
+  }),
+  async run(context, { topics, key, value: text, force }) {
     const value = text && plainValue(key, text)
     const change = { name: key, value }
     if (topics.length === 0) return { done: await configureBrokers(context, change) }
+    if (!force)
+      await checkOwners(
+        context.client,
+        topics.map((topic) => ({ action: 'configure', topic, changes: [change] })),
+      )
     const { refused, warning } = await configureTopics(context.client, topics, change)
     context.cluster.topics.forget()
     const changed = topics.filter((topic) => !refused.has(topic))

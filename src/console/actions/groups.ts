@@ -7,8 +7,8 @@ import { checkError } from '../../client/index.ts'
 import type { Changes, MessageCalls } from '../contract/index.ts'
 import { BadRequest, int32, natural, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { forceQuery } from '../core/owners.ts'
 import { checkGroupsExist } from '../views/groups.ts'
-import { checkIsNoQueueGroup } from '../views/job-queues.ts'
 
 const ofPartition = { group: v.string(), topic: topicName, partition: int32 }
 
@@ -22,11 +22,13 @@ export const planSkip: Endpoint<MessageCalls['planSkip']> = {
 }
 
 export const skipRecord: Endpoint<Changes['skipRecord']> = {
-  query: v.object({ ...ofPartition, offset: natural }),
-  async run({ cluster, client }, { group, topic, partition, offset }) {
+  query: v.object({ ...ofPartition, offset: natural, ...forceQuery }),
+  async run({ client }, { group, topic, partition, offset, force }) {
     await checkGroupsExist(client)
-    const found = await admin.describeGroup(client, group)
-    await checkIsNoQueueGroup(cluster, found, `skip a record of group '${group}'`)
+    if (!force)
+      await admin.checkOwners(client, [
+        { action: 'change the offsets of', group, places: [{ topic }] },
+      ])
     await groups.skipRecord(
       client,
       await groups.planSkip(client, group, { topic, partition }, offset),
@@ -37,12 +39,12 @@ export const skipRecord: Endpoint<Changes['skipRecord']> = {
 }
 
 export const deleteGroup: Endpoint<Changes['deleteGroup']> = {
-  query: v.object({ group: v.string() }),
-  async run({ cluster, client }, { group }) {
+  query: v.object({ group: v.string(), ...forceQuery }),
+  async run({ client }, { group, force }) {
     const action = `delete group '${group}'`
     await checkGroupsExist(client)
     const found = await admin.describeGroup(client, group)
-    await checkIsNoQueueGroup(cluster, found, action)
+    if (!force) await admin.checkOwners(client, [{ action: 'delete', group }])
     const obstacle = groups.whyNotNow(found)
     if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
     const { errorCode, errorMessage } = await admin.deleteGroup(client, group)

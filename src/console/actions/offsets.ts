@@ -5,6 +5,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
+  checkOwners,
   committedOffsets,
   describeGroup,
   findGroup,
@@ -24,8 +25,8 @@ import {
   topicName,
 } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { forceQuery } from '../core/owners.ts'
 import { checkGroupsExist } from '../views/groups.ts'
-import { checkIsNoQueueGroup } from '../views/job-queues.ts'
 
 export const planOffsets: Endpoint<Questions['planOffsets']> = {
   query: v.object({
@@ -79,12 +80,17 @@ const move = v.object({
 })
 
 export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
-  query: v.object({ group: v.string(), moves: v.pipe(v.array(move), v.minLength(1)) }),
-  async run({ cluster, client }, { group, moves }) {
+  query: v.object({
+    group: v.string(),
+    moves: v.pipe(v.array(move), v.minLength(1)),
+    ...forceQuery,
+  }),
+  async run({ client }, { group, moves, force }) {
     const action = `move the offsets of group '${group}'`
     await checkGroupsExist(client)
     const found = await describeGroup(client, group)
-    await checkIsNoQueueGroup(cluster, found, action)
+    if (!force)
+      await checkOwners(client, [{ action: 'change the offsets of', group, places: moves }])
     const obstacle = await obstacleOf(client, found, moves)
     if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
     // A commit replaces the metadata that the consumer has stored with its offset. A share

@@ -1,6 +1,7 @@
 /** Producing one record. It is sent once and never retried, so a click cannot write it twice. */
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
+import { checkOwners } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import { partitionOfKey, sendBatches } from '../../client/producer/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
@@ -12,6 +13,7 @@ import type { Acks, Changes } from '../contract/index.ts'
 import { hasSettings, topicFacts } from '../core/cluster.ts'
 import { acksLevel, BadRequest, int32, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { forceQuery } from '../core/owners.ts'
 
 const ACKS_ON_WIRE = { '0': 0, '1': 1, all: -1 } as const
 const bytes = v.nullable(v.pipe(v.string(), v.regex(/^[A-Za-z\d+/]*={0,2}$/, 'wanted base64')))
@@ -24,9 +26,11 @@ export const produce: Endpoint<Changes['produce']> = {
     key: bytes,
     value: bytes,
     headers: v.array(v.object({ key: v.string(), value: bytes })),
+    ...forceQuery,
   }),
   async run({ cluster, client }, query) {
-    const { topic, acks } = query
+    const { topic, acks, force } = query
+    if (!force) await checkOwners(client, [{ action: 'produce to', topic }])
     const metadata = await client.topic(topic)
     const facts = await topicFacts(client, topic)
     const { racks } = await cluster.nodes.get()

@@ -5,6 +5,7 @@ import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
   addPartitions as grow,
+  checkOwners,
   deletesRecords,
   deleteTopics,
   describeTopics,
@@ -22,14 +23,16 @@ import type { Changes, Questions } from '../contract/index.ts'
 import { topicFacts } from '../core/cluster.ts'
 import { BadRequest, int32, natural, PartlyDone, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { forceQuery } from '../core/owners.ts'
 import { sizesOfSome } from '../views/topic-sizes.ts'
 import { WHY_INTERNAL_STAYS } from '../views/topics.ts'
 
 export const addPartitions: Endpoint<Changes['addPartitions']> = {
-  query: v.object({ topic: topicName, partitions: int32 }),
-  async run({ cluster, client }, { topic, partitions: count }) {
+  query: v.object({ topic: topicName, partitions: int32, ...forceQuery }),
+  async run({ cluster, client }, { topic, partitions: count, force }) {
     const action = `add partitions to topic '${topic}'`
     const { partitions } = await ordinaryTopic(client, action, topic)
+    if (!force) await checkOwners(client, [{ action: 'add partitions to', topic }])
     const [result] = await grow(client, [{ name: topic, count }])
     checkError(result?.errorCode ?? -1, action, result?.errorMessage)
     cluster.topics.forget()
@@ -57,9 +60,11 @@ export const purge: Endpoint<Changes['purge']> = {
     topic: topicName,
     topicId: v.string(),
     cuts: v.array(v.object({ partition: int32, start: natural, end: natural, newStart: natural })),
+    ...forceQuery,
   }),
-  async run({ client }, { topic, topicId, cuts }) {
+  async run({ client }, { topic, topicId, cuts, force }) {
     await ordinaryTopic(client, `purge topic '${topic}'`, topic, topicId)
+    if (!force) await checkOwners(client, [{ action: 'trim', topic }])
     const results = await trim(client, cuts.map((it) => ({ ...it, topic })).filter(deletesRecords))
     // After a timeout the records are gone too: only a follower's confirmation is missing.
     const purged = results.filter(
@@ -94,10 +99,11 @@ export const planDeletion: Endpoint<Questions['planDeletion']> = {
 }
 
 export const deleteTopic: Endpoint<Changes['deleteTopic']> = {
-  query: v.object({ topic: topicName, topicId: v.string() }),
-  async run({ cluster, client }, { topic, topicId }) {
+  query: v.object({ topic: topicName, topicId: v.string(), ...forceQuery }),
+  async run({ cluster, client }, { topic, topicId, force }) {
     const action = `delete topic '${topic}'`
     await ordinaryTopic(client, action, topic, topicId)
+    if (!force) await checkOwners(client, [{ action: 'delete', topic }])
     const [result] = await deleteTopics(client, [{ topicId }])
     checkError(result?.errorCode ?? -1, action, result?.errorMessage)
     cluster.topics.forget()

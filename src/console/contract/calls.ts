@@ -49,15 +49,15 @@ export interface MessageCalls extends SchemaCalls {
 export interface Changes extends AccessChanges {
   createTopic: { query: NewTopic; value: Done }
   /** `partitions` is the new total. */
-  addPartitions: { query: { topic: string; partitions: number }; value: Done }
-  purge: { query: { topic: string; topicId: string; cuts: PurgeCut[] }; value: Done }
-  deleteTopic: { query: { topic: string; topicId: string }; value: Done }
+  addPartitions: { query: { topic: string; partitions: number } & Force; value: Done }
+  purge: { query: { topic: string; topicId: string; cuts: PurgeCut[] } & Force; value: Done }
+  deleteTopic: { query: { topic: string; topicId: string } & Force; value: Done }
   /** An empty list of topics means all brokers. A null value removes the override. */
-  configure: { query: { topics: string[]; key: string; value: string | null }; value: Done }
+  configure: { query: { topics: string[]; key: string; value: string | null } & Force; value: Done }
   flush: { query: { topic: string | null }; value: Done }
-  moveOffsets: { query: { group: string; moves: OffsetMove[] }; value: Done }
-  skipRecord: { query: Skip; value: Done }
-  deleteGroup: { query: { group: string }; value: Done }
+  moveOffsets: { query: { group: string; moves: OffsetMove[] } & Force; value: Done }
+  skipRecord: { query: Skip & Force; value: Done }
+  deleteGroup: { query: { group: string } & Force; value: Done }
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
   cancelJob: { query: { queue: string; id: string }; value: Done }
@@ -66,8 +66,13 @@ export interface Changes extends AccessChanges {
   runSchedule: { query: { queue: string; name: string }; value: Done }
   removeSchedule: { query: { queue: string; name: string }; value: Done }
   deleteQueue: { query: { queue: string }; value: Done }
-  produce: { query: NewMessage; value: Produced }
+  produce: { query: NewMessage & Force; value: Produced }
   walk: { query: WalkSettings; value: Done }
+}
+
+/** A change that would break a log or a queue is refused with `canForce`, unless it has this. */
+interface Force {
+  force?: boolean | undefined
 }
 
 export interface Done {

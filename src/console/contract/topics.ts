@@ -1,7 +1,16 @@
 /** The list of topics, and what creates, grows, purges and deletes one. */
 
+export interface TopicOwner {
+  kind: 'log' | 'queue'
+  name: string
+}
+
 export interface TopicRow {
+  /** In a folded row, the owner's name. */
   topic: string
+  owner: TopicOwner | null
+  /** The topics that a folded row sums up. Empty in any other. */
+  folded: readonly string[]
   partitions: number
   /** The fewest and the most replicas that a partition has. */
   replicas: readonly [min: number, max: number]
@@ -22,6 +31,7 @@ export interface TopicSize {
 }
 
 export interface TopicDetail {
+  owner: TopicOwner | null
   partitions: number
   size: TopicSize | null
   /** Why the console neither grows, purges nor deletes it; null if it does. */

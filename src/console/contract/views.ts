@@ -20,9 +20,10 @@ export interface Views extends AccessViews {
   plug: { query: Pick<ListQuery, 'order'> & { nodes: number[]; kind: FailureKind }; value: Plug }
   topicNames: { query: ListQuery; value: Listed<string> }
   topics: {
-    query: ListQuery & { hidesInternal?: boolean | undefined }
-    /** `internal`: how many internal topics match the search, whether or not they are hidden. */
-    value: Listed<TopicRow> & { internal: number }
+    /** `foldsOwned`: one row sums up the topics of each log or queue. */
+    query: ListQuery & { hidesInternal?: boolean | undefined; foldsOwned?: boolean | undefined }
+    /** `internal`: how many internal topics match the search, whether or not they are hidden. `total` counts rows. */
+    value: Listed<TopicRow> & { internal: number; topicCount: number }
   }
   topic: { query: { topic: string }; value: TopicDetail }
   /** Null: the topic exists. */

@@ -16,8 +16,9 @@ import {
 import type { QueueLayout, QueueAdmin } from '../../queue/index.ts'
 import type { JobQueueRow, QueueWorker, StalledGroups, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
-import { BadRequest, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
+import { inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { ownersOf } from '../core/owners.ts'
 import { queueFacts } from './queue.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of queues. */
@@ -174,19 +175,7 @@ export async function jobQueueOf(
   return (await queueNames(cluster)).includes(name) ? name : null
 }
 
-/** Throws BadRequest for a group of a job queue. Its offsets record which jobs are done. */
-export async function checkIsNoQueueGroup(
-  cluster: Cluster,
-  group: GroupRef,
-  action: string,
-): Promise<void> {
-  const queue = await jobQueueOf(cluster, group)
-  if (queue === null) return
-  throw new BadRequest(
-    `Cannot ${action}: it belongs to job queue '${queue}', whose jobs would be lost or run again. Use the page Queues to cancel jobs or to delete the queue`,
-  )
-}
-
 async function queueNames(cluster: Cluster): Promise<string[]> {
-  return findQueueNames((await cluster.topics.get()).map(({ topic }) => topic))
+  const queues = (await ownersOf(cluster)).filter(({ kind }) => kind === 'queue')
+  return findQueueNames(queues.flatMap(({ topics }) => topics.map(({ topic }) => topic)))
 }

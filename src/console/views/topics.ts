@@ -1,6 +1,6 @@
 /** The list of topics, and single ones. The list reads no more than its rows and its order need. */
 import * as v from 'valibot'
-import { slices } from '../../base/index.ts'
+import { slices, sortedByText } from '../../base/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import {
   describeTopicConfigs,
@@ -10,13 +10,15 @@ import {
 } from '../../client/admin/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { TopicRow, Views } from '../contract/index.ts'
+import type { TopicOwner, TopicRow, TopicSize, Views } from '../contract/index.ts'
 import { parseOrder } from '../contract/order.ts'
 import { hasSettings, topicFacts } from '../core/cluster.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { firstOf, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { ownersOf } from '../core/owners.ts'
 import { ratesOf, sizesOfAll, sizesOfSome } from './topic-sizes.ts'
+import type { Sizes } from './topic-sizes.ts'
 
 /** Keeps each request short on the broker's loop. */
 const TOPICS_PER_REQUEST = 10
@@ -24,6 +26,12 @@ const COLUMNS_OF_SIZES = new Set(['records', 'size', 'rate'])
 
 export const WHY_INTERNAL_STAYS =
   'The topic is internal: the cluster keeps the state of groups or transactions in it, and finds that state by the number of partitions'
+
+/** A row of the list: one topic, or all those of an owner. */
+interface Entry
+  extends Pick<TopicRow, 'topic' | 'owner' | 'folded'>, Pick<TopicFacts, 'partitions'> {
+  readonly parts: readonly TopicFacts[]
+}
 
 export const topicNames: Endpoint<Views['topicNames']> = {
   query: v.object(listQuery),
@@ -35,41 +43,53 @@ export const topicNames: Endpoint<Views['topicNames']> = {
 }
 
 export const topics: Endpoint<Views['topics']> = {
-  query: v.object({ ...listQuery, hidesInternal: v.optional(v.boolean()) }),
+  query: v.object({
+    ...listQuery,
+    hidesInternal: v.optional(v.boolean()),
+    foldsOwned: v.optional(v.boolean()),
+  }),
   everyMs: 1_000,
-  async run(context, { search, limit, order, hidesInternal }) {
+  async run(context, { search, limit, order, hidesInternal, foldsOwned = false }) {
     const { cluster } = context
     const found = await matching(cluster, search)
-    const listed = found
-      .filter(({ isInternal }) => !(isInternal && hidesInternal))
-      .sort((a, b) => troubleOf(b) - troubleOf(a))
+    const visible = found.filter(({ isInternal }) => !(isInternal && hidesInternal))
+    const listed = entriesOf(visible, await ownersByTopic(cluster), foldsOwned).sort(
+      (a, b) => troubleOf(b) - troubleOf(a),
+    )
     const ordered = inOrder(listed, order, {
       topic: (it) => it.topic,
       state: (it) => -troubleOf(it),
       partitions: (it) => it.partitions.length,
       replicas: (it) => replicasOf(it)[0],
     })
-    const sizes = COLUMNS_OF_SIZES.has(parseOrder(order).column)
-      ? await sizesOfAll(cluster, ordered)
-      : await sizesOfSome(cluster, ordered.slice(0, limit))
+    const needsAll = COLUMNS_OF_SIZES.has(parseOrder(order).column)
+    const measured = needsAll ? ordered : ordered.slice(0, limit)
+    const parts = measured.flatMap((it) => it.parts)
+    const sizes = sumSizes(measured, await (needsAll ? sizesOfAll : sizesOfSome)(cluster, parts))
     const rateOf = ratesOf(context, sizes)
     const shown = inOrder(ordered, order, {
       records: (it) => sizes.get(it.topic)?.records,
       size: (it) => sizes.get(it.topic)?.bytes,
       rate: (it) => rateOf(it.topic),
     }).slice(0, limit)
-    const overrides = await overridesOf(context, shown)
+    const overrides = await overridesOf(
+      context,
+      shown.flatMap((it) => (it.folded.length > 0 ? [] : it.parts)),
+    )
     const rows = shown.map((facts) => ({
       topic: facts.topic,
+      owner: facts.owner,
+      folded: facts.folded,
       partitions: facts.partitions.length,
       replicas: replicasOf(facts),
       offline: offline(facts),
       underReplicated: underReplicated(facts),
       size: sizes.get(facts.topic) ?? null,
       rate: rateOf(facts.topic),
-      overrides: overrides.get(facts.topic) ?? null,
+      overrides: facts.folded.length > 0 ? [] : (overrides.get(facts.topic) ?? null),
     }))
-    return { rows, total: listed.length, internal: found.filter((it) => it.isInternal).length }
+    const internal = found.filter((it) => it.isInternal).length
+    return { rows, total: listed.length, internal, topicCount: visible.length }
   },
 }
 
@@ -79,6 +99,7 @@ export const topic: Endpoint<Views['topic']> = {
   async run({ cluster, client }, query) {
     const facts = await topicFacts(client, query.topic)
     return {
+      owner: (await ownersByTopic(cluster)).get(facts.topic) ?? null,
       partitions: facts.partitions.length,
       size: (await sizesOfSome(cluster, [facts])).get(facts.topic) ?? null,
       noChanges: facts.isInternal ? WHY_INTERNAL_STAYS : null,
@@ -118,20 +139,62 @@ async function matching(cluster: Cluster, search: string): Promise<TopicFacts[]>
     .sort((a, b) => Number(a.isInternal) - Number(b.isInternal))
 }
 
+async function ownersByTopic(cluster: Cluster): Promise<Map<string, TopicOwner>> {
+  return new Map(
+    (await ownersOf(cluster)).flatMap(({ kind, name, topics: owned }) =>
+      owned.map((it) => [it.topic, { kind, name }] as const),
+    ),
+  )
+}
+
+/** Folded rows come after the user's own topics, and before the internal ones. */
+function entriesOf(
+  all: readonly TopicFacts[],
+  owners: ReadonlyMap<string, TopicOwner>,
+  folds: boolean,
+): Entry[] {
+  const byName = Map.groupBy(all, (it) => (folds && owners.get(it.topic)?.name) || it.topic)
+  const entries = Array.from(byName, ([name, parts]) => {
+    const owner = owners.get(parts[0]?.topic ?? name) ?? null
+    const folded = folds && owner !== null ? parts.map((it) => it.topic) : []
+    return { topic: name, owner, folded, parts, partitions: parts.flatMap((it) => it.partitions) }
+  })
+  const folded = sortedByText(
+    entries.filter((it) => it.folded.length > 0),
+    (it) => it.topic,
+  )
+  const isInternal = ({ parts }: Entry): number => Number(parts.some((it) => it.isInternal))
+  return [...entries.filter((it) => it.folded.length === 0), ...folded].sort(
+    (a, b) => isInternal(a) - isInternal(b),
+  )
+}
+
+/** By row. A row is absent if one of its topics is. */
+function sumSizes(entries: readonly Entry[], sizes: Sizes): Sizes {
+  const known = entries.filter(({ parts }) => parts.every((it) => sizes.has(it.topic)))
+  return new Map(
+    known.map(({ topic: name, parts }) => {
+      const sum = (key: keyof TopicSize): number =>
+        parts.reduce((total, it) => total + (sizes.get(it.topic)?.[key] ?? 0), 0)
+      return [name, { bytes: sum('bytes'), records: sum('records'), appended: sum('appended') }]
+    }),
+  )
+}
+
 /** One offline partition is worse than any number that lack a replica. */
-function troubleOf(facts: TopicFacts): number {
+function troubleOf(facts: Entry): number {
   return offline(facts) * 2 ** 31 + underReplicated(facts)
 }
 
-function offline({ partitions }: TopicFacts): number {
+function offline({ partitions }: Entry): number {
   return partitions.filter(({ leader }) => leader < 0).length
 }
 
-function underReplicated({ partitions }: TopicFacts): number {
+function underReplicated({ partitions }: Entry): number {
   return partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length
 }
 
-function replicasOf({ partitions }: TopicFacts): TopicRow['replicas'] {
+function replicasOf({ partitions }: Entry): TopicRow['replicas'] {
   const counts = new Set(partitions.map(({ replicas }) => replicas.length))
   return [Math.min(...counts), Math.max(...counts)]
 }

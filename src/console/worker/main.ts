@@ -50,9 +50,10 @@ async function answer({ extra, body, signal, askParent }: ThreadRequest): Promis
 function refuse(error: Error): ThreadResponse {
   const isRefusal =
     error instanceof BadRequest ||
-    ['ArgumentError', 'KafkaError', 'QueueError'].includes(error.name)
+    ['ArgumentError', 'KafkaError', 'OwnedError', 'QueueError'].includes(error.name)
   const part = error instanceof PartlyDone && { done: error.done }
-  return json(isRefusal ? 400 : 502, { error: error.message, ...part })
+  const offer = error.name === 'OwnedError' && { canForce: true }
+  return json(isRefusal ? 400 : 502, { error: error.message, ...part, ...offer })
 }
 
 function json(status: number, value: unknown): ThreadResponse {

@@ -6,7 +6,8 @@ import {
   describeConfigsAt,
   describeTopicConfigs,
   findGroup,
-  visibleTopics,
+  listOwners,
+  ownerOfTopic,
 } from '../../client/admin/index.ts'
 import { checkError, KafkaError, CONNECT_MS, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -14,15 +15,13 @@ import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { DELAY_LEVEL_COUNT } from '../storage/delay-levels.ts'
 import { removeReadersOf } from '../state/source-log.ts'
-import { layoutOf, findQueueNames, topicsOf } from '../storage/layout.ts'
+import { layoutOf, findQueueNames } from '../storage/layout.ts'
 import type { QueueLayout } from '../storage/layout.ts'
-
-/** Every version has created a queue's topics with these settings. */
-const QUEUE_TOPIC_SETTINGS = { 'retention.ms': '-1', 'segment.bytes': String(16 * 1024 * 1024) }
 
 /** The queues whose topics the user may see, sorted by name. */
 export async function listQueues(client: ClusterClient): Promise<QueueLayout[]> {
-  return findQueueNames(await visibleTopics(client))
+  const queues = (await listOwners(client)).filter(({ kind }) => kind === 'queue')
+  return findQueueNames(queues.flatMap(({ topics }) => topics.map(({ topic }) => topic)))
     .sort()
     .map(layoutOf)
 }
@@ -76,25 +75,19 @@ export async function planQueueDeletion(
   client: ClusterClient,
   layout: QueueLayout,
 ): Promise<QueueDeletion | null> {
-  const found = (await client.metadata(topicsOf(layout))).topics
-  const topics = topicsOf(layout).filter((name) =>
-    found.some((it) => it.name === name && it.errorCode === 0),
-  )
   // A queue is recognised by its topic `NAME.delayed`. That topic is deleted last, so that a retry
   // after a failure still finds the queue.
-  const { errorCode = -1, partitions = [] } = found.find((it) => it.name === layout.delayed) ?? {}
+  const errorCode = (await client.metadata([layout.delayed])).topics[0]?.errorCode ?? -1
   if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return null
   checkError(errorCode, `describe topic '${layout.delayed}'`)
-  if (partitions.length < DELAY_LEVEL_COUNT) return null
-  const isWhole = findQueueNames(topics).includes(layout.name)
-  const configs = (await describeTopicConfigs(client, [layout.delayed], null)).get(layout.delayed)
-  const matches = Object.entries(QUEUE_TOPIC_SETTINGS).map(([name, value]) =>
-    configs?.some((it) => it.name === name && it.value === value),
-  )
-  // An operator may have changed a setting. Where topics are missing, the names prove less.
-  if (!(isWhole ? matches.some(Boolean) : matches.every(Boolean))) return null
+  const owner = await ownerOfTopic(client, layout.delayed)
+  if (owner?.kind !== 'queue' || owner.name !== layout.name || !owner.isProven) {
+    // This throws if the evidence could not be read.
+    await describeTopicConfigs(client, [layout.delayed], null)
+    return null
+  }
   await findEmptyGroupsOrThrow(client, layout)
-  return { layout, topics, isWhole }
+  return { layout, topics: owner.topics.map(({ topic }) => topic), isWhole: owner.isWhole }
 }
 
 /** Throws as {@link deleteQueue} does, also for a worker that has started since the plan. */

@@ -95,7 +95,7 @@ export class ConsumedRecordDeleter {
     }
     for (const deletion of deletions)
       this.#logStartOffsets.set(partitionName(deletion), deletion.newStart)
-    const inSource = consumed.find(({ topic }) => topic === source?.topic)
+    const inSource = consumed.find((it) => it.topic === source?.topic && it.partition === 0)
     if (inSource !== undefined) await source?.advance(inSource.newStart)
   }
 

@@ -7,6 +7,7 @@ import {
   createTopicWithOthers,
   describeTopicConfigs,
   listBrokers,
+  LOG_SETTINGS,
 } from '../../client/admin/index.ts'
 import { checkError, KafkaError, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
@@ -21,15 +22,6 @@ export const META = { header: 0, writers: 1, manifests: 2, chunks: 3 } as const
 const MIB = 1024 * 1024
 const REPLICAS_MAX = 3
 const INT64_MAX = '9223372036854775807'
-
-/** What each setting must be, and what another value could do. Apache Kafka lacks the last. */
-const NEEDED: ReadonlyArray<readonly [key: string, wanted: string, danger: string]> = [
-  ['cleanup.policy', 'delete', 'compaction can remove records'],
-  ['retention.ms', '-1', 'retention can delete records'],
-  ['retention.bytes', '-1', 'retention can delete records'],
-  ['unclean.leader.election.enable', 'false', 'a replica that lacks records can become the leader'],
-  ['flush.before.ack', 'true', 'a power cut can lose confirmed records'],
-]
 
 export interface Topics {
   readonly records: Topic
@@ -89,8 +81,17 @@ async function setUpOnce(
   if (meta === undefined) {
     await create(client, metaName, metaCount, MIB)
   } else if (records !== undefined) {
-    return { records: await checked(records, 1), meta: await checked(meta, metaCount) }
+    const found = { records: await checked(records, 1), meta: await checked(meta, metaCount) }
+    // Any tool can add partitions, and they stay unused. But only a header proves that such topics are a log's.
+    const hasMore = records.partitions.length > 1 || meta.partitions.length > metaCount
+    if (!hasMore || (await wasOpened(found.meta))) return found
+    throw unsuitable(
+      name,
+      `a new log needs 1 partition in '${name}', and ${metaCount} in '${metaName}'`,
+    )
   } else if (!(await wasOpened(await checked(meta, metaCount)))) {
+    if (meta.partitions.length > metaCount)
+      throw unsuitable(name, `a new log needs ${metaCount} partitions in '${metaName}'`)
     await create(client, name, 1, batchBytesMax)
   } else if (!(await existsAtController(client, name))) {
     throw unsuitable(
@@ -133,7 +134,7 @@ async function create(
 ): Promise<void> {
   const { replicationFactor, minInsync } = await chooseReplicas(client, name)
   const { 'flush.before.ack': _, ...common } = Object.fromEntries(
-    NEEDED.map(([key, wanted]) => [key, wanted]),
+    LOG_SETTINGS.map(([key, wanted]) => [key, wanted]),
   )
   const settings = {
     ...common,
@@ -168,7 +169,7 @@ async function checkTopic(
 ): Promise<Omit<Topic, 'brokers'>> {
   const name = metadata.name ?? ''
   const { length } = metadata.partitions
-  if (length !== partitionCount) {
+  if (length < partitionCount) {
     throw unsuitable(
       logName,
       `topic '${name}' has ${length} partitions, and must have ${partitionCount}`,
@@ -176,7 +177,7 @@ async function checkTopic(
   }
   const configs = (await describeTopicConfigs(client, [name], null)).get(name) ?? []
   const valueOf = (key: string) => configs.find((it) => it.name === key)?.value
-  for (const [key, wanted, danger] of NEEDED) {
+  for (const [key, wanted, danger] of LOG_SETTINGS) {
     const found = valueOf(key) ?? wanted
     if (found.toLowerCase() === wanted) continue
     const advice = `Run 'highwater config set topic ${name} ${key}=${wanted}'`

@@ -6,9 +6,11 @@ import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { kindArgument } from './kind-argument.ts'
 
-type DeleteOptions = CommonOptions & ConfirmOptions
+type DeleteOptions = CommonOptions & ConfirmOptions & ForceOptions
 
 export function register(config: Command): void {
   const command = withCommon(
@@ -20,7 +22,7 @@ export function register(config: Command): void {
       .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('<key...>', 'the keys to set back to their defaults'),
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(

@@ -7,10 +7,12 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
+import { withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { kindArgument } from './kind-argument.ts'
 import { readSettingsFile } from './settings-file.ts'
 
-interface SetOptions extends CommonOptions, ConfirmOptions {
+interface SetOptions extends CommonOptions, ConfirmOptions, ForceOptions {
   readonly file?: string
 }
 
@@ -23,7 +25,7 @@ export function register(config: Command): void {
       .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('[key=value...]', 'these win over those of --file'),
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .option('--file <file>', 'a properties file with the values, for secrets; - for stdin')
     .addHelpText(
       'after',

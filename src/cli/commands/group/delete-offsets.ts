@@ -18,9 +18,11 @@ import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
-interface DeleteOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
+interface DeleteOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
   readonly topic: readonly TopicSelection[]
 }
 
@@ -37,7 +39,7 @@ export function register(group: Command): void {
     'such as orders or orders:0,3; may be repeated',
     topicSelection,
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(
@@ -54,6 +56,9 @@ async function forget(client: ClusterClient, group: string, options: DeleteOptio
   const { topic: selections, format } = options
   if (await client.lacksCoordinatorTopicFor('group'))
     checkError(errorCodes.GROUP_ID_NOT_FOUND, `delete offsets of group '${group}'`)
+  await guardOwners(client, options, [
+    { action: 'change the offsets of', group, places: selections },
+  ])
   const findLoss = (): Promise<Loss> => lossOf(client, group, selections)
   if ((await findGroup(client, group))?.kind === 'share') {
     const whole = wholeTopics(group, selections)

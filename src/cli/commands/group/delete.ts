@@ -10,8 +10,10 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 
-type DeleteOptions = CommonOptions & ConfirmOptions
+type DeleteOptions = CommonOptions & ConfirmOptions & ForceOptions
 
 export function register(group: Command): void {
   const command = withCommon(
@@ -21,7 +23,7 @@ export function register(group: Command): void {
       .description('Delete groups without members, and their offsets')
       .argument('<group...>', 'the groups to delete'),
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText('after', examples('highwater group delete billing billing-test'))
     .action((names: string[], options: DeleteOptions) =>
       runCommand(options, (client) => deleteGroups(client, [...new Set(names)], options)),
@@ -33,6 +35,11 @@ async function deleteGroups(
   names: readonly string[],
   options: DeleteOptions,
 ): Promise<void> {
+  await guardOwners(
+    client,
+    options,
+    names.map((group) => ({ action: 'delete', group })),
+  )
   const findLoss = async () => {
     const lines = await Promise.all(names.map((name) => lossOf(client, name, options)))
     const question = names.length === 1 ? 'Delete the group?' : 'Delete the groups?'

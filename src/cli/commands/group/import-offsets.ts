@@ -22,10 +22,13 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { chooseKind, groupTypeOption } from '../../group-type.ts'
 import type { GroupTypeOptions } from '../../group-type.ts'
 import { oneLine } from '../../output.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { lossOf, MOVE_COLUMNS, mustBeEmpty, QUEUE_NOTE } from './moves.ts'
 import { readOffsetsFile } from './offsets-file.ts'
 
-interface ImportOptions extends CommonOptions, GroupTypeOptions, Omit<ConfirmOptions, 'format'> {
+interface ImportOptions
+  extends CommonOptions, GroupTypeOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
   readonly group?: readonly string[]
 }
 
@@ -51,7 +54,7 @@ export function register(group: Command): void {
       collect,
     )
     .addOption(groupTypeOption('share, for a queue that does not exist yet'))
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(
@@ -73,6 +76,7 @@ async function importOffsets(
   // All groups are checked before the first is changed.
   const plans = new Map<string, Plan>()
   for (const [group, lines] of offsetsByGroup(await readOffsetsFile(path), options.group ?? [])) {
+    await guardOwners(client, options, [{ action: 'change the offsets of', group, places: lines }])
     const found = await findGroup(client, group)
     if (executed) mustBeEmpty(found)
     const kind = chooseKind(found, options)

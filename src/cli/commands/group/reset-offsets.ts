@@ -20,11 +20,14 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { chooseKind, groupTypeOption } from '../../group-type.ts'
 import type { GroupTypeOptions } from '../../group-type.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 import { topicSelection } from '../../topic-selection.ts'
 import { lossOf, MOVE_COLUMNS, mustBeEmpty, QUEUE_NOTE } from './moves.ts'
 
-interface ResetOptions extends CommonOptions, GroupTypeOptions, Omit<ConfirmOptions, 'format'> {
+interface ResetOptions
+  extends CommonOptions, GroupTypeOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
   readonly topic?: readonly TopicSelection[]
   readonly to?: string
   readonly shift?: number
@@ -54,7 +57,7 @@ export function register(group: Command): void {
     )
     .addOption(groupTypeOption('share, for a queue that does not exist yet'))
     .option('--execute', 'do it; the group must have no members')
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(
@@ -86,6 +89,10 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
       `Cannot reset offsets: group '${group}' has committed none; name topics with --topic`,
     )
   }
+  if (options.execute)
+    await guardOwners(client, options, [
+      { action: 'change the offsets of', group, places: planned },
+    ])
   if (executed) {
     mustBeEmpty(found)
     await askFirst(options, () => ({

@@ -11,9 +11,11 @@ import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { connectionOf } from './diagnosis-text.ts'
 
-interface SkipOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
+interface SkipOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
   readonly topic: TopicPartition
   readonly offset?: number
 }
@@ -34,7 +36,7 @@ export function register(group: Command): void {
       'only if the group stands there, so that a repetition skips no more',
       offsetArgument,
     )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(
@@ -60,6 +62,9 @@ function offsetArgument(text: string): number {
 }
 
 async function skip(client: ClusterClient, group: string, options: SkipOptions): Promise<void> {
+  await guardOwners(client, options, [
+    { action: 'change the offsets of', group, places: [options.topic] },
+  ])
   const plan = await planSkip(client, group, options.topic, options.offset ?? null)
   const { obstacle, ...record } = plan
   const name = nameOf(plan)

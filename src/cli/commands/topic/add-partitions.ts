@@ -5,20 +5,23 @@ import { countArgument, examples, runCommand, withCommon } from '../../command-k
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 
-interface AddOptions extends CommonOptions {
+interface AddOptions extends CommonOptions, ForceOptions {
   readonly to?: number
   readonly by?: number
   readonly dryRun?: true
 }
 
 export function register(topic: Command): void {
-  withCommon(
+  const command = withCommon(
     topic
       .command('add-partitions')
       .description('Give a topic more partitions; keys may then go to other partitions than before')
       .argument('<topic>', 'the topic that gets more partitions'),
   )
+  withForce(command)
     .option('--to <count>', 'how many it shall have', countArgument(1))
     .option('--by <count>', 'how many more it shall have', countArgument(1))
     .option('--dry-run', 'only check whether it could be done')
@@ -34,14 +37,12 @@ export function register(topic: Command): void {
     )
 }
 
-async function grow(
-  client: ClusterClient,
-  name: string,
-  { to, by, dryRun, format }: AddOptions,
-): Promise<void> {
+async function grow(client: ClusterClient, name: string, options: AddOptions): Promise<void> {
+  const { to, by, dryRun, format } = options
   if ((to === undefined) === (by === undefined))
     throw new UsageError('Cannot add partitions: wanted either --to or --by')
   const { partitions } = await client.topic(name)
+  await guardOwners(client, options, [{ action: 'add partitions to', topic: name }])
   const count = to ?? partitions.length + (by ?? 0)
   const results = await addPartitions(await client.controller(), [{ name, count }], {
     validateOnly: dryRun === true,

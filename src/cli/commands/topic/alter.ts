@@ -5,8 +5,10 @@ import { examples, parsePairs, runCommand, withCommon } from '../../command-kit.
 import type { CommonOptions } from '../../command-kit.ts'
 import { withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 
-interface AlterOptions extends CommonOptions, ConfirmOptions {
+interface AlterOptions extends CommonOptions, ConfirmOptions, ForceOptions {
   readonly set?: readonly string[]
   readonly delete?: readonly string[]
 }
@@ -18,7 +20,7 @@ export function register(topic: Command): void {
       .description('Change the configuration of a topic')
       .argument('<topic>', 'the topic to change'),
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .option(
       '-s, --set <key=value>',
       'set a value, such as retention.ms=7d; may be repeated',

@@ -10,8 +10,10 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 
-interface DeleteOptions extends CommonOptions, ConfirmOptions {
+interface DeleteOptions extends CommonOptions, ConfirmOptions, ForceOptions {
   readonly ifExists?: true
 }
 
@@ -26,7 +28,7 @@ export function register(topic: Command): void {
       .description('Delete topics with all their records')
       .argument('<topic...>', 'the topics to delete'),
   )
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .option('--if-exists', 'a missing topic is no failure')
     .addHelpText(
       'after',
@@ -50,6 +52,11 @@ async function remove(
   options: DeleteOptions,
 ): Promise<void> {
   const { format, ifExists } = options
+  await guardOwners(
+    client,
+    options,
+    names.map((topic) => ({ action: 'delete', topic })),
+  )
   if (!(await confirmed(options, () => lossOf(client, names, options)))) return
   const topics = names.map((name) => ({ name }))
   const responses = await deleteTopics(await client.controller(), topics)

@@ -22,9 +22,11 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { askFirst, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { guardOwners, withForce } from '../../owner-guard.ts'
+import type { ForceOptions } from '../../owner-guard.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 
-interface TrimOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
+interface TrimOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
   readonly before: string
   readonly partitions?: readonly number[]
   readonly execute?: true
@@ -43,7 +45,7 @@ export function register(topic: Command): void {
     .requiredOption('-o, --before <offset>', OFFSET_HELP)
     .option('-p, --partitions <numbers>', 'such as 0,3,5-7; default: all', partitionsArgument)
     .option('--execute', 'do it; it cannot be undone')
-  withConfirmation(command)
+  withForce(withConfirmation(command))
     .addHelpText(
       'after',
       examples(
@@ -62,6 +64,8 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
   noteTimes(options.before, [spec])
   const cuts = await planTrim(client, topic, options.partitions ?? null, spec, note)
   const executes = options.execute === true && !options.dryRun
+  if (options.execute && cuts.some(deletesRecords))
+    await guardOwners(client, options, [{ action: 'trim', topic }])
   if (executes) {
     await askFirst(options, () => ({
       question: 'Delete the records?',

@@ -1,0 +1,28 @@
+/** Commands that change a topic or a group spare the parts of logs and queues, unless `--force` is given. */
+import type { Command } from 'commander'
+import { checkOwners, OwnedError } from '../client/admin/index.ts'
+import type { PlannedChange } from '../client/admin/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+
+export interface ForceOptions {
+  readonly force?: true
+  /** Kafka's scripts know no owners, and have no way to force a change. */
+  readonly isKafkaScript?: boolean
+}
+
+export function withForce(command: Command): Command {
+  return command.option('--force', 'even if it would break a replicated log or a job queue')
+}
+
+/** Call it before the question and the dry run. Throws OwnedError, and the client's errors. */
+export async function guardOwners(
+  client: ClusterClient,
+  { force, isKafkaScript }: ForceOptions,
+  changes: readonly PlannedChange[],
+): Promise<void> {
+  if (force || isKafkaScript) return
+  await checkOwners(client, changes).catch((error: unknown) => {
+    if (!(error instanceof OwnedError)) throw error
+    throw new OwnedError(`${error.message}. --force overrides this`)
+  })
+}

@@ -1,0 +1,217 @@
+/**
+ * Says to which replicated log or job queue a topic or a group belongs, on any Kafka cluster.
+ *
+ * Topics have no labels, and a user's own may be called `orders.meta`. So names only give candidates.
+ * The evidence is one topic, which every version creates first and deletes last: `NAME.meta` of a
+ * log, and `NAME.delayed` of a queue. Its partitions and settings count, and a log's header.
+ */
+import { sortedByText } from '../../base/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
+import { batchesOf, fetchOnce } from '../consumer/fetch.ts'
+import { nullOnError } from '../partial.ts'
+import { describeTopicConfigs } from './configs.ts'
+import type { ConfigValue } from './configs.ts'
+import { findGroup } from './group-description.ts'
+import { visibleTopics } from './nearest.ts'
+
+/** `*` stands for the owner's name. */
+const TOPIC_NAMES = {
+  queue: {
+    jobs: '*',
+    delayed: '*.delayed',
+    dead: 'dlq.*',
+    state: '*.queue-state',
+    'state-meta': '*.queue-state.meta',
+    history: '*.queue-state.history',
+  },
+  log: { records: '*', meta: '*.meta' },
+} as const
+
+export type TopicRole = keyof typeof TOPIC_NAMES.queue | keyof typeof TOPIC_NAMES.log
+
+export interface OwnerName {
+  readonly kind: keyof typeof TOPIC_NAMES
+  readonly name: string
+}
+
+interface OwnedTopic {
+  readonly topic: string
+  readonly role: TopicRole
+  /** A queue creates it at its first use. */
+  readonly isOptional: boolean
+}
+
+export interface Owner extends OwnerName {
+  /** Those that exist, and that the user may describe. */
+  readonly topics: readonly OwnedTopic[]
+  /** False if one that is not optional is missing, as after an interrupted creation or deletion. */
+  readonly isWhole: boolean
+  /** False if names and partitions fit, but the rest of the evidence cannot be read. */
+  readonly isProven: boolean
+}
+
+const OPTIONAL_ROLES: readonly string[] = ['state', 'state-meta', 'history']
+const MIB = 1024 * 1024
+const INT64_MAX = '9223372036854775807'
+
+/** Every version has created that topic with these partitions and settings. */
+const EVIDENCE = {
+  queue: {
+    suffix: '.delayed',
+    partitionCount: 20,
+    settings: { 'retention.ms': '-1', 'segment.bytes': String(16 * MIB) },
+  },
+  log: {
+    suffix: '.meta',
+    partitionCount: 4,
+    settings: {
+      'retention.ms': '-1',
+      'segment.bytes': String(64 * MIB),
+      'max.message.bytes': String(MIB),
+      'message.timestamp.after.max.ms': INT64_MAX,
+    },
+  },
+} as const
+
+const KEYS = Object.keys({ ...EVIDENCE.queue.settings, ...EVIDENCE.log.settings })
+/** A queue comes first, because it also owns the log of its shared state. */
+const KINDS = ['queue', 'log'] as const
+
+/** All topics that an owner of this name can have. The first has the owner's name. */
+export function possibleTopicsOf({ kind, name }: OwnerName): OwnedTopic[] {
+  return Object.entries(TOPIC_NAMES[kind]).map(([role, pattern]) => ({
+    topic: pattern.replace('*', () => name),
+    role: role as TopicRole,
+    isOptional: OPTIONAL_ROLES.includes(role),
+  }))
+}
+
+export function ownerText({ kind, name }: OwnerName): string {
+  return `${kind === 'log' ? 'replicated log' : 'job queue'} '${name}'`
+}
+
+/**
+ * The logs and queues that the user may see, sorted by name. Throws the client's errors.
+ *
+ * @param topics the names of all topics, if the caller has them
+ */
+export async function listOwners(
+  client: ClusterClient,
+  topics?: readonly string[],
+): Promise<Owner[]> {
+  const visible = new Set(topics ?? (await visibleTopics(client)))
+  const candidates = [...visible].flatMap((topic) =>
+    candidatesFor(topic).filter((it) => evidenceTopicOf(it) === topic),
+  )
+  const owners = await findOwners(client, candidates, (topic) => visible.has(topic))
+  const ofQueues = new Set(
+    owners.flatMap((it) => (it.kind === 'queue' ? it.topics.map(({ topic }) => topic) : [])),
+  )
+  const outermost = owners.filter((it) => it.kind === 'queue' || !ofQueues.has(evidenceTopicOf(it)))
+  return sortedByText(outermost, ({ name }) => name)
+}
+
+/** The topic itself need not exist. Null too if ACLs hide the evidence. Throws the client's errors. */
+export async function ownerOfTopic(client: ClusterClient, topic: string): Promise<Owner | null> {
+  return (await findOwners(client, candidatesFor(topic)))[0] ?? null
+}
+
+/** As {@link ownerOfTopic}. A queue's two groups have the names of the topics that they read. */
+export async function ownerOfGroup(client: ClusterClient, group: string): Promise<Owner | null> {
+  const candidates = candidatesFor(group).filter(
+    (it) => it.kind === 'queue' && [it.name, evidenceTopicOf(it)].includes(group),
+  )
+  const [owner] = await findOwners(client, candidates)
+  if (owner === undefined) return null
+  const found = await nullOnError(findGroup(client, group), () => {})
+  // A group of another kind is in the queue's way, and no part of it.
+  const kinds = group === owner.name ? ['share'] : ['consumer', 'classic']
+  return found === null || kinds.includes(found.kind) ? owner : null
+}
+
+function candidatesFor(topic: string): OwnerName[] {
+  if (!/^[\w.-]{1,249}$/.test(topic)) return []
+  return KINDS.flatMap((kind) =>
+    Object.values(TOPIC_NAMES[kind]).flatMap((pattern) => {
+      const [prefix = '', suffix = ''] = pattern.split('*')
+      const name = topic.slice(prefix.length, topic.length - suffix.length)
+      return name !== '' && prefix + name + suffix === topic ? [{ kind, name }] : []
+    }),
+  )
+}
+
+function evidenceTopicOf({ kind, name }: OwnerName): string {
+  return name + EVIDENCE[kind].suffix
+}
+
+/** The candidates that the evidence bears out. An ordinary topic costs one small request. */
+async function findOwners(
+  client: ClusterClient,
+  candidates: readonly OwnerName[],
+  isListed?: (topic: string) => boolean,
+): Promise<Owner[]> {
+  const evidence = await existingAmong(client, candidates.map(evidenceTopicOf))
+  const likely = candidates.flatMap((it) => {
+    const metadata = evidence.get(evidenceTopicOf(it))
+    const fits = metadata && metadata.partitions.length >= EVIDENCE[it.kind].partitionCount
+    return fits ? [{ ...it, metadata }] : []
+  })
+  const asked = isListed ? [] : likely.flatMap(possibleTopicsOf).map(({ topic }) => topic)
+  const existing = await existingAmong(client, asked)
+  const exists = ({ topic }: OwnedTopic): boolean => isListed?.(topic) ?? existing.has(topic)
+  const configs = await describeTopicConfigs(client, likely.map(evidenceTopicOf), KEYS, () => {})
+  const owners: Owner[] = []
+  for (const { metadata, ...it } of likely) {
+    const possible = possibleTopicsOf(it)
+    const isWhole = possible.every((part) => part.isOptional || exists(part))
+    let verdict = hasSettings(it, configs.get(evidenceTopicOf(it)), isWhole)
+    // An operator may have changed the settings, or created the topics for the program.
+    if (it.kind === 'log' && verdict !== true)
+      verdict = (await nullOnError(hasHeader(client, metadata), () => {})) ?? verdict
+    const isExact = isWhole && metadata.partitions.length === EVIDENCE[it.kind].partitionCount
+    if (verdict ?? isExact)
+      owners.push({ ...it, topics: possible.filter(exists), isWhole, isProven: verdict !== null })
+  }
+  return owners
+}
+
+async function existingAmong(
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<Map<string | null, TopicMetadata>> {
+  const topics = names.length === 0 ? [] : (await client.metadata([...new Set(names)])).topics
+  return new Map(topics.filter((it) => it.errorCode === 0).map((it) => [it.name, it]))
+}
+
+/** Null if the settings cannot be read. */
+function hasSettings(
+  { kind }: OwnerName,
+  configs: readonly ConfigValue[] | undefined,
+  isWhole: boolean,
+): boolean | null {
+  if (configs === undefined) return null
+  const matches = Object.entries(EVIDENCE[kind].settings).map(([name, value]) =>
+    configs.some((it) => it.name === name && it.value === value),
+  )
+  // A queue's three names prove much already, so an operator may have changed one setting.
+  return kind === 'queue' && isWhole ? matches.some(Boolean) : matches.every(Boolean)
+}
+
+/** Whether partition 0 begins as in `replicated/storage/format.ts`. Null if it cannot be read. */
+async function hasHeader(client: ClusterClient, meta: TopicMetadata): Promise<boolean | null> {
+  const leaderId = meta.partitions.find((it) => it.partitionIndex === 0)?.leaderId ?? -1
+  if (leaderId < 0) return null
+  const first = { topic: meta.name ?? '', partition: 0, position: 0 }
+  const node = await client.node(leaderId)
+  const [fetched] = (await fetchOnce(node, [first], 'read_uncommitted', 1, 0)).partitions
+  if (fetched?.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return false
+  if (fetched?.errorCode !== 0) return null
+  try {
+    const [batch] = batchesOf(fetched, 0, leaderId, 1)
+    return /^\{"format":\d+,"base":\d+[,}]/.test(String(batch?.records[0]?.value?.subarray(0, 64)))
+  } catch (error) {
+    if (['DamagedBatchError', 'RecordsError'].includes((error as Error).name)) return null
+    throw error
+  }
+}
