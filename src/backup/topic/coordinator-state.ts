@@ -5,7 +5,8 @@ import { present, ZERO_UUID } from '../../base/index.ts'
 import { readKey, StoredOffsets } from '../../coordinators/groups/index.ts'
 import { applyBatch } from '../../coordinators/runtime/index.ts'
 import type { Fold } from '../../coordinators/runtime/index.ts'
-import { readStateRecord } from '../../coordinators/share-state/index.ts'
+import { ShareStates } from '../../coordinators/share-state/index.ts'
+import type { StoredShareState } from '../../coordinators/share-state/index.ts'
 import { readTransaction, readTransactionalId } from '../../coordinators/transactions/index.ts'
 import type { Transaction } from '../../coordinators/transactions/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
@@ -13,7 +14,7 @@ import { wholeBatches } from '../../records/index.ts'
 import type { TopicPlan } from './plan.ts'
 
 /** An archive's reader, or one that reads around damage. */
-interface ExtentReader {
+export interface ExtentReader {
   read(extents: readonly LogExtent[]): AsyncIterable<{ block: LogExtent; bytes: Buffer }>
 }
 
@@ -77,34 +78,28 @@ export async function readOffsets(
   return byGroup
 }
 
-/**
- * A queue's state belongs to the topic's old id, and only an empty share group can be moved. So this
- * tells the operator where each one stood.
- */
-export async function queueWarnings(
-  reader: ExtentReader,
-  { point, topicId }: TopicPlan,
-): Promise<string[]> {
-  const starts = new Map<string, Map<number, number>>()
-  const fold: Fold = {
-    apply(record) {
-      const read = readStateRecord(record)
-      if (read?.key.topicId !== topicId) return
-      const { groupId, partition } = read.key
-      const own = starts.get(groupId) ?? new Map<number, number>()
-      const state = 'update' in read ? read.update : read.snapshot
-      if (state === null) own.delete(partition)
-      else if (state.startOffset >= 0) own.set(partition, state.startOffset)
-      starts.set(groupId, own)
-    },
-    applyMarker() {},
-  }
+/** The state of each share group in each partition where it has begun. */
+export async function readShares(reader: ExtentReader, point: Point): Promise<StoredShareState[]> {
+  const states = new ShareStates()
+  const fold: Fold = { apply: (record) => states.apply(record), applyMarker() {} }
   await foldTopic(reader, point, SHARE_STATE_TOPIC, () => fold)
-  return [...starts].flatMap(([group, own]) => {
-    const places = [...own].sort(([a], [b]) => a - b).map((pair) => pair.join(' at '))
-    if (places.length === 0) return []
-    return `The share group '${group}' starts anew in this topic, and may skip its jobs. It stood in partition ${places.join(', ')}: move it there with 'highwater group reset-offsets'.`
-  })
+  return [...states.stored.values()].filter(({ value }) => value.startOffset >= 0)
+}
+
+/**
+ * A share group's state belongs to the topic's old id, and only an empty group can be moved. So this
+ * tells the operator where each one stood in one topic.
+ */
+export function shareGroupWarnings(shares: readonly StoredShareState[], where: string): string[] {
+  return Array.from(
+    Map.groupBy(shares, ({ key }) => key.groupId),
+    ([group, own]) => {
+      const places = own
+        .sort((a, b) => a.key.partition - b.key.partition)
+        .map(({ key, value }) => `${key.partition} at ${value.startOffset}`)
+      return `The share group '${group}' starts anew in ${where}, and may skip its jobs. It stood in partition ${places.join(', ')}: move it there with 'highwater group reset-offsets --force'.`
+    },
+  )
 }
 
 /** Applies each partition of the topic to a fold of its own. */

@@ -1,7 +1,11 @@
+import { ownerText } from '../../client/admin/index.ts'
+import type { OwnerName } from '../../client/admin/index.ts'
+
 export type TopicRestoreErrorCode =
   | 'INTERNAL_TOPIC'
   | 'NOT_IN_BACKUP'
   | 'TOPIC_EXISTS'
+  | 'GROUP_IN_USE'
   | 'OTHER_RESTORE'
   | 'UNSUPPORTED_CLUSTER'
 
@@ -10,8 +14,10 @@ export class TopicRestoreError extends Error {
   override readonly name = 'TopicRestoreError'
   readonly code: TopicRestoreErrorCode
 
-  constructor(code: TopicRestoreErrorCode, topic: string, why: string) {
-    super(`Cannot restore topic '${topic}': ${why}`)
+  constructor(code: TopicRestoreErrorCode, what: string | OwnerName, why: string) {
+    super(
+      `Cannot restore ${typeof what === 'string' ? `topic '${what}'` : ownerText(what)}: ${why}`,
+    )
     this.code = code
   }
 }

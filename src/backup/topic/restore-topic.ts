@@ -3,7 +3,7 @@
  *
  * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
  * 2. Append the archived batches, end the open transactions, and set the log starts.
- * 3. Commit the groups' offsets.
+ * 3. Commit the groups' offsets. A queue that is restored whole also gets its share group back.
  * 4. Remove the mark, when all topics have come so far.
  *
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
@@ -12,6 +12,7 @@
 import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime, present } from '../../base/index.ts'
+import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
@@ -21,19 +22,24 @@ import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
 import { chooseCommonPoint, choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
 import type { Sequel, PointQuery } from './choose.ts'
-import { queueWarnings, readCommitting, readOffsets } from './coordinator-state.ts'
+import { readCommitting, readOffsets, readShares, shareGroupWarnings } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
+import { checkOwnerIsGone, topicsOfOwner } from './owners.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
 import { laterStateWarnings } from './queue-state.ts'
+import { restoreShareGroup } from './share-group.ts'
+import type { ArchivedShares } from './share-group.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
 import type { Target } from './target.ts'
 
 const NO_RETENTION = ['retention.ms', 'retention.bytes'].map((name) => ({ name, value: '-1' }))
 
 export interface RestoreTopicOptions extends PointQuery, DamageOptions {
+  /** Logs and queues that come back whole, beside the topics. Not with `as`. */
+  readonly owners?: readonly OwnerName[]
   /** The name that the topic gets. Default: its old one. */
   readonly as?: string | undefined
   /** Leaves the topic with `retention.ms` and `retention.bytes` at -1. */
@@ -87,8 +93,14 @@ export async function restoreTopics(
   topics: readonly string[],
   options: Omit<RestoreTopicOptions, 'topic'>,
 ): Promise<RestoredTopic[]> {
-  const { onWarning = () => {}, dryRun, suspendRetention } = options
-  const wishes = topics.map((topic) => ({ ...options, topic, as: options.as ?? topic, onWarning }))
+  const { onWarning = () => {}, dryRun = false, suspendRetention, owners = [] } = options
+  const queues = owners.filter(({ kind }) => kind === 'queue').map(({ name }) => name)
+  const wishesAt = (point?: Point): Options[] =>
+    Array.from(
+      new Set([...topics, ...owners.flatMap((it) => topicsOfOwner(it, point))]),
+      (topic) => ({ ...options, topic, as: options.as ?? topic, onWarning, queues }),
+    )
+  const wishes = wishesAt()
   for (const { topic, as: name } of wishes) {
     const internal = [topic, name].find((it) => COORDINATOR_TOPICS.includes(it))
     if (internal === undefined) continue
@@ -97,14 +109,22 @@ export async function restoreTopics(
   }
   // A cluster that is not there at all is reported at once.
   await client.metadata([])
-  await checkBrokers(client, present(topics[0], 'There is a topic'))
+  await checkBrokers(client, present(wishes[0], 'There is a topic').topic)
   const hold = await reader.hold(onWarning)
   try {
-    const pointId =
-      wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : options.pointId
+    for (const owner of owners) await checkOwnerIsGone(client, reader, owner, options)
+    const point = wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : undefined
+    const pointId = point?.id ?? options.pointId
     const restored: RestoredTopic[] = []
-    for (const wish of wishes) restored.push(await fill(client, reader, { ...wish, pointId }))
+    const ofQueues = new Map<string, ArchivedShares>()
+    for (const wish of wishesAt(point)) {
+      const { archived, ...filled } = await fill(client, reader, { ...wish, pointId })
+      restored.push(filled)
+      if (queues.includes(wish.topic)) ofQueues.set(wish.topic, archived)
+    }
     const names = restored.map(({ name }) => name)
+    for (const [queue, archived] of ofQueues)
+      await restoreShareGroup(client, queue, archived, { restored: names, dryRun, onWarning })
     if (!dryRun) await handOver(client, names, suspendRetention ? NO_RETENTION : [])
     return restored
   } finally {
@@ -114,6 +134,8 @@ export async function restoreTopics(
 
 type Options = RestoreTopicOptions & {
   readonly as: string
+  /** Those among `owners`. Each has a share group of its name. */
+  readonly queues: readonly string[]
   readonly onWarning: (message: string) => void
 }
 
@@ -122,7 +144,7 @@ async function fill(
   client: ClusterClient,
   reader: ArchiveReader,
   options: Options,
-): Promise<RestoredTopic> {
+): Promise<RestoredTopic & { readonly archived: ArchivedShares }> {
   const { topic, as: name, dryRun = false, onProgress = () => {} } = options
   const earlier = await describeTarget(client, name)
   const point = withStandIns(await findPoint(client, reader, options, earlier))
@@ -130,14 +152,18 @@ async function fill(
   if (metadata === null) {
     throw new TopicRestoreError('NOT_IN_BACKUP', topic, `point ${point.id} has no metadata`)
   }
-  const whole = planTopic(point, decodeMetadataFile(metadata), topic)
+  const image = decodeMetadataFile(metadata)
+  const whole = planTopic(point, image, topic)
   const damage = await findDamage(reader, point, logsFor(point, topic), options)
   const { salvage, packs: damagedPacks } = damage
   const plan = withHoles(whole, damage)
   const states = { read: (extents: readonly LogExtent[]) => salvage.read(reader, extents) }
   const committing = await readCommitting(states, point)
   const offsets = await readOffsets(states, plan, committing)
-  const aboutQueues = await queueWarnings(states, plan)
+  const archived = { point, image, shares: await readShares(states, point), reader: states }
+  const shares = archived.shares.filter(({ key }) => key.topicId === plan.topicId)
+  const queues = options.queues.filter((it) => shares.some(({ key }) => key.groupId === it))
+  const leftOut = shares.filter(({ key }) => !queues.includes(key.groupId))
   const sequel = await sequelOf(reader, point, topic)
 
   const existing = earlier === null ? null : await unlessOutdated(client, plan, options)
@@ -147,7 +173,7 @@ async function fill(
   if (!isSame && !(dryRun && isOutdated(target.mark, plan, options)))
     throw otherRestore(options, target.mark)
   const { topicId, replicationFactor } = target
-  const groups = [...offsets.keys()].sort()
+  const groups = [...offsets.keys(), ...queues].sort()
   const start = {
     name,
     plan,
@@ -161,11 +187,12 @@ async function fill(
   const warnings = [
     ...warningsOf(client, plan, target, options),
     ...damageWarnings(damage, () => isCompacted),
-    ...aboutQueues,
+    ...shareGroupWarnings(leftOut, 'this topic'),
     ...(name === topic ? await laterStateWarnings(client, point, topic) : []),
   ]
   for (const warning of warnings) options.onWarning(warning)
-  if (dryRun) return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks }
+  if (dryRun)
+    return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks, archived }
 
   const markerCount = await copyTopic(client, reader, {
     plan,
@@ -176,7 +203,7 @@ async function fill(
     onProgress,
   })
   for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
-  return { ...start, markerCount, missing: missingRanges(damage), damagedPacks }
+  return { ...start, markerCount, missing: missingRanges(damage), damagedPacks, archived }
 }
 
 /** All that the restore of a topic reads. */
@@ -225,12 +252,12 @@ async function findPoint(
   return point
 }
 
-/** Returns the point's id. It refuses a name that is taken, or in no point, before any topic is created. */
+/** Refuses a name that is taken, or in no point, before any topic is created. */
 async function findCommonPoint(
   client: ClusterClient,
   reader: ArchiveReader,
   wishes: readonly Options[],
-): Promise<string> {
+): Promise<Point> {
   const query = present(wishes[0], 'There is a topic')
   const isOpen = query.timeMs === undefined && query.pointId === undefined
   const marks = new Map<Options, RestoreMark>()
@@ -246,8 +273,11 @@ async function findCommonPoint(
   const topics = wishes.map(({ topic }) => topic)
   const point = await chooseCommonPoint(reader, topics, { ...query, pointId })
   for (const [wish, mark] of marks) if (pointIdOf(mark) !== point.id) throw otherRestore(wish, mark)
-  if (isOpen && marks.size === 0) for (const it of wishes) await warnOfNamesake(reader, point, it)
-  return point.id
+  // An owner's first topic speaks for the others, whose last points may lack it.
+  const others = query.owners?.flatMap((it) => topicsOfOwner(it).slice(1)) ?? []
+  const named = wishes.filter(({ topic }) => !others.includes(topic))
+  if (isOpen && marks.size === 0) for (const it of named) await warnOfNamesake(reader, point, it)
+  return point
 }
 
 async function warnOfNamesake(

@@ -1,3 +1,4 @@
+export { ACKNOWLEDGED, ARCHIVED } from './batches.ts'
 export type { StateBatch } from './batches.ts'
 export { shareCoordinator } from './machine.ts'
 export { readStateRecord, shareKeyOf } from './records.ts'
@@ -10,5 +11,5 @@ export type {
   StateRequest,
   StateResult,
 } from './requests.ts'
-export { shareStateConfig } from './state.ts'
+export { shareStateConfig, ShareStates } from './state.ts'
 export type { ShareCoordinator, ShareStateOptions, Stored as StoredShareState } from './state.ts'

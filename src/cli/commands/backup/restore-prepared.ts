@@ -30,14 +30,14 @@ export function preparedOptions(): Option[] {
       '--prepare',
       'for nodes that format themselves, as in containers: print a new CLUSTER_ID and the command for all nodes',
     )
-      .conflicts(['topic', 'clusterId', 'nodes', 'oldData', 'standalone'])
+      .conflicts(['topic', 'log', 'queue', 'clusterId', 'nodes', 'oldData', 'standalone'])
       .implies({ dryRun: true }),
     new Option(
       '--old-data <what>',
       'after --prepare: move what the directories hold into a folder there, or delete it',
     )
       .choices(['keep', 'delete'])
-      .conflicts(['topic', 'nodes']),
+      .conflicts(['topic', 'log', 'queue', 'nodes']),
   ]
 }
 

@@ -1,8 +1,10 @@
-/** `backup restore --topic`: what it tells the user. */
+/** `backup restore --topic`, `--log` and `--queue`: what it tells the user. */
 import { ArchiveError } from '../../../archive/index.ts'
 import { restoreTopics, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
+import { ownerText } from '../../../client/admin/index.ts'
+import type { OwnerName } from '../../../client/admin/index.ts'
 import { note, printJson, printText, useClient } from '../../command-kit.ts'
 import type { ClusterOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -13,6 +15,7 @@ import type { SkipOptions } from './restore-damage.ts'
 
 export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions, SkipOptions {
   readonly topic: readonly string[]
+  readonly owners: readonly OwnerName[]
   readonly as?: string
   readonly time?: number
   readonly point?: string
@@ -29,6 +32,7 @@ export async function restoreNamedTopics(
 ): Promise<void> {
   const {
     topic: topics,
+    owners,
     as,
     time: timeMs,
     point: pointId,
@@ -42,6 +46,7 @@ export async function restoreNamedTopics(
   let shownMib = 0
   const restored = await useClient(options, (client) =>
     restoreTopics(client, reader, topics, {
+      owners,
       as,
       timeMs,
       pointId,
@@ -53,7 +58,7 @@ export async function restoreNamedTopics(
       async onStart(start) {
         progress?.stop()
         shownMib = 0
-        if (isText) printStart(start)
+        if (isText) printStart(start, progress === null || owners.length === 0)
         progress = await Progress.start('MiB', Math.floor(start.plan.sizeBytes / MIB), !dryRun)
       },
       onProgress(doneBytes) {
@@ -70,7 +75,7 @@ export async function restoreNamedTopics(
     progress?.stop()
     if (progress !== null && !(error instanceof TopicRestoreError)) {
       note(
-        `The restore is not finished, and clients do not see the topic${topics.length > 1 ? 's' : ''}. Run the command again to go on.`,
+        `The restore is not finished, and clients do not see the topic${topics.length > 1 || owners.length > 0 ? 's' : ''}. Run the command again to go on.`,
       )
     }
     if (!(error instanceof ArchiveError) || error.object === null) throw error
@@ -90,20 +95,22 @@ export async function restoreNamedTopics(
   for (const { missing } of restored) printMissing(missing)
   if (dryRun) return printText('Nothing was changed (--dry-run)')
   for (const one of restored) printEnd(one, io.clock.monotonicMs() - startedMs, options)
+  for (const owner of owners) printText(`Restored ${ownerText(owner)}. Start its programs now`)
 }
 
-function printStart(start: RestoreStart): void {
+function printStart(start: RestoreStart, showsPoint: boolean): void {
   const { name, plan, replicationFactor, groups } = start
   const { point, mark, partitions, sizeBytes } = plan
   const age = formatAgo(Math.max(Date.now() - point.timeMs, 0))
-  printText(`Point ${point.id} of ${isoTime(point.timeMs)} (${age} ago)`)
+  if (showsPoint) printText(`Point ${point.id} of ${isoTime(point.timeMs)} (${age} ago)`)
   const renamed = name === mark.topic ? '' : ` as '${name}'`
   printText(
     oneLine(
       `Topic '${mark.topic}'${renamed}: ${partitions.length} partition(s), ${replicationFactor} replica(s), ${formatSize(sizeBytes)}, offsets of ${groups.length} group(s)`,
     ),
   )
-  printText(`Records written after the point are not restored. ${sequelText(start)}`)
+  if (showsPoint)
+    printText(`Records written after the point are not restored. ${sequelText(start)}`)
   if (start.isResumed) printText('Going on with an interrupted restore')
 }
 

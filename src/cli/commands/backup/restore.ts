@@ -20,7 +20,8 @@ import type { TopicRestoreOptions } from './restore-topic.ts'
 import { waitOption } from './waiting.ts'
 
 type RestoreOptions = ClusterRestoreOptions &
-  Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: readonly string[] }
+  Omit<TopicRestoreOptions, 'topic' | 'owners'> &
+  Partial<Record<'topic' | 'log' | 'queue', readonly string[]>>
 
 const ONLY_FOR_NODES = [
   'nodes',
@@ -38,14 +39,17 @@ directories. If it is interrupted, run it again, and it goes on. Until it is com
 
 Under compose or Kubernetes, begin with --prepare. It changes nothing, and prints the new CLUSTER_ID and one command for all nodes.
 
-With --topic it is a client of a running cluster, and brings topics back, all from one point. It never overwrites a topic, and can be run again too.
+With --topic, --log or --queue it is a client of a running cluster, and brings these back, all from one point.
+It never overwrites a topic, and can be run again too.
 `
 
 export function register(backup: Command): void {
   const command = withArchive(
     backup
       .command('restore')
-      .description("Build a node's directories from the backup, or bring topics back"),
+      .description(
+        "Build a node's directories from the backup, or bring back topics, logs and queues",
+      ),
   )
     .addOption(timeOption('the newest point at or before this time').conflicts('point'))
     .option('--point <id>', "a point of 'highwater backup list' (default: the newest)")
@@ -62,10 +66,23 @@ export function register(backup: Command): void {
         .argParser(collect)
         .conflicts(ONLY_FOR_NODES),
     )
+    .addOption(
+      new Option('--log <name>', 'as --topic, for a replicated log with its snapshots and readers')
+        .argParser(collect)
+        .conflicts([...ONLY_FOR_NODES, 'as']),
+    )
+    .addOption(
+      new Option(
+        '--queue <name>',
+        "as --topic, for a job queue with its schedules and its groups' state",
+      )
+        .argParser(collect)
+        .conflicts([...ONLY_FOR_NODES, 'as']),
+    )
     .option('--as <name>', 'with one --topic: the name that the topic gets')
     .option(
       '--data <directory>',
-      'where the data is to be kept, as for start (default: ./data); with --topic, the directory of a running node',
+      'where the data is to be kept, as for start (default: ./data); with --topic, --log or --queue, the directory of a running node',
     )
     .option(
       '--nodes <count>',
@@ -107,6 +124,7 @@ export function register(backup: Command): void {
         'highwater backup restore --config server.properties --time 2027-01-31T12:00Z',
         'highwater backup restore --from file:///backups --data ./copy --nodes 3 --time -1h --suspend-retention',
         'highwater backup restore --from s3://backups/prod --topic orders --bootstrap kafka-1:9092',
+        'highwater backup restore --from ./backups --queue mails --log shop',
       ),
     )
     .action((options: RestoreOptions) => tellingFailure(options, () => restore(options)))
@@ -114,7 +132,10 @@ export function register(backup: Command): void {
 
 function restore(options: RestoreOptions): Promise<void> {
   const { topic, as, bootstrap, context, commandConfig } = options
-  if (topic !== undefined) {
+  const owners = (['log', 'queue'] as const).flatMap((kind) =>
+    Array.from(new Set(options[kind]), (name) => ({ kind, name })),
+  )
+  if (topic !== undefined || owners.length > 0) {
     const topics = [...new Set(topic)]
     if (as !== undefined && topics.length > 1)
       throw new UsageError(
@@ -125,13 +146,13 @@ function restore(options: RestoreOptions): Promise<void> {
     const ownId = () => useClient(options, async (client) => (await client.metadata([])).clusterId)
     return useArchive(
       options,
-      (archive) => restoreNamedTopics(archive, { ...options, topic: topics }),
+      (archive) => restoreNamedTopics(archive, { ...options, topic: topics, owners }),
       ownId,
     )
   }
   if ((as ?? bootstrap ?? context ?? commandConfig) !== undefined) {
     throw new UsageError(
-      'Cannot use --as, --bootstrap, --context or --command-config without --topic: a whole cluster is restored onto empty disks, while it does not run',
+      'Cannot use --as, --bootstrap, --context or --command-config without --topic, --log or --queue: a whole cluster is restored onto empty disks, while it does not run',
     )
   }
   return useArchive(options, (archive) => restoreCluster(archive, options))

@@ -1,0 +1,60 @@
+/** Checks that a whole log or queue can come back. */
+import type { ArchiveReader, Point } from '../../archive/index.ts'
+import { findGroup, ownerOfTopic, possibleTopicsOf } from '../../client/admin/index.ts'
+import type { OwnerName } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { choosePoint, topicIdIn } from './choose.ts'
+import type { PointQuery } from './choose.ts'
+import { TopicRestoreError } from './error.ts'
+import { withRestoreRetries } from './retries.ts'
+import { describeTarget } from './target.ts'
+
+/** The topics that an owner always has, and those others that the point has. */
+export function topicsOfOwner(owner: OwnerName, point?: Point): string[] {
+  return possibleTopicsOf(owner)
+    .filter(({ topic, isOptional }) => !isOptional || (point && topicIdIn(point, topic) !== null))
+    .map(({ topic }) => topic)
+}
+
+/** Refuses while a part of the owner exists, because that would not fit the restored ones. */
+export async function checkOwnerIsGone(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  owner: OwnerName,
+  query: Omit<PointQuery, 'topic'>,
+): Promise<void> {
+  const { kind, name } = owner
+  const liveIds = new Map<string, string>()
+  for (const { topic } of possibleTopicsOf(owner)) {
+    const target = await describeTarget(client, topic)
+    if (target?.mark === null) liveIds.set(topic, target.topicId)
+  }
+  if (liveIds.size === 0) return kind === 'queue' ? checkGroups(client, owner) : undefined
+  const liveId = liveIds.get(name) ?? null
+  const point = await choosePoint(reader, { ...query, topic: name }, liveId)
+  const isNew = liveId !== null && topicIdIn(point, name) !== liveId
+  const live = await ownerOfTopic(client, name)
+  const isOwned = live?.kind === kind && live.name === name
+  const removal = isOwned
+    ? `${kind} delete ${name}`
+    : `topic delete ${[...liveIds.keys()].join(' ')}`
+  const found =
+    !isOwned || !live.isWhole
+      ? `there are topics with its names (${[...liveIds.keys()].join(', ')})`
+      : isNew
+        ? `a program or an earlier restore has created it again`
+        : 'it exists'
+  const why = `${found}, and a restore never overwrites. To give up what is there now, stop its programs, run 'highwater ${removal}', and then this command${isNew ? ` with --point ${point.id}` : ''}`
+  throw new TopicRestoreError('TOPIC_EXISTS', owner, why)
+}
+
+/** Only a share group without members takes new offsets. */
+async function checkGroups(client: ClusterClient, owner: OwnerName): Promise<void> {
+  const found = await withRestoreRetries(client, () => findGroup(client, owner.name))
+  if (found === null || (found.kind === 'share' && found.members.length === 0)) return
+  const why =
+    found.kind === 'share'
+      ? 'it has workers. Close them first. A killed worker stays a group member for up to 45 s'
+      : `its group exists as a ${found.kind} group. Run 'highwater group delete ${owner.name}' first`
+  throw new TopicRestoreError('GROUP_IN_USE', owner, why)
+}

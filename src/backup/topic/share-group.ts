@@ -1,0 +1,155 @@
+/** Gives a queue's share group its settings back, and its record of which jobs are finished. */
+import type { ArchivedLog, Point } from '../../archive/index.ts'
+import { counted, partitionName, present } from '../../base/index.ts'
+import { alterConfigs, describeTopics, setGroupOffsets } from '../../client/admin/index.ts'
+import { checkError, KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { NO_HISTORY } from '../../coordinators/runtime/index.ts'
+import { ACKNOWLEDGED, ARCHIVED } from '../../coordinators/share-state/index.ts'
+import type { StateBatch, StoredShareState } from '../../coordinators/share-state/index.ts'
+import { configResourceTypes } from '../../metadata/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+import {
+  errorCodes,
+  WriteShareGroupStateRequest,
+  WriteShareGroupStateResponse,
+} from '../../protocol/index.ts'
+import { wholeBatches } from '../../records/index.ts'
+import { logNameOf } from '../names.ts'
+import { shareGroupWarnings } from './coordinator-state.ts'
+import type { ExtentReader } from './coordinator-state.ts'
+import { withRestoreRetries } from './retries.ts'
+import { describeTarget } from './target.ts'
+
+/** What a point says about the share groups. */
+export interface ArchivedShares {
+  readonly point: Point
+  readonly image: MetadataImage
+  readonly shares: readonly StoredShareState[]
+  readonly reader: ExtentReader
+}
+
+interface Progress {
+  readonly topic: string
+  readonly partition: number
+  /** All records below are finished. */
+  readonly offset: number
+  /** So are these, above it. */
+  readonly finished: readonly StateBatch[]
+}
+
+interface ShareGroupOptions {
+  /** The topics that this restore has filled. They still have their marks. */
+  readonly restored: readonly string[]
+  readonly dryRun: boolean
+  readonly onWarning: (message: string) => void
+}
+
+/** It can be repeated. The group also goes back to the point in a live topic that it reads. */
+export async function restoreShareGroup(
+  client: ClusterClient,
+  group: string,
+  archived: ArchivedShares,
+  { restored, dryRun, onWarning }: ShareGroupOptions,
+): Promise<void> {
+  const { point, image, shares, reader } = archived
+  const own = shares.filter(({ key }) => key.groupId === group)
+  const places: Progress[] = []
+  for (const [topicId, states] of Map.groupBy(own, ({ key }) => key.topicId)) {
+    const topic = image.topics.byId(topicId)?.name
+    if (topic === undefined) continue
+    // Equal offsets in another topic of that name may be other records.
+    if (!restored.includes(topic) && (await describeTarget(client, topic))?.topicId !== topicId) {
+      for (const warning of shareGroupWarnings(states, `topic '${topic}'`)) onWarning(warning)
+      continue
+    }
+    for (const { key, value } of states) {
+      const { partition } = key
+      const name = logNameOf({ topic, topicId, partition })
+      const log = point.logs.get(name)
+      if (log === undefined) continue
+      const end = await endOfEpoch(reader, name, log, value.historyEpoch)
+      const finished = value.stateBatches
+        .filter((it) => it.firstOffset < end && [ACKNOWLEDGED, ARCHIVED].includes(it.deliveryState))
+        .map((it) => ({ ...it, lastOffset: Math.min(it.lastOffset, end - 1) }))
+      places.push({ topic, partition, offset: Math.min(value.startOffset, end), finished })
+    }
+  }
+  if (dryRun) return
+  const settings = image.configs.of(configResourceTypes.GROUP, group)
+  const changes = Array.from(settings, ([name, value]) => ({ name, value }))
+  if (changes.length > 0) {
+    const target = { kind: 'group', name: group } as const
+    await withRestoreRetries(client, () => alterConfigs(client, target, changes, false))
+  }
+  for (const place of places) {
+    if (await withRestoreRetries(client, () => restoreProgress(client, group, place))) continue
+    onWarning(
+      `${counted(countOf(place.finished), 'finished job')} in ${partitionName(place)} may run again. Restoring the state of jobs that ended before an earlier one needs CLUSTER_ACTION on the cluster.`,
+    )
+  }
+}
+
+/**
+ * A state says nothing about the records of later leaders. They may have taken the offsets of lost
+ * ones (`coordinators/share-state/history.ts`).
+ */
+async function endOfEpoch(
+  reader: ExtentReader,
+  log: string,
+  { extents, end }: ArchivedLog,
+  epoch: number,
+): Promise<number> {
+  const later = epoch === NO_HISTORY ? undefined : extents.find(({ mark }) => mark > epoch)
+  if (later === undefined) return end
+  for await (const { bytes } of reader.read([{ ...later, log }])) {
+    for (const { leaderEpoch, baseOffset } of wholeBatches(bytes))
+      if (leaderEpoch > epoch) return Math.min(baseOffset, end)
+  }
+  return Math.min(later.offset, end)
+}
+
+/** False if the user may set only the start offset. */
+async function restoreProgress(
+  client: ClusterClient,
+  groupId: string,
+  { topic, partition, offset, finished }: Progress,
+): Promise<boolean> {
+  const action = `restore the state of share group '${groupId}' in ${partitionName(topic, partition)}`
+  const group = { group: groupId, kind: 'share' } as const
+  const [moved] = await setGroupOffsets(client, group, [{ topic, partition, offset }])
+  checkError(moved?.errorCode ?? -1, action)
+  if (finished.length === 0) return true
+  const [described] = await describeTopics(client, [topic])
+  const { topicId, partitions } = present(described, 'A missing topic is an error')
+  const state = {
+    partition,
+    // That of the reset above.
+    stateEpoch: -1,
+    leaderEpoch: partitions[partition]?.leaderEpoch ?? -1,
+    startOffset: offset,
+    deliveryCompleteCount: countOf(finished),
+    stateBatches: [...finished],
+  }
+  try {
+    const node = await client.shareCoordinator(groupId, topicId, partition)
+    const request = { groupId, topics: [{ topicId, partitions: [state] }] }
+    const answer = await node.send(
+      WriteShareGroupStateRequest,
+      WriteShareGroupStateResponse,
+      request,
+    )
+    const result = answer.results[0]?.partitions[0]
+    checkError(result?.errorCode ?? -1, action, result?.errorMessage)
+    return true
+  } catch (error) {
+    const { CLUSTER_AUTHORIZATION_FAILED } = errorCodes
+    if (error instanceof KafkaError && error.errorCode === CLUSTER_AUTHORIZATION_FAILED)
+      return false
+    throw error
+  }
+}
+
+function countOf(batches: readonly StateBatch[]): number {
+  return batches.reduce((sum, it) => sum + it.lastOffset - it.firstOffset + 1, 0)
+}
