@@ -307,19 +307,19 @@ export class Quorum {
     return appended
   }
 
-  readonly vote: QuorumRequests['vote'] = (request) => this.#requests.vote(request)
+  readonly vote: QuorumRequests['vote'] = (...args) => this.#requests.vote(...args)
 
-  readonly beginQuorumEpoch: QuorumRequests['beginEpoch'] = (request) =>
-    this.#requests.beginEpoch(request)
+  readonly beginQuorumEpoch: QuorumRequests['beginEpoch'] = (...args) =>
+    this.#requests.beginEpoch(...args)
 
-  readonly endQuorumEpoch: QuorumRequests['endEpoch'] = (request) =>
-    this.#requests.endEpoch(request)
+  readonly endQuorumEpoch: QuorumRequests['endEpoch'] = (...args) =>
+    this.#requests.endEpoch(...args)
 
   /** Waits up to the request's `maxWaitMs` for new records or a higher high watermark. */
-  readonly fetch: QuorumRequests['fetch'] = (request) => this.#requests.fetch(request)
+  readonly fetch: QuorumRequests['fetch'] = (...args) => this.#requests.fetch(...args)
 
-  readonly fetchSnapshot: QuorumRequests['fetchSnapshot'] = (request) =>
-    this.#requests.fetchSnapshot(request)
+  readonly fetchSnapshot: QuorumRequests['fetchSnapshot'] = (...args) =>
+    this.#requests.fetchSnapshot(...args)
 
   readonly describeQuorum: QuorumRequests['describe'] = (request) =>
     this.#requests.describe(request)
@@ -329,8 +329,8 @@ export class Quorum {
   readonly removeRaftVoter: QuorumRequests['removeVoter'] = (request) =>
     this.#requests.removeVoter(request)
 
-  readonly updateRaftVoter: QuorumRequests['updateVoter'] = (request) =>
-    this.#requests.updateVoter(request)
+  readonly updateRaftVoter: QuorumRequests['updateVoter'] = (...args) =>
+    this.#requests.updateVoter(...args)
 
   /**
    * Stops the quorum. A leader resigns first, so that its successor need not wait for a timeout.

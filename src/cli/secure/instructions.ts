@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { manualPage } from '../../base/index.ts'
 import type { SecurePlan } from './plan.ts'
 
 /** What `secure --init` prints and saves as README.txt. It contains no secret. */
@@ -17,6 +18,8 @@ export function instructions({ directory, nodes, days }: SecurePlan, clusterId: 
   admin.properties   the super user's password login, for highwater and Java
   admin.kcat.conf    the same for kcat and librdkafka
   clients/           logins with a client certificate; clients/admin is a super user too
+
+For a cluster that has data already, follow ${manualPage('docs/operations/security/running-cluster.md')}
 
 Format each node once, then start it. For another machine, first copy node-N/ to the same path there.
 

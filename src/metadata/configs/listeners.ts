@@ -31,7 +31,7 @@ export interface ListenerPlan {
   readonly advertised: readonly Listener[]
   /**
    * The node's own listeners for controllers, as other nodes reach them; an empty host as in
-   * `advertised`.
+   * `advertised`. They are in the order of `controllerNames`.
    */
   readonly controllers: readonly Listener[]
   /** The listener for traffic between brokers. */
@@ -73,8 +73,8 @@ class Planner {
     const reached = told === null ? listeners : this.#parse('advertised.listeners', told)
     const isController = ({ name }: Listener): boolean => this.#controllerNames.includes(name)
     const advertised = reached.filter((listener) => !isController(listener))
-    const controllers = listeners
-      .filter(isController)
+    const controllers = [...new Set(this.#controllerNames)]
+      .flatMap((wanted) => listeners.filter(({ name }) => name === wanted))
       .map((listener) => reached.find(({ name }) => name === listener.name) ?? listener)
       .map((listener) => (isEverywhere(listener) ? { ...listener, host: '' } : listener))
     const interBrokerName = upper(

@@ -1,4 +1,5 @@
 /** What a starting node waits for, in words: for its log and for `/health/ready`. */
+import { manualPage } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import type { Voter } from '../../quorum/index.ts'
 import { showAddress } from '../config/host-port.ts'
@@ -50,7 +51,11 @@ export function waitingReason({ quorum, config, membership }: NodeCore): string 
     quorum.kraftVersion === 0
       ? ''
       : `. If their addresses have changed, start every node with the new ones in ${JOIN_KEY} (${growPage()})`
-  return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}${advice}`
+  const isSecured = config.listeners.controllers.some((it) => it.securityProtocol !== 'PLAINTEXT')
+  const securing = isSecured
+    ? `. If they still run without TLS or a login, undo that change and follow ${manualPage('docs/operations/security/running-cluster.md')}`
+    : ''
+  return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}${advice}${securing}`
 }
 
 export function showVoter({ id, endpoints: [endpoint] }: Voter): string {

@@ -65,6 +65,17 @@ export function knownEndpoint(state: QuorumState, id: number): HostPort | null {
   return own ?? chooseEndpoint(voter ? endpointsOf(state, voter) : [], listenerName)
 }
 
+/** A node's endpoint on just this listener. Null if unknown, as it is for other static voters. */
+export function endpointOn(
+  state: QuorumState,
+  id: number | null,
+  listener: string,
+): HostPort | null {
+  const voter = state.voters.find((other) => other.id === id)
+  const endpoints = id === state.self.id ? state.selfEndpoints : voter && endpointsOf(state, voter)
+  return endpoints?.find(({ name }) => name === listener) ?? null
+}
+
 /**
  * A random other voter or bootstrap server to ask for the leader; null if there is none.
  *

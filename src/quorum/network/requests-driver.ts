@@ -31,9 +31,10 @@ import type {
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { describeQuorum } from '../core/describe.ts'
+import type { LeaderAndEpoch } from '../core/state.ts'
 import { leaderErrorCode } from '../core/transitions.ts'
 import type { MetadataLog } from '../storage/log-driver.ts'
-import { chooseEndpoint } from './peers.ts'
+import { chooseEndpoint, endpointOn } from './peers.ts'
 import type { QuorumDeps, Replica } from '../replica-driver.ts'
 import type { SnapshotId } from '../snapshots/snapshot-file.ts'
 import type { Snapshots } from '../snapshots/snapshots-driver.ts'
@@ -89,18 +90,25 @@ export class QuorumRequests {
     this.#options = options
   }
 
-  async vote(request: Decoded<typeof VoteRequest>): Promise<Draft<typeof VoteResponse>> {
+  async vote(
+    request: Decoded<typeof VoteRequest>,
+    listener?: string,
+  ): Promise<Draft<typeof VoteResponse>> {
     const parsed = this.#validate(request.clusterId, readVote(request))
     if (typeof parsed === 'number') return VoteApi.refuse(request, parsed)
     if (!this.#options.admits(parsed.candidate.id, null))
       return VoteApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'voteAsked', request: parsed } as const
     const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeVoteAnswer(leaderInfo, reply.kind === 'vote' && reply.isGranted)
+    return writeVoteAnswer(
+      this.#seenFrom(listener, leaderInfo),
+      reply.kind === 'vote' && reply.isGranted,
+    )
   }
 
   async beginEpoch(
     request: Decoded<typeof BeginQuorumEpochRequest>,
+    listener?: string,
   ): Promise<Draft<typeof BeginQuorumEpochResponse>> {
     const parsed = this.#validate(request.clusterId, readBeginEpoch(request))
     if (typeof parsed === 'number') return BeginQuorumEpochApi.refuse(request, parsed)
@@ -108,11 +116,12 @@ export class QuorumRequests {
       return BeginQuorumEpochApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'beginEpochAsked', request: parsed } as const
     const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeEpochAnswer(leaderInfo)
+    return writeEpochAnswer(this.#seenFrom(listener, leaderInfo))
   }
 
   async endEpoch(
     request: Decoded<typeof EndQuorumEpochRequest>,
+    listener?: string,
   ): Promise<Draft<typeof EndQuorumEpochResponse>> {
     const parsed = this.#validate(request.clusterId, readEndEpoch(request))
     if (typeof parsed === 'number') return EndQuorumEpochApi.refuse(request, parsed)
@@ -120,16 +129,20 @@ export class QuorumRequests {
       return EndQuorumEpochApi.refuse(request, NOT_ADMITTED)
     const asked = { kind: 'endEpochAsked', request: parsed } as const
     const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeEpochAnswer(leaderInfo)
+    return writeEpochAnswer(this.#seenFrom(listener, leaderInfo))
   }
 
-  async fetch(request: Decoded<typeof FetchRequest>): Promise<Draft<typeof FetchResponse>> {
+  async fetch(
+    request: Decoded<typeof FetchRequest>,
+    listener?: string,
+  ): Promise<Draft<typeof FetchResponse>> {
     const parsed = this.#validate(request.clusterId, readFetch(request))
     if (typeof parsed === 'number') return { errorCode: parsed, responses: [] }
     if (!this.#options.admits(parsed.replica.id, parsed.offset))
       return { errorCode: NOT_ADMITTED, responses: [] }
     const asked = { kind: 'fetchAsked', request: parsed } as const
-    const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
+    const { reply, leaderInfo: known } = await this.#replica.ask((token) => ({ ...asked, token }))
+    const leaderInfo = this.#seenFrom(listener, known)
     const nothing = { highWatermark: null, diverging: null, snapshot: null }
     const { base } = this.#replica.state.log
     if (reply.kind !== 'fetch')
@@ -142,7 +155,11 @@ export class QuorumRequests {
     // If leadership was lost during the read, the records may no longer be valid.
     if (leaderErrorCode(this.#replica.state, parsed.epoch) !== errorCodes.NONE) {
       const late = this.#replica.leaderInfo(errorCodes.NOT_LEADER_OR_FOLLOWER)
-      return writeFetchAnswer({ ...late, ...nothing }, logStart, NO_RECORDS)
+      return writeFetchAnswer(
+        { ...this.#seenFrom(listener, late), ...nothing },
+        logStart,
+        NO_RECORDS,
+      )
     }
     if (result.kind !== 'batches') {
       const errorCode = errorCodes.KAFKA_STORAGE_ERROR
@@ -153,6 +170,7 @@ export class QuorumRequests {
 
   fetchSnapshot(
     request: Decoded<typeof FetchSnapshotRequest>,
+    listener?: string,
   ): Promise<Draft<typeof FetchSnapshotResponse>> {
     const [topic] = request.topics
     const asked = topic?.partitions[0]
@@ -180,7 +198,7 @@ export class QuorumRequests {
     return Promise.resolve({
       errorCode: errorCodes.NONE,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
-      nodeEndpoints: nodeEndpoints(leaderInfo),
+      nodeEndpoints: nodeEndpoints(this.#seenFrom(listener, leaderInfo)),
     })
   }
 
@@ -238,13 +256,14 @@ export class QuorumRequests {
 
   async updateVoter(
     request: Decoded<typeof UpdateRaftVoterRequest>,
+    listener?: string,
   ): Promise<Draft<typeof UpdateRaftVoterResponse>> {
     if (this.#isOtherCluster(request.clusterId)) {
       return UpdateRaftVoterApi.refuse(request, errorCodes.INCONSISTENT_CLUSTER_ID)
     }
     const asked = { kind: 'updateVoterAsked', request: readUpdateVoter(request) } as const
     const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeUpdateVoterAnswer(leaderInfo)
+    return writeUpdateVoterAnswer(this.#seenFrom(listener, leaderInfo))
   }
 
   /** Passes a voter change to the core, and waits up to `timeoutMs` for its reply. */
@@ -269,6 +288,16 @@ export class QuorumRequests {
     const { reply } = answer
     const message = reply.kind === 'plain' ? reply.message : undefined
     return { errorCode: reply.errorCode, errorMessage: message ?? null }
+  }
+
+  /**
+   * Names the leader's address on the listener through which a request came. While a quorum moves
+   * to another listener, the sender may not speak the protocol of the one that this node uses.
+   */
+  #seenFrom(listener: string | undefined, info: LeaderAndEpoch): LeaderAndEpoch {
+    const { state } = this.#replica
+    if (listener === undefined || listener === state.listenerName) return info
+    return { ...info, leaderEndpoint: endpointOn(state, info.leaderId, listener) }
   }
 
   #isOtherCluster(clusterId: string | null): boolean {

@@ -23,27 +23,33 @@ export const quorumHandlers: readonly Handler<ControllerServices>[] = [
       // As in Kafka, only the top-level error code is set.
       return errorCode === 0 ? runHandler(request) : refuse({ ...request, topics: [] }, errorCode)
     },
-    handle: (services: NodeServices, request) => services.quorum.fetch(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.fetch(request, session.listenerName),
   }),
   defineHandler(FetchSnapshotApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
-    handle: (services: NodeServices, request) => services.quorum.fetchSnapshot(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.fetchSnapshot(request, session.listenerName),
   }),
   defineHandler(VoteApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
-    handle: (services: NodeServices, request) => services.quorum.vote(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.vote(request, session.listenerName),
   }),
   defineHandler(BeginQuorumEpochApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
-    handle: (services: NodeServices, request) => services.quorum.beginQuorumEpoch(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.beginQuorumEpoch(request, session.listenerName),
   }),
   defineHandler(EndQuorumEpochApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
-    handle: (services: NodeServices, request) => services.quorum.endQuorumEpoch(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.endQuorumEpoch(request, session.listenerName),
   }),
   defineHandler(UpdateRaftVoterApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
-    handle: (services: NodeServices, request) => services.quorum.updateRaftVoter(request),
+    handle: (services: NodeServices, request, { session }) =>
+      services.quorum.updateRaftVoter(request, session.listenerName),
   }),
 ]
 
