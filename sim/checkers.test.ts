@@ -3,6 +3,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
+import { present } from '../src/base/index.ts'
 import { errorCodes } from '../src/protocol/index.ts'
 import { checkTrouble } from './cluster/operation.ts'
 import { ClusterShadow } from './cluster/shadow.ts'
@@ -193,6 +194,42 @@ describe('the storage checkers report', () => {
     expect(ask).toThrow(/^unclear error: /)
     it.isStopping = true
     expect(ask).not.toThrow()
+  })
+})
+
+describe('the storage checkers allow', () => {
+  test.each(['KAFKA_STORAGE_ERROR', 'NOT_LEADER_OR_FOLLOWER'] as const)(
+    '%s from a log that closes, only while the node stops',
+    (name) => {
+      const shadow = new Shadow({ kind: 'pageCache' }, [])
+      const ask = (): void => checkExcuse(shadow, null, 'Produce', errorCodes[name])
+      expect(ask).toThrow(/^unclear error: /)
+      shadow.isStopping = true
+      expect(ask).not.toThrow()
+    },
+  )
+
+  test.each([
+    [true, 0],
+    [false, 2],
+  ])('a loss only before a clean stop (power cut before it: %s)', (isBefore, promisedEnd) => {
+    const partition = new PartitionShadow('t-0', { kind: 'pageCache' })
+    partition.acked(partition.sending(sent(0)), 0)
+    partition.mayHaveLostTail = isBefore
+    partition.settled()
+    partition.mayHaveLostTail = true
+    expect(partition.promisedEnd).toBe(promisedEnd)
+  })
+
+  test.each([
+    [true, Infinity],
+    [false, 0],
+  ])('retention only if an unanswered creation may have set it (%s)', (mayComeLate, startMax) => {
+    const shadow = new Shadow({ kind: 'pageCache' }, ['t'])
+    const topic = present(shadow.topics[0], 'The shadow has a topic')
+    topic.mayComeLate = mayComeLate
+    shadow.found(topic, 'AAAAAAAAAAAAAAAAAAAAAQ', 1)
+    expect(topic.incarnation?.partitions[0]?.startMax).toBe(startMax)
   })
 })
 

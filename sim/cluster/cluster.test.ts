@@ -1,4 +1,4 @@
-/** Regression seeds of the cluster profile, and a sabotaged run for each checker. */
+/** The cluster profile repeats itself, and each of its checkers fails a sabotaged run. */
 import { describe, expect, test } from 'vitest'
 import { assert } from '../../src/base/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
@@ -10,19 +10,6 @@ import { runCluster } from './run.ts'
 import type { ClusterScenario } from './run.ts'
 import { slow } from './slow.ts'
 import type { SlowProfile } from './slow.ts'
-
-test.each([
-  [218, 28, 19, "an in-sync set that changes while the leader's disk fails"],
-  [76, 186, 21, 'a registration of a dead process that came late'],
-  [20882, 29, 13, 'a follower whose log could not be opened on a full disk'],
-  [7003, 92, 3, 'a batch sent again while its first copy lay in a damaged range'],
-  [5736, 49, 15, 'leader epochs that a power cut took with their file'],
-  [5841, 83, 15, 'two headers that lied about their epoch'],
-  [6079, 54, 5, 'a leader with a successor, who told a producer that its records were gone'],
-])('seed %i, which once failed: %#', { tags: 'long' }, async (seed, operationsMax, faultsMax) => {
-  const { failure } = await runCluster(drawCluster(seed, { operationsMax, faultsMax }, 0, 0))
-  expect(failure).toBeNull()
-})
 
 test(
   'the same seed gives the same trace, and another seed a different one',

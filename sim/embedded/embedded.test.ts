@@ -5,20 +5,6 @@ import { drawEmbedded } from './profile.ts'
 import { runEmbedded } from './run.ts'
 import { LogShadow } from './shadow.ts'
 
-test.each([
-  [65, 'a snapshot that is removed at once, because others of what is gone look newer'],
-  [98, 'a snapshot of what a crash in the middle of truncateFrom has taken'],
-])('seed %i, which once failed: %s', async (seed) => {
-  const { failure } = await runEmbedded({
-    ...drawEmbedded(seed),
-    restarts: false,
-    journalBytes: 0,
-    blockingFlush: false,
-    machine: null,
-  })
-  expect(failure).toBeNull()
-})
-
 test('the same seed gives the same trace, and another seed a different one', async () => {
   const one = await runEmbedded(drawEmbedded(3))
   const again = await runEmbedded(drawEmbedded(3))

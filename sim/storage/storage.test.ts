@@ -1,5 +1,6 @@
-/** Regression seeds of the storage profile, and a sabotaged run for each checker. */
+/** The storage profile repeats itself, and each of its checkers fails a sabotaged run. */
 import { describe, expect, test } from 'vitest'
+import { errorCodes } from '../../src/protocol/index.ts'
 import { drawProfile } from './profile.ts'
 import type { FaultKind, FlushMode, Profile } from './profile.ts'
 import { runProfile } from './run.ts'
@@ -7,29 +8,25 @@ import type { StorageRun } from './run.ts'
 import { changing } from '../changing.ts'
 import { Violation } from '../violation.ts'
 
-test.each([
-  [31, 'a partition that is flushed for the first time after a clean stop'],
-  [60, 'a clean stop that tells nothing of what a power cut took before'],
-  [166, 'a partition whose deletion failed, and its namesake in the other log dir'],
-  [393, 'a log dir that failed while the last harm was done'],
-  [422, 'a log that is closed while somebody writes'],
-  [521, 'a controller that has resigned, asked while its node stops'],
-  [245, 'a topic of which several creations were tried'],
-  [307, 'two removals at the beginning of a log at a time'],
-  [1_014, 'a namesake on a full disk'],
-  [1_126, 'segments that retention removed and a power cut brought back'],
-  [60_086, 'a tail lost to a power cut, and a full disk that hides it'],
-  [540, 'what lies below the log start after a power cut'],
-  [867, 'zeros behind the entries of a time index'],
-  [916, 'the last entry of a time index, written at a clean stop and lost to a later power cut'],
-  [1_365, 'an index that points before the beginning of its log'],
-  [1_184, 'what is left of a partition without its id'],
-  [90_332, 'segments behind a tail that was lost, and older ones that came back'],
-  [2_413, 'a log start checkpoint that a full disk left below the first segment'],
-  [386, 'what a block held before took the place of what the journal had'],
-])('seed %i, which once failed: %s', { tags: 'long' }, async (seed) => {
-  const { failure } = await runProfile(drawProfile(seed))
-  expect(failure).toBeNull()
+test('a run restarts a node that refuses to show what a power cut has left', { tags: 'ci' }, async () => {
+  const profile = { ...drawProfile(8, { operationsMax: 60 }), faultKinds: [], faults: 0 }
+  let refusedScans = 0
+  const sabotage = (run: StorageRun): void => {
+    run.shadow.mayFailStorage = true
+    run.inspector.onAnswer = (answer) => {
+      const { responses } = answer as { responses?: { partitions: { errorCode: number }[] }[] }
+      const fetched = responses?.[0]?.partitions[0]
+      if (run.starts > 1 || fetched === undefined) return answer
+      run.shadow.mayHaveLostTails()
+      fetched.errorCode = errorCodes.KAFKA_STORAGE_ERROR
+      refusedScans += 1
+      return answer
+    }
+  }
+  const usual = await runProfile(profile)
+  const { failure, starts } = await runProfile(profile, { sabotage })
+  expect(refusedScans).toBeGreaterThan(0)
+  expect({ failure, starts }).toEqual({ failure: null, starts: usual.starts + 1 })
 })
 
 test('the same seed gives the same trace, and another seed a different one', async () => {

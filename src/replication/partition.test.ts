@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { randomUuid } from '../base/index.ts'
+import { AssertionError, present, randomUuid } from '../base/index.ts'
 import { DiskError, nodeIo } from '../io/index.ts'
 import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { LogManager } from '../log/index.ts'
@@ -266,6 +266,22 @@ describe('a partition', () => {
     partition.makeLeader({ ...alone, leaderEpoch: 5 }, policy, env)
     await expect.poll(() => partition.leader).not.toBeNull()
     expect([partition.highWatermark, partition.log.isTruncationIncomplete]).toEqual([1, false])
+  })
+
+  test('commits nothing by a smaller ISR that is confirmed after its log dir has failed', async () => {
+    const partition = await makePartition(false)
+    const submitIsrProposal = vi.fn<LeaderEnv['submitIsrProposal']>()
+    const assignment = { ...alone, leaderEpoch: 4, replicas: [1, 2], isr: [1, 2] }
+    const impatient = { ...env, lagMsMax: () => -1, submitIsrProposal }
+    partition.makeLeader(assignment, partition.policy, impatient)
+    partition.append(batchOf('a'), -1)
+    partition.leader?.maybeShrinkIsr()
+    const [leader, proposal] = present(submitIsrProposal.mock.lastCall, 'The ISR shrinks')
+
+    partition.log.failDir(new AssertionError('planted'))
+    const response = { errorCode: 0, leaderEpoch: 4, partitionEpoch: 1, isr: [1] } as const
+    expect(leader.handleIsrResponse(proposal, response)).toBe('ignored')
+    expect(leader.state.isr.committed).toEqual([1, 2])
   })
 
   test('acknowledges a retried batch without waiting for later batches', () => {

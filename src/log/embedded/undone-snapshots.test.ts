@@ -3,6 +3,33 @@ import { World } from '../../../sim/index.ts'
 import { seeds } from '../../../test/harness/depth.ts'
 import { openLog } from './index.ts'
 
+test.each([
+  ['are not loaded once the log has grown past them', null],
+  ['do not displace a new snapshot with a lower offset', 2],
+])('snapshots that a crash has left beyond the log end %s', async (_, offset) => {
+  const world = new World({ seed: 1 })
+  const { io } = world.machine('a').process('one')
+  const run = async (): Promise<number | null> => {
+    const log = await openLog('/d', { io })
+    for (let i = 0; i < 5; i++) await log.commit('old')
+    for (const at of [4, 5]) await log.saveSnapshot({ offset: at, data: Buffer.from('old') })
+    const files = io.disk
+      .list('/d')
+      .filter(({ name }) => name.includes('snapshot-'))
+      .map(({ name }) => [`/d/${name}`, io.disk.readFile(`/d/${name}`)] as const)
+    expect(files).toHaveLength(2)
+    await log.truncateFrom(1)
+    await log.close()
+    for (const [path, bytes] of files) io.disk.writeFile(path, bytes)
+
+    const next = await openLog('/d', { io })
+    for (let i = 0; i < 5; i++) await next.commit('new')
+    if (offset !== null) await next.saveSnapshot({ offset, data: Buffer.from('new') })
+    return next.loadSnapshot()?.offset ?? null
+  }
+  expect(await world.settle(run())).toBe(offset)
+})
+
 test.each(['saveSnapshot', 'truncateFrom'] as const)(
   'no snapshot of truncated records is loaded after the directory sync of %s has failed',
   async (failing) => {

@@ -131,6 +131,23 @@ test('a follower whose full disk refuses records still deletes what its leader h
   expect([logStart, logEnd]).toEqual([2, 2])
 })
 
+test('a follower that has failed on a full disk fetches again once there is room', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  const { world } = cluster
+  for (const value of ['a', 'b']) await world.settle(cluster.produce(one, value))
+  const { follower } = three.partition()
+  const effect = { kind: 'fail', code: 'NO_SPACE' } as const
+  const makeRoom = three.machine.volume.inject({ path: /log-start/u, times: Infinity, effect })
+  await world.settle(one.partition().log.deleteRecordsBefore(1))
+  await pass(2_000)
+  expect(follower?.isFailed).toBe(true)
+
+  makeRoom()
+  void cluster.produce(one, 'c')
+  await pass(60_000)
+  expect(three.partition().log.logEnd).toBe(3)
+})
+
 test('after a crash, retention gets past the checkpointed high watermark of an unused single replica', async () => {
   const [one] = (await start({ nodeCount: 1 })) as [TestBroker]
   const { world } = cluster
