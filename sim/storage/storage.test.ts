@@ -8,26 +8,30 @@ import type { StorageRun } from './run.ts'
 import { changing } from '../changing.ts'
 import { Violation } from '../violation.ts'
 
-test('a run restarts a node that refuses to show what a power cut has left', { tags: 'ci' }, async () => {
-  const profile = { ...drawProfile(8, { operationsMax: 60 }), faultKinds: [], faults: 0 }
-  let refusedScans = 0
-  const sabotage = (run: StorageRun): void => {
-    run.shadow.mayFailStorage = true
-    run.inspector.onAnswer = (answer) => {
-      const { responses } = answer as { responses?: { partitions: { errorCode: number }[] }[] }
-      const fetched = responses?.[0]?.partitions[0]
-      if (run.starts > 1 || fetched === undefined) return answer
-      run.shadow.mayHaveLostTails()
-      fetched.errorCode = errorCodes.KAFKA_STORAGE_ERROR
-      refusedScans += 1
-      return answer
+test(
+  'a run restarts a node that refuses to show what a power cut has left',
+  { tags: 'ci' },
+  async () => {
+    const profile = { ...drawProfile(8, { operationsMax: 60 }), faultKinds: [], faults: 0 }
+    let refusedScans = 0
+    const sabotage = (run: StorageRun): void => {
+      run.shadow.mayFailStorage = true
+      run.inspector.onAnswer = (answer) => {
+        const { responses } = answer as { responses?: { partitions: { errorCode: number }[] }[] }
+        const fetched = responses?.[0]?.partitions[0]
+        if (run.starts > 1 || fetched === undefined) return answer
+        run.shadow.mayHaveLostTails()
+        fetched.errorCode = errorCodes.KAFKA_STORAGE_ERROR
+        refusedScans += 1
+        return answer
+      }
     }
-  }
-  const usual = await runProfile(profile)
-  const { failure, starts } = await runProfile(profile, { sabotage })
-  expect(refusedScans).toBeGreaterThan(0)
-  expect({ failure, starts }).toEqual({ failure: null, starts: usual.starts + 1 })
-})
+    const usual = await runProfile(profile)
+    const { failure, starts } = await runProfile(profile, { sabotage })
+    expect(refusedScans).toBeGreaterThan(0)
+    expect({ failure, starts }).toEqual({ failure: null, starts: usual.starts + 1 })
+  },
+)
 
 test('the same seed gives the same trace, and another seed a different one', async () => {
   const bounds = { operationsMax: 60 }

@@ -9,6 +9,7 @@ import type { ForkCause } from './format/lines.ts'
  * - `NO_KEY`, `WRONG_KEY`: the archive needs a key, or another one, or none.
  * - `SUPERSEDED`: a later writer has written a point.
  * - `INVALID`: an argument is wrong.
+ * - `CLOSED`: the backup, or the log that it reads, was closed.
  */
 export type ArchiveErrorCode =
   | 'NO_ARCHIVE'

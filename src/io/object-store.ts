@@ -91,6 +91,8 @@ export type OpenStore = (
  * - `DENIED`: the credentials are wrong, or lack a right.
  * - `NO_STORE`: the bucket or the folder does not exist.
  * - `INVALID`: the settings are wrong.
+ * - `CLOSED`: the store was closed.
+ * - `OTHER`: any other failure, which the message names.
  */
 export type StoreErrorCode = 'UNAVAILABLE' | 'DENIED' | 'NO_STORE' | 'INVALID' | 'CLOSED' | 'OTHER'
 

@@ -343,6 +343,25 @@ test('a new partition does not inherit old checkpoint entries if its first creat
   expect((await (await open(crashed)).get('t', 0)?.open())?.logStart).toBe(0)
 })
 
+test('a partition that was deleted on a full disk is not recreated while a checkpoint names it', async () => {
+  const path = directory()
+  const faults = new FaultyDisk()
+  const manager = await open(path, { disk: faults.disk })
+  const create = (): Promise<PartitionLog> => manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  const old = await create()
+  old.append(batch(), EPOCH)
+  old.highWatermark = 1
+  await old.deleteRecordsBefore(1)
+  faults.fault = (action, at) =>
+    action === 'write' && at.includes('log-start') ? 'NO_SPACE' : null
+  await Promise.allSettled([manager.delete('t', 0)])
+  expect(manager.get('t', 0)).toBeNull()
+  await expect(create()).rejects.toMatchObject({ code: 'NO_SPACE' })
+  faults.fault = () => null
+  await create()
+  expect(text(`${path}/log-start-offset-checkpoint`)).not.toContain('t 0 1')
+})
+
 describe('shutdown and startup of the log manager', () => {
   test('a clean shutdown leaves a marker with the broker epoch, and startup removes it before any write', async () => {
     const path = directory()

@@ -294,7 +294,7 @@ const table = [
 
 type Row = (typeof table)[number]
 /** A name of {@link errorCodes}. */
-export type ErrorName = Row[1]
+export type ErrorName = keyof typeof errorCodes
 
 /** Name → code: `errorCodes.NOT_LEADER_OR_FOLLOWER` is 6. */
 export const errorCodes = Object.fromEntries(table.map(([code, name]) => [name, code])) as {

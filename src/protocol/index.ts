@@ -1,3 +1,18 @@
+export type { Uuid } from '../base/index.ts'
+export type {
+  Codec,
+  Context as CodecContext,
+  Field,
+  FieldOptions,
+  Kind as FieldKind,
+  Message,
+  Reader,
+  Shape,
+  Steps,
+  StepwiseCodec,
+  Type as FieldType,
+  Writer,
+} from '../wire/index.ts'
 export { apis } from './apis.ts'
 export type { Api, Listener, VersionRange } from './api.ts'
 export {

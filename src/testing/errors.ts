@@ -5,6 +5,7 @@ export type TestClusterErrorCode =
   | 'TIMED_OUT'
   /** The cluster refused an operation, or could not carry it out. */
   | 'FAILED'
+  /** The cluster was closed. */
   | 'CLOSED'
   /** Clients left connections open, and the option `openConnections` is `throw`. */
   | 'OPEN_CONNECTIONS'

@@ -21,6 +21,8 @@ export {
 } from './primitives.ts'
 export { Reader, UnwritableError, WireError } from './reader.ts'
 export type {
+  Codec,
+  Context,
   DecodedShape,
   DraftShape,
   Field,
@@ -28,6 +30,7 @@ export type {
   Kind,
   Shape,
   Steps,
+  StepwiseCodec,
   Type,
 } from './types.ts'
 export { Writer } from './writer.ts'

@@ -16,7 +16,7 @@ interface Block {
   readonly lead: string
 }
 
-const FENCED = /^( *)```(\S*)\n(.*?)^\1```$/gms
+const FENCED = /^( *)```([^\n]*)\n(.*?)^\1```$/gms
 const SCRIPT = /^([cm]?[jt]sx?|javascript|typescript)$/
 const SERVER = /^(?:npm ci && npm start|(?:npx --no-install )?highwater start)\b(?!.*--help)/m
 

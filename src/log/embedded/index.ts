@@ -1,5 +1,16 @@
 /** `highwater/log`: a write-ahead log to embed in a program. See docs/guides/embedded-log.md. */
-export type { Clock, Entropy } from '../../io/index.ts'
+export type {
+  Clock,
+  DirectFile,
+  DirectoryEntry,
+  DiskSpace,
+  Entropy,
+  FileStat,
+  LogLevel,
+  OpenMode,
+  Timer,
+} from '../../io/index.ts'
+export type { Codec as Compression, RecordHeader } from '../../records/index.ts'
 export { LogError } from '../errors.ts'
 export type { LogErrorCode } from '../errors.ts'
 // `CutTail` describes the torn or corrupt end of the log that recovery truncated.
@@ -16,11 +27,15 @@ export type {
   TailOptions,
 } from './contracts.ts'
 export type {
+  ChangeSchema,
   MachineCheck,
   MachineVersion,
+  PreviousVersion,
+  SchemaResult,
   Serializer,
   StateMachine,
   StateMachineOptions,
+  StateOf,
   UpgradeOptions,
 } from './machine/contracts.ts'
 export { checkStateMachine, openStateMachine } from './machine/open.ts'

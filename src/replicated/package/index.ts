@@ -1,5 +1,14 @@
 /** `highwater/log/replicated`: the embedded log's interface on a cluster. See docs/guides/replicated-log.md. */
 export type { SaslOptions, TlsOptions } from '../../client/options/index.ts'
+export type {
+  ChangeSchema,
+  Compression,
+  LogLevel,
+  PreviousVersion,
+  RecordHeader,
+  SchemaResult,
+  StateOf,
+} from '../../log/embedded/index.ts'
 export { LogError } from '../../log/embedded/machine/index.ts'
 export type {
   Bytes,

@@ -39,9 +39,16 @@ export interface Description {
 
 export const TYPE_ROOTS = [join(import.meta.dirname, '../../../node_modules/@types')]
 
-export async function describePackage(path: string): Promise<Description> {
+export function describePackage(path: string): Promise<Description> {
   const root = realpathSync(path)
-  const entries = entryPointsOf(root)
+  return describeEntryPoints(entryPointsOf(root), join(root, 'dist'))
+}
+
+/** A type that is declared outside `ownFolder` is described only by its name. */
+export async function describeEntryPoints(
+  entries: readonly Record<'name' | 'code' | 'types', string>[],
+  ownFolder: string,
+): Promise<Description> {
   const folder = mkdtempSync(join(tmpdir(), 'highwater-types-'))
   const config = join(folder, 'tsconfig.json')
   const compilerOptions = {
@@ -56,7 +63,7 @@ export async function describePackage(path: string): Promise<Description> {
   try {
     const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects()
     const { program, checker } = present(project, 'The project is open')
-    const shapes = new Shapes(checker, join(root, 'dist'))
+    const shapes = new Shapes(checker, ownFolder)
     const description: Description = { values: {}, types: {}, shapes: shapes.all }
     for (const { name, code, types } of entries) {
       const loaded = (await import(pathToFileURL(code).href)) as object

@@ -1,9 +1,8 @@
 /** docs/reference/protocol.md. test/docs/protocol-reference.test.ts runs its example. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-
 import * as protocol from '../../../src/protocol/index.ts'
 import type { VersionRange } from '../../../src/protocol/index.ts'
+import { checkTypesExported, libraryNamed } from '../libraries/libraries.ts'
+import { exportSection } from '../libraries/page.ts'
 import { code, table } from '../markdown.ts'
 
 const EXAMPLE = `import { once } from 'node:events'
@@ -33,7 +32,7 @@ for (const { name, errorCode, partitions } of topics) {
   console.log(name, errorName(errorCode), \`\${partitions.length} partitions\`)
 }`
 
-/** Every export but those of the table of messages: its name, its parameters, and what it is. */
+/** Every value but those of the table of messages: its name, its parameters, and what it is. */
 const EXPORTS: Readonly<Record<string, string>> = {
   'encodeRequest(message, version, { correlationId, clientId }, draft)':
     'A request as buffers for a socket: size, header and body.',
@@ -63,26 +62,10 @@ const EXPORTS: Readonly<Record<string, string>> = {
     'Writes one of these two, with its version in front.',
   'encodePrincipal(principal)': 'A principal such as `User:alice` as the bytes in an Envelope.',
   'decodePrincipal(bytes)': 'The reverse. Null if the bytes have another form.',
-  'type Api':
-    'An API: `key`, `name`, its `request` and `response`, the `versions` that `decodeRequest` accepts, the `advertised` ones, and the `listeners` on which Apache Kafka serves it. `refuse(request, errorCode, errorMessage?)` returns the draft of a response that answers a decoded request with that error.',
-  'type Listener': "`'broker'` or `'controller'`.",
-  'type VersionRange': '`[first, last]`, both inclusive.',
-  'type OutgoingRequest': 'The third argument of `encodeRequest`.',
-  'type ResponseFrame': 'What `openResponse` returns.',
-  'type RequestFrame':
-    '`ok: true`, and the `header`, `api`, `version` and unread `body` of a request.',
-  'type RequestFrameHeader': '`apiKey`, `apiVersion`, `correlationId` and `clientId`.',
-  'type Refusal':
-    '`ok: false`, a `message`, and the `reason`: `malformed`, `unknownApi` or `unsupportedVersion`.',
-  'type ErrorName': 'A name in `errorCodes`.',
 }
 
-/** Throws unless {@link EXPORTS} and the table of messages name exactly what the library exports. */
+/** Throws unless {@link EXPORTS} and the table of messages name exactly the library's values. */
 function checkExports(): void {
-  const index = readFileSync(join(import.meta.dirname, '../../../src/protocol/index.ts'), 'utf8')
-  const types = [...index.matchAll(/export type \{([^}]+)\}/g)]
-    .flatMap(([, names = '']) => names.match(/\w+/g) ?? [])
-    .map((name) => `type ${name}`)
   const described = [
     ...Object.keys(EXPORTS).map((signature) => signature.replace(/\(.*/, '')),
     ...[...protocol.apis.values()].flatMap(({ name }) => [
@@ -91,7 +74,7 @@ function checkExports(): void {
       `${name}Api`,
     ]),
   ]
-  const exported = [...Object.keys(protocol), ...types]
+  const exported = Object.keys(protocol)
   const wrong = [...described, ...exported].filter(
     (name) => described.includes(name) !== exported.includes(name),
   )
@@ -110,6 +93,15 @@ export function render(): string {
     code(name),
     range(request.versions),
     `${request.flexibleSince ?? 'never'}`,
+  ])
+  const library = libraryNamed('protocol')
+  checkTypesExported(library)
+  const types = library.exports.filter(({ kind }) => kind !== 'value')
+  const errors = Object.entries(protocol.errorCodes).map(([name, errorCode]) => [
+    `${errorCode}`,
+    code(name),
+    protocol.isRetriable(errorCode) ? 'yes' : 'no',
+    protocol.errorMessage(errorCode),
   ])
   return `# highwater/protocol
 
@@ -152,7 +144,7 @@ Decoding throws an error with the \`name\` \`WireError\` if the bytes do not fit
 
 ## Exports
 
-Besides the [messages](#messages):
+Besides the [messages](#messages) and the [types](#types):
 
 ${table(['export', 'what it is'], exported)}
 
@@ -163,5 +155,15 @@ A *flexible* version has compact lengths and tagged fields.
 
 These are the versions that the library encodes and decodes. A node does not serve them all.
 
-${table(['key', 'API', 'versions', 'flexible from'], messages)}`
+${table(['key', 'API', 'versions', 'flexible from'], messages)}
+
+## errorCodes
+
+${table(['code', 'name', 'retriable', 'meaning'], errors)}
+
+## Types
+
+\`Reader\` and \`Writer\` are exported only as types.
+
+${types.map((type) => exportSection(library, type)).join('\n\n')}`
 }

@@ -44,7 +44,7 @@ export interface SchemaResult {
 }
 
 /** A {@link MachineVersion} of which only the state's type matters. */
-interface PreviousVersion<State> {
+export interface PreviousVersion<State> {
   readonly version?: number | undefined
   readonly initial: () => State
   readonly apply: (state: State, change: never, offset: number) => unknown
