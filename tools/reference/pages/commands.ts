@@ -37,6 +37,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   AWS_ENDPOINT_URL_S3: "The store's address, if `backup.s3.endpoint` is not set.",
   AWS_ENDPOINT_URL: 'Stands in for `AWS_ENDPOINT_URL_S3`.',
   NO_COLOR: 'Turns colours off.',
+  NODE_OPTIONS: "Node's own flags. The modules that it preloads do not run in a node's threads.",
   UV_THREADPOOL_SIZE:
     "The threads for a node's disk calls. `start` sets it to 16 unless you set it.",
 }
