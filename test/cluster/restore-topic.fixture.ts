@@ -71,6 +71,7 @@ export class RestoreScene extends TestWorld {
       'controller.quorum.voters': `${CONTROLLER}@m${CONTROLLER}:9093`,
       'group.initial.rebalance.delay.ms': '0',
       'offsets.topic.num.partitions': '1',
+      'share.coordinator.state.topic.num.partitions': '1',
       'offsets.topic.replication.factor': '1',
       'log.retention.check.interval.ms': '500',
       'log.initial.task.delay.ms': '0',

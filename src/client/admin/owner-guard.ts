@@ -41,11 +41,13 @@ const NO_RETENTION: Needs<string> = [
   ['retention.bytes', '-1', 'retention can delete records'],
 ]
 
+const FLUSH = ['flush.before.ack', 'true', 'a power cut can lose confirmed records'] as const
+
 /** Without these a replicated log does not open. Apache Kafka lacks the last. */
 export const LOG_SETTINGS: Needs<string> = [
   ...NO_RETENTION,
   ['unclean.leader.election.enable', 'false', 'a replica that lacks records can become the leader'],
-  ['flush.before.ack', 'true', 'a power cut can lose confirmed records'],
+  FLUSH,
 ]
 
 const RECORDS_NEED: Needs<string> = [
@@ -129,8 +131,12 @@ function harmToTopic(
   const isState = role.startsWith('state')
   const isOfLog = kind === 'log' || isState
   switch (change.action) {
-    case 'configure':
-      return harmOfSettings(NEEDS[role], change)
+    case 'configure': {
+      // Brokers flush the jobs of a queue with shared state, unless the topic's own setting forbids it.
+      const setsFlush = change.changes.some((it) => it.name === FLUSH[0] && it.value !== null)
+      const needsFlush = setsFlush && state.length > 0 && role !== 'history'
+      return harmOfSettings(needsFlush ? [...NEEDS[role], FLUSH] : NEEDS[role], change)
+    }
     case 'add partitions to':
       if (!isOfLog) return null
       return `which would not use them, and earlier versions of Highwater could no longer open it. ${isState ? `To spread the jobs, run 'highwater topic add-partitions ${name}'` : 'To spread the load, open several logs'}`
@@ -143,7 +149,7 @@ function harmToTopic(
       return isState ? 'whose clients would lose their shared state' : null
     case 'trim':
       if (isOfLog)
-        return `which may never open again without those records. It trims itself after each snapshot. To remove old data now, run 'highwater ${kind} erase ${name}'`
+        return `which may never open again without those records. It trims itself after each snapshot. To remove old data now, call the ${kind}'s erase()`
       if (role === 'history' || state.length === 0) return null
       return `whose shared state would still list those jobs. Use 'highwater queue ${role === 'dead' ? 'delete-dead' : 'cancel'} ${name}'`
     case 'delete': {

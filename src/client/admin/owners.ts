@@ -165,13 +165,13 @@ async function findOwners(
   for (const { metadata, ...it } of likely) {
     const possible = possibleTopicsOf(it)
     const isWhole = possible.every((part) => part.isOptional || exists(part))
-    let verdict = hasSettings(it, configs.get(evidenceTopicOf(it)), isWhole)
+    const topics = possible.filter(exists)
+    let verdict = hasSettings(it, configs.get(evidenceTopicOf(it)), topics.length)
     // An operator may have changed the settings, or created the topics for the program.
     if (it.kind === 'log' && verdict !== true)
       verdict = (await nullOnError(hasHeader(client, metadata), () => {})) ?? verdict
     const isExact = isWhole && metadata.partitions.length === EVIDENCE[it.kind].partitionCount
-    if (verdict ?? isExact)
-      owners.push({ ...it, topics: possible.filter(exists), isWhole, isProven: verdict !== null })
+    if (verdict ?? isExact) owners.push({ ...it, topics, isWhole, isProven: verdict !== null })
   }
   return owners
 }
@@ -188,14 +188,14 @@ async function existingAmong(
 function hasSettings(
   { kind }: OwnerName,
   configs: readonly ConfigValue[] | undefined,
-  isWhole: boolean,
+  topicCount: number,
 ): boolean | null {
   if (configs === undefined) return null
   const matches = Object.entries(EVIDENCE[kind].settings).map(([name, value]) =>
     configs.some((it) => it.name === name && it.value === value),
   )
-  // A queue's three names prove much already, so an operator may have changed one setting.
-  return kind === 'queue' && isWhole ? matches.some(Boolean) : matches.every(Boolean)
+  // Three of a queue's names prove much already, so an operator may have changed one setting.
+  return topicCount >= 3 ? matches.some(Boolean) : matches.every(Boolean)
 }
 
 /** Whether partition 0 begins as in `replicated/storage/format.ts`. Null if it cannot be read. */

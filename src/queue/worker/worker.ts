@@ -191,7 +191,9 @@ export class Worker<T> {
     const jobs = new Set<Delivery>()
     const classify = async (delivery: Delivery): Promise<void> => {
       const { record, partition, decodeError } = delivery
-      if (decodeError !== null || (await source.isJob(record, partition.topicId)))
+      // Another tool may have added partitions, whose offsets are not the log's.
+      const isOfLog = partition.partition === 0
+      if (!isOfLog || decodeError !== null || (await source.isJob(record, partition.topicId)))
         jobs.add(delivery)
     }
     await Promise.all(deliveries.map((it) => this.#writeCheck.write(it, () => classify(it))))
