@@ -10,7 +10,7 @@ export interface PointSummary {
   readonly id: string
   /** The point holds nothing that was written after this time. */
   readonly timeMs: number
-  /** True if it has no {@link PointContent.doubts}: its logs fit together as after a crash. */
+  /** True if the archiver had no doubt that its logs fit together as after a crash. */
   readonly isExact: boolean
 }
 

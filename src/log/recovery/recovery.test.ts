@@ -296,6 +296,17 @@ describe('recovery below the recovery point', () => {
 })
 
 describe('recovery treats derived files as hints', () => {
+  test.each([-1, -1000])('an index with the position %i is rebuilt', async (position) => {
+    const { path } = await crashed(4)
+    const entry = Buffer.alloc(8)
+    entry.writeInt32BE(11, 0)
+    entry.writeInt32BE(position, 4)
+    realDisk.writeFile(`${path}/t-0/${INDEX}`, entry)
+    expect(await readAll(await open(path), 1)).toHaveLength(12)
+    await managers.pop()?.close()
+    expect(realDisk.readFile(`${path}/t-0/${INDEX}`).readInt32BE(4)).toBeGreaterThan(0)
+  })
+
   /** A closed log of several segments with producers and times that rise and fall. */
   async function closed(): Promise<string> {
     const path = directory()

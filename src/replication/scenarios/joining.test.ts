@@ -136,6 +136,8 @@ test('a follower that has failed on a full disk fetches again once there is room
   const { world } = cluster
   for (const value of ['a', 'b']) await world.settle(cluster.produce(one, value))
   const { follower } = three.partition()
+  // A change of the partition would restart the follower too.
+  cluster.metadataDelayMs.set(3, 600_000)
   const effect = { kind: 'fail', code: 'NO_SPACE' } as const
   const makeRoom = three.machine.volume.inject({ path: /log-start/u, times: Infinity, effect })
   await world.settle(one.partition().log.deleteRecordsBefore(1))

@@ -59,6 +59,7 @@ function prose(comment: string): string {
   return comment
     .replaceAll(/\{@link\s+([^}]+)\}/g, '`$1`')
     .replaceAll(/^@param (\w+)/gm, '- `$1`:')
+    .replaceAll(/^@throws/gm, 'Throws')
     .replaceAll(/^@deprecated/gm, '**Deprecated.**')
     .replaceAll(/(?<![\w/`])docs\/([\w/-]+\.md)/g, '[$1](../$1)')
 }
