@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 
 import manifest from '../../package.json' with { type: 'json' }
 import { manualPage } from '../../src/base/index.ts'
+import { ENTRY_POINTS, pageNameOf } from '../../tools/reference/libraries/libraries.ts'
 import { referencePages } from '../../tools/reference/reference.ts'
 import { productSources } from '../../tools/reference/sources.ts'
 import { projectRoot } from '../harness/processes.ts'
@@ -17,7 +18,9 @@ const find = (patterns: string[]): string[] =>
 const pages = find(['*.md', '{bench,console,deploy,docs,examples,sim,src,test}/**/*.md'])
 
 for (const page of referencePages()) {
-  test(`docs/reference/${page.name}.md is what \`npm run docs\` writes`, async () => {
+  // For a library's page the compiler loads the project, which takes seconds.
+  const tags = ENTRY_POINTS.some(({ name }) => pageNameOf(name) === page.name) ? ['ci'] : []
+  test(`docs/reference/${page.name}.md is what \`npm run docs\` writes`, { tags }, async () => {
     expect(readFileSync(page.path, 'utf8')).toBe(await page.render())
   })
 }
