@@ -1,12 +1,21 @@
 /** What a queue with rows promises. It runs in the simulated world, and on real brokers. */
 import { expect, vi } from 'vitest'
+import { deleteRecords, deleteTopics } from '../client/admin/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+import { partitionsOf } from '../client/offsets/index.ts'
 import type { Queue, QueueOptions } from './api.ts'
 import { FinalError } from './errors.ts'
 import { RowTable } from './state/row-table.ts'
+import { findBacklogs, readJobs } from './storage/backlog.ts'
+import { JobStore } from './storage/job-store.ts'
+import { layoutOf } from './storage/layout.ts'
+import { readSizeLimits } from './storage/setup.ts'
+import { LeaderClocks } from './worker/leader-clocks.ts'
 
 interface Site {
   /** Each call stands for another program of the same queue. */
   open(options?: Pick<QueueOptions, 'keepHistoryMs'>): Promise<Queue<string>>
+  readonly client: ClusterClient
   sleep(delayMs: number): Promise<unknown>
 }
 
@@ -29,6 +38,32 @@ async function expectCounts(queue: Queue<string>, expected: { waiting: number; d
   for (const list of ['waiting', 'delayed'] as const)
     for await (const _ of queue.jobs(list)) listed[list] += 1
   expect(listed).toEqual(expected)
+}
+
+export async function deleteAllRecords(client: ClusterClient, name: string): Promise<void> {
+  const partitions = await partitionsOf(client, [name, `${name}.delayed`], null)
+  await deleteRecords(
+    client,
+    partitions.map((it) => ({ ...it, newStart: -1 })),
+  )
+}
+
+export async function expectLostJobsToReturn(site: Site, loss: 'records' | 'topic') {
+  const first = await site.open()
+  await first.add('lost', { id: 'waiting' })
+  await first.add('lost', { id: 'delayed', delayMs: loss === 'records' ? HOUR_MS : 0 })
+  await first.close()
+  if (loss === 'records') await deleteAllRecords(site.client, first.name)
+  else await deleteTopics(site.client, [{ name: first.name }])
+  await site.sleep(1_000)
+  const [queue, ran] = [await site.open(), [] as string[]]
+  await queue.add('kept', { id: 'kept', delayMs: HOUR_MS })
+  for (const id of ['waiting', 'waiting', 'delayed', 'delayed', 'kept'])
+    await queue.add('again', { id })
+  for (const it of [queue, await site.open()])
+    it.work(({ id, value }) => ran.push(`${id} ${value}`) && site.sleep(500))
+  await queue.idle()
+  expect(ran.sort()).toEqual(['delayed again', 'waiting again'])
 }
 
 export const ROW_TESTS: Record<string, (site: Site) => Promise<void>> = {
@@ -114,18 +149,47 @@ export const ROW_TESTS: Record<string, (site: Site) => Promise<void>> = {
     await expectCounts(queue, { waiting: 4, delayed: 0 })
   },
 
-  async 'counting loads no row while a worker runs'(site) {
-    const worker = await site.open()
-    await worker.pause()
-    worker.work(() => {})
-    for (let index = 0; index < 70; index++) await worker.add('', { id: `id ${index % 60}` })
-    await worker.pause()
-    const counter = await site.open()
-    const writes = vi.spyOn(RowTable.prototype, 'set')
-    const counts = await counter.counts()
-    const writeCount = writes.mock.calls.length
-    writes.mockRestore()
-    expect([counts.waiting, writeCount]).toEqual([60, 0])
+  'a job whose record was deleted runs once when it is added again': (site) =>
+    expectLostJobsToReturn(site, 'records'),
+
+  'a job whose topic was deleted runs once when it is added again': (site) =>
+    expectLostJobsToReturn(site, 'topic'),
+
+  async 'counts agree with the lists after a crash has left a clock probe and second copies'(site) {
+    const [queue, { client }] = [await site.open(), site]
+    const layout = layoutOf(queue.name)
+    const store = new JobStore(client, layout, await readSizeLimits(client, layout))
+    const { partitions } = await client.topic(layout.delayed)
+    await new LeaderClocks(store).measureSkewMs(partitions[0]?.leaderId ?? -1)
+    await queue.add('', { delayMs: HOUR_MS })
+    await expectCounts(queue, { waiting: 0, delayed: 1 })
+    await queue.cancel(await queue.add('', { id: 'a', delayMs: HOUR_MS }))
+    for await (const page of readJobs(client, await findBacklogs(client, layout, 'delayed'))) {
+      for (const { job } of page.filter((it) => it.job.id === 'a'))
+        for (const dueMs of [0, job.dueMs]) await store.requeue({ ...job, dueMs })
+    }
+    await expectCounts(await site.open(), { waiting: 0, delayed: 1 })
+  },
+
+  async 'counting loads only some rows, and none while a worker runs'(site) {
+    const queue = await site.open()
+    await Promise.all(Array.from({ length: 12_000 }, (_, at) => queue.add('', { id: `${at}` })))
+    for (const id of ['0', '11999']) await queue.add('', { id })
+    const countLoadedRows = async (): Promise<number> => {
+      const counter = await site.open()
+      const writes = vi.spyOn(RowTable.prototype, 'set')
+      const { waiting } = await counter.counts()
+      const { length } = writes.mock.calls
+      writes.mockRestore()
+      expect(waiting).toBe(12_000)
+      return length
+    }
+    expect(await countLoadedRows()).toBeLessThan(11_100)
+    for (let index = 0; index < 64; index++) await queue.pause()
+    queue.work(() => {})
+    await site.sleep(2_000)
+    await queue.pause()
+    expect(await countLoadedRows()).toBe(0)
   },
 
   async 'a schedule without overlap adds no job until its last one has ended, and can be run now'(

@@ -16,7 +16,11 @@ for (const [title, run] of Object.entries(ROW_TESTS)) {
     title,
     { tags: 'ci' },
     inWorld((world) =>
-      run({ open: (options) => world.open('q', options), sleep: (ms) => world.sleep(ms) }),
+      run({
+        client: world.client(),
+        open: (options) => world.open('q', options),
+        sleep: (ms) => world.sleep(ms),
+      }),
     ),
   )
 }

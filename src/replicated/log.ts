@@ -24,6 +24,7 @@ import { abortable, closed, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
 import { sync } from './partition/sync.ts'
+import type { SnapshotFilter } from './storage/snapshots.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 
@@ -167,6 +168,11 @@ export class ReplicatedLog implements Log {
       const snapshot = await this.#store.snapshots.load()
       return snapshot && { offset: snapshot.offset, data: snapshot.data }
     })
+  }
+
+  /** No part of {@link Log}. The snapshot is checked whole, but only what passes the filter is kept. */
+  loadFilteredSnapshot(filter: SnapshotFilter): Promise<StateAt | null> {
+    return this.#call(undefined, () => this.#store.snapshots.load(Infinity, filter))
   }
 
   close(): Promise<void> {

@@ -52,7 +52,7 @@ export class ReplicatedMachine<
   Result,
   Stored = Change,
 > implements StateMachine<State, Change, Result, Stored> {
-  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, and their snapshots no trial decoding. */
+  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, their snapshots no trial decoding, and a replay at most one snapshot. */
   static readonly TRUSTED_RULES = Symbol('trusted rules')
 
   readonly log: ReplicatedLog
@@ -78,6 +78,8 @@ export class ReplicatedMachine<
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
+  /** Set while trusted rules replay the log. */
+  #deferred: { isSnapshotDue: boolean } | null = null
   /** Why the state may differ from that of the other copies; null while it does not. */
   #failure: LogError | null = null
   #closing: Promise<void> | null = null
@@ -278,9 +280,12 @@ export class ReplicatedMachine<
       )
     await this.#loadSnapshot()
     const { end } = this.log
+    if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
     void this.#follow()
     await this.#reach(end, undefined)
     this.#hasReplayed = true
+    if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
+    this.#deferred = null
   }
 
   /** It fences last, so that a program which cannot open the log does not stop one that can. */
@@ -382,7 +387,8 @@ export class ReplicatedMachine<
     const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
     if (isSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
     else if (this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) {
-      void this.#snapshotOrReport(isOwn)
+      if (this.#deferred === null) void this.#snapshotOrReport(isOwn)
+      else this.#deferred.isSnapshotDue = true
     }
   }
 

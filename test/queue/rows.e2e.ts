@@ -19,7 +19,7 @@ const sceneOf = sharedBroker()
 for (const [title, run] of Object.entries(ROW_TESTS)) {
   test(title, { concurrent: false }, (context) => {
     const scene = sceneOf(context)
-    return run({ open: (options) => scene.open(options), sleep })
+    return run({ client: scene.client, open: (options) => scene.open(options), sleep })
   })
 }
 

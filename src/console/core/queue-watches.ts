@@ -25,6 +25,7 @@ export interface QueueWatch {
 }
 
 interface Entry extends QueueWatch {
+  readonly shared: SharedState
   users: number
   idle?: Timer
 }
@@ -39,23 +40,17 @@ export class QueueWatches {
   }
 
   async use<T>(layout: QueueLayout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
-    const entry = this.#entries.get(layout.name) ?? {
-      admin: new QueueAdmin(
-        this.#client,
-        layout,
-        new SharedState(this.#client, layout, undefined, sharedStatesOf(this.#client)),
-      ),
-      meter: new RateMeter(),
-      users: 0,
-    }
+    const entry = this.#entries.get(layout.name) ?? this.#newEntry(layout)
     this.#entries.set(layout.name, entry)
     entry.idle?.cancel()
     entry.users += 1
     try {
       return await work(entry)
     } finally {
-      if (--entry.users === 0 && this.#entries.get(layout.name) === entry)
+      if (--entry.users === 0 && this.#entries.get(layout.name) === entry) {
+        entry.shared.unload()
         entry.idle = this.#client.io.clock.after(IDLE_MS, () => void this.forget(layout.name))
+      }
     }
   }
 
@@ -69,5 +64,11 @@ export class QueueWatches {
   async close(): Promise<void> {
     await Promise.all([...this.#entries.keys()].map((queue) => this.forget(queue)))
     await this.#client.close()
+  }
+
+  #newEntry(layout: QueueLayout): Entry {
+    const shared = new SharedState(this.#client, layout, undefined, sharedStatesOf(this.#client))
+    const admin = new QueueAdmin(this.#client, layout, shared, true)
+    return { admin, shared, meter: new RateMeter(), users: 0 }
   }
 }

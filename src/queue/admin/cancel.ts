@@ -13,10 +13,13 @@ import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
 import { isGeneratedId } from '../storage/job-record.ts'
-import { findCopiesWithoutRow, hasRowForEachRecord } from './jobs-without-rows.ts'
+import {
+  findCopiesWithoutRow,
+  hasRowForEachRecord,
+  SHORT_SCAN_RECORDS,
+  sizeOf,
+} from './jobs-without-rows.ts'
 
-/** So few records are read faster than they are compared with the rows. */
-const SHORT_SCAN_RECORDS = 1_000
 /**
  * How long to wait until every worker has confirmed that it now checks the shared state before each
  * job (state/gate.ts). Longer than the session timeout, so that a dead worker leaves the group
@@ -94,8 +97,7 @@ export class Canceller {
       ...(await findUnacquiredRanges(client, shared, 'delayed', false)),
       ...(await findUnacquiredRanges(client, shared, 'waiting', false)),
     ]
-    const count = ranges.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0)
-    if (count <= SHORT_SCAN_RECORDS) return this.#findUnstartedCopies(id)
+    if (sizeOf(ranges) <= SHORT_SCAN_RECORDS) return this.#findUnstartedCopies(id)
     const copies: StoredJob[][] = []
     if (!(await hasRowForEachRecord(client, shared, ranges))) {
       for (const list of ['delayed', 'waiting'] as const) {
@@ -175,7 +177,7 @@ function mayLackRow(state: RowState, id: string): boolean {
  */
 export async function findUnacquiredRanges(
   client: ClusterClient,
-  shared: SharedState,
+  shared: Pick<SharedState, 'layout' | 'current'>,
   jobState: JobState,
   isExact = true,
 ): Promise<Backlog[]> {

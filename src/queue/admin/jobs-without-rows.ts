@@ -1,6 +1,7 @@
 /**
  * Finds the jobs that have a chosen id but no row: those of a failed `add`, and of other producers.
- * Only the topics know them, so this avoids reading the same records for each `cancel`.
+ * Only the topics know them, so this avoids reading the same records for each `cancel`. Workers
+ * give rows to the first kind, and note in the shared state how far all jobs have one.
  */
 import { partitionName } from '../../base/index.ts'
 import { withRetries } from '../../client/index.ts'
@@ -22,6 +23,8 @@ interface Scan {
   readonly jobs: readonly StoredJob[]
 }
 
+/** So few records are read faster than they are compared with the rows. */
+export const SHORT_SCAN_RECORDS = 1_000
 /** For each partition. Beyond that many, the rest of it is read each time. */
 const REMEMBERED_JOBS_MAX = 1_000
 
@@ -48,6 +51,52 @@ export async function hasRowForEachRecord(
   return sizes.reduce((sum, size) => sum + size, 0) === knownCount
 }
 
+/**
+ * Reads the backlog in place of those who cancel. Of several workers, the fastest goes on. Throws
+ * QueueError and the client's errors.
+ */
+export async function giveRowsToBacklog(
+  shared: SharedState,
+  backlogs: readonly Backlog[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { client } = shared
+  const unchecked = (backlog: Backlog) => uncheckedPartOf(shared.currentRows, backlog)
+  // Every worker of version 2 keeps the highest offset for any name in `ends`.
+  const note = (checked: readonly Backlog[]) =>
+    shared.commitToRows('enrol', {
+      members: [],
+      asksForAll: shared.currentRows.asksForAll,
+      ends: checked.map((it) => [checkedEndKey(it), it.to] as const),
+    })
+  if (sizeOf(backlogs.map(unchecked)) <= SHORT_SCAN_RECORDS) return
+  if (await hasRowForEachRecord(client, shared, backlogs)) return note(backlogs)
+  for (const backlog of backlogs) {
+    for await (const page of readJobs(client, [unchecked(backlog)])) {
+      const foreign = page.find(({ job }) => job.claim === null && !isGeneratedId(job.id))
+      const to = foreign?.offset ?? (page.at(-1)?.offset ?? -1) + 1
+      if (signal.aborted) return
+      if (to <= unchecked(backlog).from) break
+      await shared.recordStored(page.flatMap(({ job }) => (job.claim === null ? [] : [job])))
+      await note([{ ...backlog, to }])
+      if (foreign !== undefined) break
+    }
+  }
+}
+
+export function sizeOf(ranges: readonly Backlog[]): number {
+  return ranges.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0)
+}
+
+function uncheckedPartOf({ takenEnds }: RowState, backlog: Backlog): Backlog {
+  const checkedEnd = Math.min(takenEnds.get(checkedEndKey(backlog)) ?? 0, backlog.to)
+  return { ...backlog, from: Math.max(backlog.from, checkedEnd) }
+}
+
+function checkedEndKey({ topicUuid, partition }: Backlog): string {
+  return `checked ${partitionName(topicUuid, partition)}`
+}
+
 /** May also return copies that have a row. Throws the client's errors. */
 export async function findCopiesWithoutRow(
   client: ClusterClient,
@@ -57,7 +106,7 @@ export async function findCopiesWithoutRow(
 ): Promise<StoredJob[]> {
   const scans = scansByTable.get(state.rows) ?? new Map<string, Scan>()
   scansByTable.set(state.rows, scans)
-  const { topicUuid, from, to } = backlog
+  const { topicUuid, from, to } = uncheckedPartOf(state, backlog)
   const last = scans.get(partitionName(backlog))
   const isValid = last?.topicUuid === topicUuid && last.from <= from && last.end <= to
   const known = isValid ? last : { end: from, jobs: [] }

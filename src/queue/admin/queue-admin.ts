@@ -21,7 +21,6 @@ import { SCHEDULES_MAX } from '../state/machine.ts'
 import type { JobRef, QueueState, Timing } from '../state/machine.ts'
 import { awaitsLastRun, hasRows, isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
 import { SharedState } from '../state/shared-state.ts'
-import type { Summary } from '../state/summary.ts'
 import { dueTimeAfter } from '../state/timing.ts'
 import { needsUpgradeError } from '../state/versions.ts'
 import { countBacklog, readJobs } from '../storage/backlog.ts'
@@ -33,6 +32,7 @@ import { JobStore } from '../storage/job-store.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { awaitWorkerRegistration, Canceller, findUnacquiredRanges } from './cancel.ts'
+import { countJobs } from './counts.ts'
 import { checkQueueExists } from './queues.ts'
 import { upgradeQueue } from './upgrade.ts'
 
@@ -66,16 +66,21 @@ export class QueueAdmin {
   readonly #layout: QueueLayout
   readonly #sharedState: SharedState
   readonly #history: JobHistory
+  readonly #savesMemory: boolean
 
   /**
    * Sends no request. Once a method has loaded the shared state, that state is kept up to date
    * until {@link close}.
+   *
+   * @param savesMemory lists and `get` read only a part of the state, which can take seconds each time
    */
   constructor(
     client: ClusterClient,
     layout: QueueLayout,
     sharedState = new SharedState(client, layout),
+    savesMemory = false,
   ) {
+    this.#savesMemory = savesMemory
     this.#client = client
     this.#layout = layout
     this.#sharedState = sharedState
@@ -88,18 +93,23 @@ export class QueueAdmin {
    */
   async status(onError?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
+    const orNull = <T>(read: () => Promise<T>): Promise<T | null> =>
+      withRetries(client, read).catch((error: Error) => {
+        if (onError === undefined) throw error
+        onError(error)
+        return null
+      })
     const [waiting, delayed, dead, summary] = await Promise.all([
       nullOnError(countBacklog(client, layout, 'waiting'), onError),
       nullOnError(countBacklog(client, layout, 'delayed'), onError),
       nullOnError(countDeadLetters(client, layout), onError),
-      withRetries(client, () => this.#sharedState.summary()).catch((error: Error) => {
-        if (onError === undefined) throw error
-        onError(error)
-        return null
-      }),
+      orNull(() => this.#sharedState.summary()),
     ])
+    const counts = await orNull(() =>
+      countJobs(client, this.#sharedState, summary, { waiting, delayed }),
+    )
     return {
-      ...subtractDiscardedJobs(summary, waiting, delayed),
+      ...(counts ?? { waiting: null, delayed: null }),
       dead: dead?.count ?? null,
       isPaused: summary?.isPaused ?? null,
       scheduleCount: summary?.scheduleCount ?? null,
@@ -111,9 +121,13 @@ export class QueueAdmin {
    * due time.
    */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
-    await this.#refreshSharedState()
-    let state = this.#sharedState.current
-    const ranges = await findUnacquiredRanges(this.#client, this.#sharedState, jobState, false)
+    let state = await this.#view()
+    const ranges = await findUnacquiredRanges(
+      this.#client,
+      { layout: this.#layout, current: state },
+      jobState,
+      false,
+    )
     for await (const page of readJobs(this.#client, ranges)) {
       state = this.#sharedState.current ?? state
       yield* page.filter(({ job }) => state === null || !isDiscarded(state, job))
@@ -122,7 +136,7 @@ export class QueueAdmin {
 
   /** Null if no job with this id has a row. */
   async get(id: string): Promise<JobStatus | null> {
-    const state = await this.#readSharedState()
+    const state = (await this.#view(id)) ?? (await this.#readSharedState())
     if (state === null) return null
     if (!hasRows(state))
       throw needsUpgradeError(`get a job of queue '${this.#layout.name}'`, this.#layout)
@@ -210,7 +224,7 @@ export class QueueAdmin {
   /** Sorted by name. */
   async schedules(): Promise<ScheduleEntry[]> {
     const schedules = Array.from(
-      (await this.#readSharedState())?.schedules ?? [],
+      ((await this.#view()) ?? (await this.#readSharedState()))?.schedules ?? [],
       ([name, schedule]) => {
         const { timing, value, nextDueMs, lastDueMs, overlap = true } = schedule
         return {
@@ -283,6 +297,13 @@ export class QueueAdmin {
     return this.#sharedState.close()
   }
 
+  /** Null if the state is hidden, and perhaps if there is none. */
+  async #view(id?: string): Promise<Readonly<QueueState> | null> {
+    if (this.#savesMemory) return withRetries(this.#client, () => this.#sharedState.readPart(id))
+    await this.#refreshSharedState()
+    return this.#sharedState.current
+  }
+
   #refreshSharedState(): Promise<boolean> {
     return withRetries(this.#client, () => this.#sharedState.refresh())
   }
@@ -293,21 +314,6 @@ export class QueueAdmin {
     const { name, state } = this.#layout
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`
     throw new QueueError('NOT_ALLOWED', message)
-  }
-}
-
-/** Subtracts cancelled jobs and duplicates, which stay in the topics until a worker drops them. */
-function subtractDiscardedJobs(
-  summary: Summary | null,
-  waiting: number | null,
-  delayed: number | null,
-): Pick<QueueStatus, 'waiting' | 'delayed'> {
-  const { waiting: dueCount = 0, delayed: notDueCount = 0 } = summary ?? {}
-  // Version 1 goes by the time. But while no worker runs, due jobs remain in the topic of delayed jobs.
-  const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
-  return {
-    waiting: waiting === null ? null : waiting - dueCount + overdueCount,
-    delayed: delayed === null ? null : Math.max(0, delayed - notDueCount - overdueCount),
   }
 }
 

@@ -221,6 +221,28 @@ export class RowTable {
   }
 }
 
+/** 32 bits of what a row keeps of its key. */
+export function hashOfKey(key: string): number {
+  return Number.parseInt(sha256Of(key).slice(0, 8), 16) | 0
+}
+
+/** The returned function takes an encoded table piece by piece, and returns the rows to keep. */
+export function rowFilter(keeps: (hash: number, kind: RowKind) => boolean) {
+  const row = Buffer.alloc(ROW_BYTES)
+  let filled = 0
+  return (piece: Buffer): Buffer => {
+    const kept: Buffer[] = []
+    for (let at = 0; at < piece.length;) {
+      const count = piece.copy(row, filled, at)
+      at += count
+      filled = (filled + count) % ROW_BYTES
+      const kind = filled === 0 ? KINDS[row.readUInt8(AT.kind)] : undefined
+      if (kind !== undefined && keeps(row.readInt32BE(0), kind)) kept.push(Buffer.from(row))
+    }
+    return Buffer.concat(kept)
+  }
+}
+
 function positionOf(index: number): number {
   return (index % PAGE_ROWS) * ROW_BYTES
 }

@@ -10,6 +10,7 @@ import { holdsIdWhileWaiting } from '../storage/job-record.ts'
 import type { DedupClaim } from '../storage/job-record.ts'
 import * as version1 from './machine.ts'
 import type { JobRef, QueueState, StoredSchedule } from './machine.ts'
+import { hashOfKey } from './row-table.ts'
 import type { Row, RowKind, RowTable } from './row-table.ts'
 
 /** `winners` and `discards` remain for plain jobs, dead letters, and the jobs of version 1. */
@@ -45,7 +46,7 @@ export function hasRows(state: Readonly<QueueState> | null): state is RowState {
   return state !== null && 'rows' in state
 }
 
-function isOpen({ status }: RowKind): boolean {
+export function isOpen({ status }: RowKind): boolean {
   return status === 'waiting' || status === 'running'
 }
 
@@ -77,6 +78,10 @@ export function rowOfToken(state: RowState, key: string, token: number): FoundRo
 export function holderOf({ rows }: RowState, key: string): FoundRow | null {
   const row = rows.get(` ${key}`)
   return row && { key, isHolder: true, row }
+}
+
+export function hashOfHolder(key: string): number {
+  return hashOfKey(` ${key}`)
 }
 
 /** True if a worker will drop the job. For both versions. */

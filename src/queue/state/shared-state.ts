@@ -20,6 +20,7 @@ import { LazyHandle, toQueueErrorCode } from './lazy-handle.ts'
 import type { Closable } from './lazy-handle.ts'
 import * as version1 from './machine.ts'
 import type { JobRef, QueueState } from './machine.ts'
+import { LARGE_STATE_ENTRIES, PartialState } from './partial-state.ts'
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
 import * as version2 from './row-machine.ts'
 import type {
@@ -31,7 +32,7 @@ import type {
 } from './row-machine.ts'
 import { hasRows, rowOfJob } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
-import { ROW_SNAPSHOT_FORMAT, SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { encodeInParts, ROW_SNAPSHOT_FORMAT, SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { readSummary, summarize, SUMMARY_OFFSET_MIN } from './summary.ts'
 import type { StoredSummary, Summary } from './summary.ts'
 import { TopicExistenceChecker } from './topic-finder.ts'
@@ -45,8 +46,8 @@ type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
 const DELETION_CHECK_MS = 1_000
 /** How long a close waits for a snapshot that is being stored. */
 const CLOSE_GRACE_MS = 5_000
-/** A smaller state is loaded for counting, which is faster than to wait for each summary. */
-const LARGE_STATE_ENTRIES = 10_000
+/** A partial copy does not notice a log that has lost its end and grown again, so it expires. */
+const PART_AGE_MS_MAX = 600_000
 
 const CLAIM_START = '{"type":"claim",'
 
@@ -74,7 +75,10 @@ export class SharedState {
   #callCount = 0
   /** The offset after the last change that is no summary, and the end of what summaries include. */
   #ends = { changed: 0, summarized: 0 }
+  /** A small state is read for counting, which is faster than to wait for each summary. */
   #isKnownSmall = false
+  #part: { readonly copy: PartialState | null; readonly expiresMs: number } | null = null
+  #lastPartRead: Promise<unknown> = Promise.resolve()
   #hadRows: boolean | null = null
   #isClosed = false
 
@@ -138,6 +142,13 @@ export class SharedState {
     return this.#hadRows
   }
 
+  /** For a caller that has loaded the state. Throws QueueError if it is gone since. */
+  get loaded(): Readonly<QueueState> {
+    const state = this.current
+    if (state === null) throw this.#reloadedError()
+    return state
+  }
+
   /** For a caller that has seen version 2. Throws QueueError if the state is gone since. */
   get currentRows(): RowState {
     const state = this.current
@@ -166,7 +177,7 @@ export class SharedState {
     return true
   }
 
-  /** Loads a large state only if no worker sums it up. Null if ACLs hide it. Throws as {@link refresh}. */
+  /** Reads a large state only if no worker sums it up. Null if ACLs hide it. Throws as {@link refresh}. */
   async summary(): Promise<Summary | null> {
     const { client, layout } = this
     const { clock } = client.io
@@ -184,8 +195,45 @@ export class SharedState {
       this.#isKnownSmall = summary !== null && summary.entryCount < LARGE_STATE_ENTRIES
       if (summary !== null && clock.wallMs() < (summary.untilMs ?? Infinity)) return summary
     }
+    const state = await this.readPart()
+    const summary = state && summarize(state, clock.wallMs())
+    this.#isKnownSmall = summary !== null && summary.entryCount < LARGE_STATE_ENTRIES
+    return summary
+  }
+
+  /**
+   * The present state, in which own ids other than `id` may lack their rows, unless their jobs must
+   * not run. Only version 1 is loaded whole for that. Null if ACLs hide it. Throws as {@link refresh}.
+   */
+  async readPart(id?: string): Promise<Readonly<QueueState> | null> {
+    if (this.current === null && !this.#machine.isOpenOrOpening) {
+      const presence = await this.#dropIfDeleted()
+      if (presence === 'unauthorized') return null
+      if (presence === 'absent') return version2.migrate(version1.initialState())
+      const reading = this.#lastPartRead.then(() =>
+        this.#use(this.#log, (log) => this.#updatePart(log, id)),
+      )
+      // One at a time, also among users, because a first reading needs the most memory.
+      for (const it of this.#peers ?? [this])
+        it.#lastPartRead = reading.then(
+          () => {},
+          () => {},
+        )
+      const state = await reading
+      if (state !== null) return state
+    }
+    this.#part = null
     if (!(await this.refresh())) return null
-    return summarize(this.current ?? version1.initialState(), clock.wallMs())
+    return this.current ?? version2.migrate(version1.initialState())
+  }
+
+  /** Frees a large state with rows. Call it while nothing uses the state. */
+  unload(): void {
+    const [state, machine] = [this.current, this.#machine.value]
+    const isLent = [...(this.#peers ?? [])].some((it) => it.#lender === this)
+    if (state !== null && (!hasRows(state) || state.rows.size < LARGE_STATE_ENTRIES)) return
+    this.#lender = null
+    if (machine !== null && !isLent) this.#machine.drop(machine)
   }
 
   get changedEnd(): number {
@@ -244,6 +292,21 @@ export class SharedState {
       if (machine.version < 2) throw this.#reloadedError()
       return machine.commit({ type, ...fields }) as Promise<CommandResult<Type>>
     })
+  }
+
+  /** As {@link commitToRows}. On Highwater it does nothing if another change comes after the call. */
+  async forgetOverdue(nowMs: number): Promise<void> {
+    const [change, ifEnd] = [
+      { type: 'forgetOverdue', nowMs } as const,
+      this.#machine.value?.appliedEnd,
+    ]
+    if (!hasRows(this.current)) return
+    await this.#use(this.#machine, (machine) =>
+      machine.commit(change, { ifEnd }).catch((error: unknown) => {
+        if (!isLogError(error) || !['CONFLICT', 'UNSUITABLE'].includes(error.code)) throw error
+        return error.code === 'UNSUITABLE' && machine.commit(change)
+      }),
+    )
   }
 
   /**
@@ -308,11 +371,20 @@ export class SharedState {
     for (const listener of this.listeners) listener()
   }
 
+  async #updatePart(log: ReplicatedLog, id?: string): Promise<RowState | null> {
+    const nowMs = this.client.nowMs()
+    if (nowMs >= (this.#part?.expiresMs ?? 0) || !(await this.#part?.copy?.catchUp(log, id))) {
+      this.#part = null
+      this.#part = { copy: await PartialState.read(log, id), expiresMs: nowMs + PART_AGE_MS_MAX }
+    }
+    return this.#part?.copy?.state ?? null
+  }
+
   async #openMachine(
     client: ClusterClient,
     onEvent: LogSettings['onEvent'],
   ): Promise<StateMachine> {
-    const { ReplicatedMachine, TAKES_EARLIER_CHANGE } = await loadReplicatedLog()
+    const { ReplicatedMachine, ENCODE_IN_PARTS, TAKES_EARLIER_CHANGE } = await loadReplicatedLog()
     const ends = (this.#ends = { changed: 0, summarized: 0 })
     const noting =
       <State>(apply: (state: State, change: never, offset: number) => unknown) =>
@@ -335,6 +407,7 @@ export class SharedState {
       apply: noting(version2.apply),
       changeFormat: CHANGE_FORMAT,
       stateFormat: ROW_SNAPSHOT_FORMAT,
+      [ENCODE_IN_PARTS]: encodeInParts,
       // Who only adds jobs does not know the version, and appends its claims as version 1.
       [TAKES_EARLIER_CHANGE]: (bytes: Buffer | null) =>
         bytes?.toString('latin1', 0, CLAIM_START.length) === CLAIM_START,

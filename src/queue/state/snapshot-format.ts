@@ -47,15 +47,29 @@ export const SNAPSHOT_FORMAT = {
 
 /** Version 2: the same lines, an empty line, and the bytes of the rows (row-table.ts). */
 export const ROW_SNAPSHOT_FORMAT = {
-  encode({ rows, ...rest }: RowState): Buffer {
-    return Buffer.concat([SNAPSHOT_FORMAT.encode(rest), Buffer.of(NEWLINE), ...rows.encode()])
-  },
+  encode: (state: RowState): Buffer => Buffer.concat(encodeInParts(state)),
 
   decode(bytes: Buffer): RowState {
     const linesEnd = bytes.indexOf('\n\n') + 1
     const rest = SNAPSHOT_FORMAT.decode(bytes.subarray(0, linesEnd)) as RowState
     return { ...rest, rows: new RowTable(bytes.subarray(linesEnd + 1)) }
   },
+}
+
+/** Most parts are views on the state. */
+export function encodeInParts({ rows, ...rest }: RowState): Buffer[] {
+  return [SNAPSHOT_FORMAT.encode(rest), Buffer.of(NEWLINE), ...rows.encode()]
+}
+
+/** The returned function takes a snapshot of version 2 piece by piece, and filters its rows. */
+export function filterRowsOfSnapshot(filter: (rows: Buffer) => Buffer) {
+  let newlineCount = 0
+  return (piece: Buffer): Buffer => {
+    let at = 0
+    while (newlineCount < 2 && at < piece.length)
+      newlineCount = piece[at++] === NEWLINE ? newlineCount + 1 : 0
+    return Buffer.concat([piece.subarray(0, at), filter(piece.subarray(at))])
+  }
 }
 
 function encodeLine(value: unknown): Buffer {

@@ -1,17 +1,23 @@
 /** A worker's background work on the shared state. */
 import { isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
-import { countBacklog, hasDelayedJob } from '../storage/backlog.ts'
+import { findUnacquiredRanges } from '../admin/cancel.ts'
+import { giveRowsToBacklog, SHORT_SCAN_RECORDS } from '../admin/jobs-without-rows.ts'
+import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
+import { newJob } from '../storage/job-record.ts'
 import type { WorkerContext } from '../worker/retries.ts'
+import { originalOf, unfinishedHolderOf } from './lost-jobs.ts'
+import type { LostJobs } from './lost-jobs.ts'
 import { isOverdue } from './row-machine.ts'
-import { hasRows } from './rows.ts'
+import { awaitsLastRun, hasRows } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** Each worker waits for a random part of it, so that usually one writes the summary. */
 const SUMMARY_DELAY_MS = { min: 200, spread: 600 }
 const OVERDUE_CHECK_MS = 600_000
+const BACKLOG_CHECK_MS = 10_000
 
-/** Runs until the queue closes, or throws. It sets no timer while the queue has no shared state. */
+/** Writes summaries until the queue closes, or throws. */
 export async function keepUp({ stopping }: WorkerContext, shared: SharedState): Promise<void> {
   const { client, listeners } = shared
   const { clock, entropy } = client.io
@@ -19,18 +25,13 @@ export async function keepUp({ stopping }: WorkerContext, shared: SharedState): 
   listeners.add(wakeup.wake)
   stopping.addEventListener('abort', wakeup.wake)
   try {
-    for (let checkMs = client.nowMs() + OVERDUE_CHECK_MS; !stopping.aborted;) {
+    while (!stopping.aborted) {
       const { changedEnd } = shared
-      if (client.nowMs() >= checkMs) {
-        checkMs = client.nowMs() + OVERDUE_CHECK_MS
-        await forgetVanishedJobs(shared).catch((error: unknown) => {
-          if (!isRetriable(error)) throw error
-        })
-      } else if (shared.lacksSummary(changedEnd)) {
+      if (shared.lacksSummary(changedEnd)) {
         const { min, spread } = SUMMARY_DELAY_MS
         await sleepUnlessAborted(clock, min + spread * entropy.random(), stopping)
         if (!stopping.aborted && shared.lacksSummary(changedEnd)) await shared.commitSummary()
-      } else await wakeup.sleep(shared.current === null ? Infinity : checkMs - client.nowMs())
+      } else await wakeup.sleep(Infinity)
     }
   } finally {
     listeners.delete(wakeup.wake)
@@ -38,16 +39,91 @@ export async function keepUp({ stopping }: WorkerContext, shared: SharedState): 
   }
 }
 
+/** Compares the rows with the topics until the queue closes, or throws. Without rows it sets no timer. */
+export async function checkRows(
+  { stopping }: WorkerContext,
+  shared: SharedState,
+  lost: LostJobs,
+): Promise<void> {
+  const { client, listeners } = shared
+  const wakeup = new Wakeup(client.io.clock)
+  listeners.add(wakeup.wake)
+  stopping.addEventListener('abort', wakeup.wake)
+  try {
+    for (let checkMs = client.nowMs() + OVERDUE_CHECK_MS; !stopping.aborted;) {
+      if (!hasRows(shared.current)) {
+        await wakeup.sleep(Infinity)
+        continue
+      }
+      await sleepUnlessAborted(client.io.clock, BACKLOG_CHECK_MS, stopping)
+      try {
+        if (!stopping.aborted) await checkBacklog(shared, stopping)
+        if (!stopping.aborted && client.nowMs() >= checkMs) {
+          checkMs = client.nowMs() + OVERDUE_CHECK_MS
+          await replaceLostRuns(shared, lost)
+          await forgetVanishedJobs(shared, lost)
+        }
+      } catch (error) {
+        if (!isRetriable(error)) throw error
+      }
+      if (!stopping.aborted) await wakeup.sleep(Math.max(1, checkMs - client.nowMs()))
+    }
+  } finally {
+    listeners.delete(wakeup.wake)
+    stopping.removeEventListener('abort', wakeup.wake)
+  }
+}
+
+/** Only where a `cancel` is likely, so that a few own ids do not slow many plain jobs. */
+async function checkBacklog(shared: SharedState, stopping: AbortSignal): Promise<void> {
+  const { client, current: state } = shared
+  if (!hasRows(state) || state.hasForgottenJobs) return
+  const countOf = (status: string) => state.rows.count((it) => it.isOwn && it.status === status)
+  if (countOf('cancelled') === 0 && countOf('waiting') <= SHORT_SCAN_RECORDS) return
+  const backlogs = [
+    ...(await findUnacquiredRanges(client, shared, 'delayed', false)),
+    ...(await findUnacquiredRanges(client, shared, 'waiting', false)),
+  ]
+  await giveRowsToBacklog(shared, backlogs, stopping)
+}
+
+/** A schedule without overlap would wait for ever for a job that is lost. */
+async function replaceLostRuns({ current: state }: SharedState, lost: LostJobs): Promise<void> {
+  if (state === null) return
+  const checks = Array.from(state.schedules.values(), async (schedule) => {
+    const { lastRunId = '', value } = schedule
+    const holder =
+      awaitsLastRun(state, schedule) && unfinishedHolderOf(state, `schedule ${lastRunId}`)
+    if (holder)
+      await lost.replaceIfLost(holder.claim, newJob(lastRunId, Buffer.from(value, 'base64')))
+  })
+  await Promise.all(checks)
+}
+
 /**
- * An operator may delete a job's record, or another client may consume it. Its row would then keep
- * the id, and hold up its schedule, for ever.
+ * Removes the rows whose records an operator has deleted, or another client has consumed. A duplicate
+ * can replace a lost job only while that has its row, so delayed ones do that first.
  */
-async function forgetVanishedJobs(shared: SharedState): Promise<void> {
+async function forgetVanishedJobs(shared: SharedState, lost: LostJobs): Promise<void> {
   const { client, layout, current: state } = shared
   const nowMs = client.io.clock.wallMs()
   if (!hasRows(state) || !state.rows.some((row) => isOverdue(row, nowMs))) return
+  const countDuplicates = () => shared.currentRows.rows.count((it) => it.status === 'duplicate')
+  const duplicateCount = countDuplicates()
   const isBusy = async () => (await countBacklog(client, layout, 'waiting')) > 0
-  // The second count finds a job that has moved during the scan.
-  if ((await isBusy()) || (await hasDelayedJob(client, layout, nowMs)) || (await isBusy())) return
-  await shared.commitToRows('forgetOverdue', { nowMs })
+  if (await isBusy()) return
+  const backlogs = await findBacklogs(client, layout, 'delayed')
+  for await (const page of readJobs(client, backlogs)) {
+    const checks = page.map(async ({ job }) => {
+      if (job.dueMs <= nowMs) return false
+      const holder = originalOf(shared.loaded, job)
+      return !holder?.row || !isOverdue(holder.row, nowMs) || lost.replaceIfLost(holder.claim, job)
+    })
+    if ((await Promise.all(checks)).includes(false)) return
+  }
+  // A job may have moved during the scan.
+  const after = await findBacklogs(client, layout, 'delayed')
+  if (after.some(({ start }, at) => start > (backlogs[at]?.from ?? 0)) || (await isBusy())) return
+  await shared.refresh()
+  if (countDuplicates() === duplicateCount) await shared.forgetOverdue(nowMs)
 }

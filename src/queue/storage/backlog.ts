@@ -131,18 +131,6 @@ export async function* readJobs(
   }
 }
 
-/** True if a delayed job, even a cancelled one, is due by then. Throws the client's errors. */
-export async function hasDelayedJob(
-  client: ClusterClient,
-  layout: QueueLayout,
-  dueMs: number,
-): Promise<boolean> {
-  for await (const page of readJobs(client, await findBacklogs(client, layout, 'delayed'))) {
-    if (page.some(({ job }) => job.dueMs <= dueMs)) return true
-  }
-  return false
-}
-
 /**
  * Estimates the offset below which workers have acquired all records. A share group delivers in
  * order. So if its lag shows that n records beyond its start offset are finished, workers have

@@ -1,7 +1,7 @@
 /**
- * The shared state flushes each job's id. If a power cut then took the job, adding it again would run
- * nothing. So Highwater's brokers flush the topics of a queue with shared state. That leaves Apache
- * Kafka, and topics with a setting of their own.
+ * The shared state flushes each job's id, and a power cut should not take the job alone. So
+ * Highwater's brokers flush the topics of a queue with shared state. That leaves Apache Kafka, and
+ * topics with a setting of their own.
  */
 import { alterConfigs } from '../../client/admin/index.ts'
 import type { ConfigValue } from '../../client/admin/index.ts'
@@ -49,7 +49,7 @@ export async function turnOnFlushing(
     }
     warn(
       'JOBS_NOT_FLUSHED',
-      `A power cut can take a job from topic '${topic}' and keep its id, so that adding it again runs nothing. Run 'highwater config set topic ${topic} ${remedy.name}=${remedy.value}'`,
+      `A power cut can take a job from topic '${topic}' and keep its id, so that get shows a job that will not run. Run 'highwater config set topic ${topic} ${remedy.name}=${remedy.value}'`,
     )
   }
 }

@@ -16,11 +16,12 @@ import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { observeAttempt } from '../instruments.ts'
 import { AdmissionGate } from '../state/gate.ts'
+import { LostJobs, originalOf } from '../state/lost-jobs.ts'
 import type { JobEvent } from '../state/row-machine.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import type { SourceLog } from '../state/source-log.ts'
-import { keepUp } from '../state/upkeep.ts'
+import { checkRows, keepUp } from '../state/upkeep.ts'
 import type { JobHistory, NewEntry } from '../storage/history.ts'
 import { decodeJob } from '../storage/job-record.ts'
 import type { JobFailure, JobRecord } from '../storage/job-record.ts'
@@ -36,7 +37,7 @@ import { FinishedJobs } from './finished-jobs.ts'
 import type { DeliveredJob } from './finished-jobs.ts'
 import { reportHeadOfLineBlocking } from './head-of-line-blocking.ts'
 import type { Delivery } from './leader-session.ts'
-import { runWithRestarts } from './retries.ts'
+import { RetryTracker, runWithRestarts } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { ConcurrencySlots } from './slots.ts'
 import { Subscription } from './subscription.ts'
@@ -70,6 +71,8 @@ const UNRECORDED_MOVES_MAX = 100_000
  * alone.
  */
 const POISON_SUSPECT_INTERRUPTIONS = 2
+/** A duplicate returns after this long, if it is unknown whether its original is stored. */
+const DUPLICATE_RECHECK_MS = 2_000
 /** With this many interruptions a job becomes a dead letter. */
 const INTERRUPTIONS_MAX = 5
 
@@ -86,6 +89,11 @@ export class Worker<T> {
   readonly #finished: FinishedJobs
   /** Decides whether a job may start, given cancellations, duplicates and a paused queue. */
   readonly #gate: AdmissionGate
+  readonly #shared: SharedState
+  readonly #lostJobs: LostJobs
+  readonly #duplicateRetries: RetryTracker
+  /** Those that have started, are not accepted yet, and have a claim. */
+  readonly #claimedTasks = new Set<DeliveredJob>()
   /**
    * Tasks that were delivered but have not started, fewest interruptions first. While there are
    * any, nothing is fetched.
@@ -128,6 +136,12 @@ export class Worker<T> {
     })
     this.#writeCheck = new WritabilityMonitor(context, setup, () => this.#dispatch())
     this.#gate = new AdmissionGate(context, shared, () => this.#dispatch())
+    this.#shared = shared
+    this.#lostJobs = new LostJobs(store, shared)
+    this.#duplicateRetries = new RetryTracker(
+      context,
+      `check a duplicate in queue '${layout.name}'`,
+    )
     const callbacks = {
       slots: this.#slots,
       receive: this.#receive,
@@ -155,6 +169,9 @@ export class Worker<T> {
       this.#gate.run(),
       runWithRestarts(context, `update the shared state of queue '${layout.name}'`, () =>
         keepUp(context, shared),
+      ),
+      runWithRestarts(context, `check the ids of queue '${layout.name}'`, () =>
+        checkRows(context, shared, this.#lostJobs),
       ),
     ])
   }
@@ -290,7 +307,9 @@ export class Worker<T> {
     const { delivery } = task
     this.#activeCount += 1
     if (isExclusive) this.#exclusiveCount += 1
+    if (task.job.claim !== null) this.#claimedTasks.add(task)
     void work().then(async () => {
+      if (task.job.claim !== null) this.#claimedTasks.delete(task)
       const accepted = delivery.accept()
       // Free the slot now, so that the next fetch can carry the ACCEPT.
       const unusedPermitCount = this.#startedDeliveries.has(delivery) ? 0 : 1
@@ -322,7 +341,8 @@ export class Worker<T> {
       verdict = await verdict
       this.#admittingCount -= 1
     }
-    if (delivery.isLockLost || verdict === 'drop') return
+    if (delivery.isLockLost) return
+    if (verdict === 'drop') return this.#drop(task)
     if (verdict === 'requeue' || this.#context.stopping.aborted) {
       return void (await this.#requeue(task, job))
     }
@@ -357,6 +377,26 @@ export class Worker<T> {
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLockLost) return
     if (await this.#retry(task, outcome.cause, startedMs)) this.#finished.add(task, false)
+  }
+
+  /** A duplicate may be all that is left of its job (state/lost-jobs.ts). */
+  async #drop(task: DeliveredJob): Promise<void> {
+    const { job } = task
+    try {
+      const original = job.claim && originalOf(this.#shared.loaded, job)
+      if (original === null) return
+      for (const it of this.#claimedTasks) {
+        const isOriginal = it.job.id === job.id && it.job.claim?.token === original.claim.token
+        if (isOriginal && !it.delivery.isLockLost) return
+      }
+      if (await this.#lostJobs.replaceIfLost(original.claim, job)) return
+    } catch (error) {
+      this.#duplicateRetries.onFailure(error)
+    }
+    await this.#requeue(task, {
+      ...job,
+      dueMs: this.#options.clock.wallMs() + DUPLICATE_RECHECK_MS,
+    })
   }
 
   #useRateLimitPermit(delivery: Delivery): void {

@@ -24,6 +24,14 @@ export interface Snapshot extends Position {
   readonly data: Buffer
 }
 
+/** Called for each snapshot that is tried. Its function takes each chunk, and returns what to keep. */
+export type SnapshotFilter = (
+  offset: number,
+  firstChunk: Buffer,
+) => Promise<(chunk: Buffer) => Buffer>
+
+const KEEP_NOTHING: SnapshotFilter = () => Promise.resolve(() => Buffer.of())
+
 /** A manifest, and its own offset in the partition of manifests. */
 interface Listed extends Manifest {
   readonly listedAt: number
@@ -66,10 +74,13 @@ export class Snapshots {
    * The newest undamaged snapshot from which the log continues; null if the log is whole without
    * one. Rejects with LogError, such as CORRUPT.
    */
-  async load(offsetMax = Infinity): Promise<Snapshot | null> {
+  async load(offsetMax = Infinity, filter?: SnapshotFilter): Promise<Snapshot | null> {
     for (;;) {
       const { listed, listedEnd } = await this.#list()
-      const found = await this.#newestOf(listed.filter(({ offset }) => offset <= offsetMax))
+      const found = await this.#newestOf(
+        listed.filter(({ offset }) => offset <= offsetMax),
+        filter,
+      )
       if (found !== null || (this.#records.start === 0 && listed.length === 0)) return found
       // Another copy may have replaced them all meanwhile.
       const { topic, start } = this.#records
@@ -126,7 +137,10 @@ export class Snapshots {
    */
   async trimTo(offsetMax: number, what: 'snapshots' | 'records too'): Promise<void> {
     const { listed } = await this.#list()
-    const kept = await this.#newestOf(listed.filter((it) => it.isCertain && it.offset <= offsetMax))
+    const kept = await this.#newestOf(
+      listed.filter((it) => it.isCertain && it.offset <= offsetMax),
+      KEEP_NOTHING,
+    )
     if (kept === null) return
     if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
     const first = listed.find(({ offset }) => offset >= kept.offset)
@@ -205,12 +219,12 @@ export class Snapshots {
     }
   }
 
-  async #newestOf(listed: readonly Listed[]): Promise<Snapshot | null> {
+  async #newestOf(listed: readonly Listed[], filter?: SnapshotFilter): Promise<Snapshot | null> {
     await sync(this.#records)
     // The sort is stable, so the first at an offset wins.
     for (const manifest of listed.toSorted((a, b) => b.offset - a.offset)) {
       if (!(await this.#isContinued(manifest))) continue
-      const data = await this.#dataOf(manifest)
+      const data = await this.#dataOf(manifest, filter)
       if (data !== null) return { ...manifest, data }
     }
     return null
@@ -229,25 +243,34 @@ export class Snapshots {
   }
 
   /** Null if it is damaged, or has just been trimmed. */
-  async #dataOf(manifest: Listed): Promise<Buffer | null> {
+  async #dataOf(manifest: Listed, filter?: SnapshotFilter): Promise<Buffer | null> {
     const { id, sizeBytes, chunksStart, chunksEnd } = manifest
     await sync(this.#chunks)
     const offsetEnd = Math.min(chunksEnd, this.#chunks.end)
-    const data = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, constants.MAX_LENGTH)))
-    let position = 0
+    const data = Buffer.allocUnsafe(
+      Math.max(0, Math.min(sizeBytes, filter ? 0 : constants.MAX_LENGTH)),
+    )
+    const kept: Buffer[] = []
+    let keep: ((chunk: Buffer) => Buffer) | undefined
+    let [position, crc] = [0, 0]
     try {
       for await (const { key, value } of recordsOf(
         this.#chunks,
         chunksStart,
         offsetEnd,
-        READ_BYTES,
+        filter ? CHUNK_BYTES_MAX : READ_BYTES,
       )) {
-        if (String(key) === id) position += value?.copy(data, position) ?? 0
+        if (String(key) !== id || value === null) continue
+        if (filter) kept.push((keep ??= await filter(manifest.offset, value))(value))
+        else value.copy(data, position)
+        position += value.length
+        crc = crc32c(value, 0, value.length, crc)
       }
     } catch (error) {
       if (!hasCode(error, 'CORRUPT') && !hasCode(error, 'OUT_OF_RANGE')) throw error
     }
-    if (position === sizeBytes && crc32c(data) === manifest.crc32c) return data
+    if (position === sizeBytes && crc === manifest.crc32c)
+      return filter ? Buffer.concat(kept) : data
     await sync(this.#records)
     await sync(this.#manifests)
     if (manifest.offset >= this.#records.start && manifest.listedAt >= this.#manifests.start) {

@@ -62,4 +62,4 @@ export {
 export type { Upgrade } from './format.ts'
 export { differsFrom, RuleCheck } from './rule-check.ts'
 export type { EncodedChange } from './rules.ts'
-export { TAKES_EARLIER_CHANGE } from './rules.ts'
+export { ENCODE_IN_PARTS, TAKES_EARLIER_CHANGE } from './rules.ts'

@@ -16,9 +16,12 @@ const CUSTOM_BYTES_MAX = 2 ** 31 - 2 ** 20
 
 /** For rules that come with Highwater: tells which changes count although they name an earlier version. */
 export const TAKES_EARLIER_CHANGE = Symbol('takes earlier change')
+/** Likewise: gives the bytes of `stateFormat` as views on the state, which saves a copy. */
+export const ENCODE_IN_PARTS = Symbol('encode in parts')
 
 export type AnyVersion = MachineVersion<object, unknown, unknown> & {
   readonly [TAKES_EARLIER_CHANGE]?: (bytes: Buffer | null) => boolean
+  readonly [ENCODE_IN_PARTS]?: (state: object) => Buffer[]
 }
 
 export interface EncodedChange {
@@ -83,7 +86,8 @@ export class Rules {
    * @param checksFormat decodes the bytes of a custom format, and compares the result with the state
    */
   *encodeInSteps(state: object, checksFormat: boolean): Generator<void, EncodedState> {
-    const { stateFormat } = this.#options
+    const { stateFormat, [ENCODE_IN_PARTS]: encodeInParts } = this.#options
+    if (encodeInParts !== undefined) return { parts: encodeInParts(state), loss: null }
     if (stateFormat === undefined) {
       const writer = this.#call('INVALID', ENCODE_STATE, () => new JsonStateWriter(state))
       while (this.#call('INVALID', ENCODE_STATE, () => writer.step())) {

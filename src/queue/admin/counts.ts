@@ -1,0 +1,95 @@
+/**
+ * Counts jobs. The topics also hold cancelled jobs, duplicates and clock probes. The shared state
+ * knows how many of the first two, unless a crash has doubled or lost one. So a short list is read.
+ */
+import { KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import type { QueueState } from '../state/machine.ts'
+import { LARGE_STATE_ENTRIES } from '../state/partial-state.ts'
+import { isDiscarded } from '../state/rows.ts'
+import type { SharedState } from '../state/shared-state.ts'
+import type { Summary } from '../state/summary.ts'
+import type { Backlog, JobState } from '../storage/backlog.ts'
+import { decodeJob, isClockProbe } from '../storage/job-record.ts'
+import { fetchRecordPages } from '../storage/pages.ts'
+import { findUnacquiredRanges } from './cancel.ts'
+
+/** What is read of each list. */
+const RECORDS_MAX = 1_000
+const BYTES_MAX = 1024 * 1024
+
+type Counts = Readonly<Record<JobState, number | null>>
+
+/** @param records how many each topic holds. Throws QueueError and the client's errors. */
+export async function countJobs(
+  client: ClusterClient,
+  shared: SharedState,
+  summary: Summary | null,
+  records: Counts,
+): Promise<Counts> {
+  const counts = subtractDiscardedJobs(summary, records)
+  const { entryCount = 0 } = summary ?? {}
+  const hasState = entryCount > 0 && (entryCount < LARGE_STATE_ENTRIES || shared.current !== null)
+  try {
+    for (const list of ['waiting', 'delayed'] as const) {
+      const recordCount = records[list]
+      if (!recordCount) continue
+      const current = hasState && recordCount <= RECORDS_MAX ? await shared.readPart() : null
+      if (current === null && list === 'waiting') continue
+      const { layout } = shared
+      const ranges = await findUnacquiredRanges(client, { layout, current }, list, false)
+      const read = current === null ? await whereProbesLie(client, layout.delayed, ranges) : ranges
+      const { probes, discards, isComplete } = await countOthers(client, read, current)
+      const count = current !== null && isComplete ? recordCount - discards : (counts[list] ?? 0)
+      counts[list] = Math.max(0, count - probes)
+    }
+  } catch (error) {
+    // Who may not read the jobs can still count them.
+    if (!(error instanceof KafkaError) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+  }
+  return counts
+}
+
+/** A probe goes to the lowest level of its leader, which may have changed since. */
+async function whereProbesLie(client: ClusterClient, topic: string, levels: readonly Backlog[]) {
+  const { partitions } = await client.topic(topic)
+  const lowest = new Map<string, number>()
+  for (const it of partitions.toSorted((a, b) => b.partitionIndex - a.partitionIndex)) {
+    lowest.set(`leader ${it.leaderId}`, it.partitionIndex)
+    lowest.set(`preferred ${it.replicaNodes[0]}`, it.partitionIndex)
+  }
+  return levels.filter(({ partition }) => [...lowest.values()].includes(partition))
+}
+
+async function countOthers(
+  client: ClusterClient,
+  ranges: readonly Backlog[],
+  state: Readonly<QueueState> | null,
+) {
+  let [probes, discards, count, sizeBytes] = [0, 0, 0, 0]
+  for (const range of ranges) {
+    const to = Math.min(range.to, range.from + RECORDS_MAX + 1)
+    for await (const page of fetchRecordPages(client, { ...range, to }, 'read_committed')) {
+      for (const record of page) {
+        const job = decodeJob(record, range.partitionLabel)
+        if (isClockProbe(job)) probes += 1
+        else if (state !== null && isDiscarded(state, job)) discards += 1
+        sizeBytes += record.value?.length ?? 0
+      }
+      count += page.length
+      if (count > RECORDS_MAX || sizeBytes > BYTES_MAX)
+        return { probes, discards, isComplete: false }
+    }
+  }
+  return { probes, discards, isComplete: true }
+}
+
+function subtractDiscardedJobs(summary: Summary | null, { waiting, delayed }: Counts) {
+  const { waiting: dueCount = 0, delayed: notDueCount = 0 } = summary ?? {}
+  // Version 1 goes by the time. But while no worker runs, due jobs remain in the topic of delayed jobs.
+  const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
+  return {
+    waiting: waiting === null ? null : waiting - dueCount + overdueCount,
+    delayed: delayed === null ? null : Math.max(0, delayed - notDueCount - overdueCount),
+  }
+}

@@ -1,0 +1,80 @@
+/** @module-tag ci */
+import { expect, it, vi } from 'vitest'
+import { FetchLoop } from '../../client/consumer/index.ts'
+import { inWorld } from '../queue-world.fixture.ts'
+import { deleteAllRecords, expectLostJobsToReturn } from '../rows-suite.fixture.ts'
+import { newIdClaim, newJob } from '../storage/job-record.ts'
+import { JobStore } from '../storage/job-store.ts'
+import { layoutOf } from '../storage/layout.ts'
+import { readSizeLimits } from '../storage/setup.ts'
+import { DAY_MS } from './rows.ts'
+
+it(
+  'a lost job of a queue in the old format runs once when it is added again',
+  inWorld((world) => {
+    const open = () => world.open<string>('q', { keepsOldFormat: true })
+    return expectLostJobsToReturn(
+      { client: world.client(), open, sleep: (ms) => world.sleep(ms) },
+      'records',
+    )
+  }),
+)
+
+it(
+  'a job that is lost while it runs, or after it was found once, runs when it is added again',
+  inWorld(async (world) => {
+    const [queue, program, ran] = [await world.open('q'), world.program(), [] as unknown[]]
+    await queue.add('first', { id: 'runs' })
+    ;(await world.open('q', {}, program.client)).work(() => new Promise(() => ran.push('first')))
+    await world.until(() => ran.length > 0)
+    queue.work(({ value }) => ran.push(value))
+    await queue.add('lost', { id: 'found', delayMs: DAY_MS })
+    for (const id of ['runs', 'found']) await queue.add('duplicate', { id })
+    await world.sleep(10_000)
+    await deleteAllRecords(world.client(), 'q')
+    program.kill()
+    for (const id of ['runs', 'found']) await queue.add(id, { id })
+    await world.sleep(10_000)
+    expect(ran).toEqual(['first', 'runs', 'found'])
+  }),
+)
+
+it(
+  'lost jobs hold up no schedule, and are forgotten unless they were added again with a delay',
+  inWorld(async (world) => {
+    const earlier = await world.open('q', {}, world.program(-2 * DAY_MS).client)
+    for (const id of ['gone', 'again']) await earlier.add('lost', { id })
+    const [queue, ran] = [await world.open('q'), [] as unknown[]]
+    await queue.schedule('s', { everyMs: 300 * DAY_MS, overlap: false }, 'scheduled')
+    await queue.runSchedule('s')
+    await deleteAllRecords(world.client(), 'q')
+    await queue.add('again', { id: 'again', delayMs: 1_300_000 })
+    queue.work(({ value }) => ran.push(value))
+    await world.sleep(1_290_000)
+    expect([await queue.get('gone'), ran]).toEqual([null, ['scheduled']])
+    await world.sleep(20_000)
+    expect([ran, world.reports]).toEqual([['scheduled', 'again'], []])
+  }),
+)
+
+it(
+  "beside a worker, a program's first cancel reads no job, and still stops that of a failed add",
+  inWorld(async (world) => {
+    const [queue, client, layout] = [await world.open('q'), world.client(), layoutOf('q')]
+    const [nowMs, delayMs] = [client.io.clock.wallMs(), DAY_MS]
+    const store = new JobStore(client, layout, await readSizeLimits(client, layout))
+    const claim = newIdClaim(client.io.entropy, 'r0', nowMs)
+    await store.add({ ...newJob('r0', null, nowMs + delayMs), claim })
+    await queue.add('plain', { delayMs })
+    await Promise.all(
+      Array.from({ length: 1_100 }, (_, at) => queue.add('', { id: `r${at}`, delayMs })),
+    )
+    queue.work(() => {})
+    await world.sleep(25_000)
+    const scans = vi.spyOn(FetchLoop.prototype, 'run')
+    const answers = [await (await world.open('q')).cancel('r0'), scans.mock.calls.length]
+    scans.mockRestore()
+    expect(answers).toEqual([true, 0])
+    for await (const { id } of queue.jobs('delayed')) expect(id).not.toBe('r0')
+  }),
+)
