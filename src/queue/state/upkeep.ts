@@ -15,6 +15,8 @@ import type { SharedState } from './shared-state.ts'
 /** Each worker waits for a random part of it, so that usually one writes the summary. */
 const SUMMARY_DELAY_MS = { min: 200, spread: 600 }
 const OVERDUE_CHECK_MS = 600_000
+/** Workers start anew after a restore, so their first check comes early. */
+const FIRST_CHECK_MS = 60_000
 const BACKLOG_CHECK_MS = 10_000
 
 /** Writes summaries until the queue closes, or throws. */
@@ -50,7 +52,7 @@ export async function checkRows(
   listeners.add(wakeup.wake)
   stopping.addEventListener('abort', wakeup.wake)
   try {
-    for (let checkMs = client.nowMs() + OVERDUE_CHECK_MS; !stopping.aborted;) {
+    for (let checkMs = client.nowMs() + FIRST_CHECK_MS; !stopping.aborted;) {
       if (!hasRows(shared.current)) {
         await wakeup.sleep(Infinity)
         continue
@@ -60,8 +62,8 @@ export async function checkRows(
         if (!stopping.aborted) await checkBacklog(shared, stopping)
         if (!stopping.aborted && client.nowMs() >= checkMs) {
           checkMs = client.nowMs() + OVERDUE_CHECK_MS
-          await replaceLostRuns(shared, lost)
           await forgetVanishedJobs(shared, lost)
+          await replaceLostRuns(shared, lost)
         }
       } catch (error) {
         if (!isRetriable(error)) throw error
