@@ -17,6 +17,6 @@ export async function laterStateWarnings(
   // A restored topic has a new id.
   if (live?.errorCode !== 0 || (topicIdIn(point, state) ?? live.topicId) !== live.topicId) return []
   return [
-    `Topic '${state}' remembers the ids of jobs from after the point, so adding those again would run nothing. Stop the queue's programs, delete that topic and '${state}.meta', and restore both with --point ${point.id} if it has them. --queue restores all parts of a queue together.`,
+    `Topic '${state}' remembers the ids of jobs that have ended after the point, so those would not run again. Stop the queue's programs, delete that topic and '${state}.meta', and restore both with --point ${point.id} if it has them. --queue restores all parts of a queue together.`,
   ]
 }
