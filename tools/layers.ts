@@ -64,7 +64,10 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
     'queue',
     ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'security', 'client', 'replicated'],
   ],
-  ['durability', ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client']],
+  [
+    'durability',
+    ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client', 'replicated'],
+  ],
   [
     'console',
     [
@@ -76,6 +79,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'security',
       'http',
       'client',
+      'replicated',
       'queue',
       'durability',
     ],

@@ -13,6 +13,7 @@ import { href } from '../state/route.ts'
 import { ExposureChart, ExposureMeaning, exposureSentence } from './exposure.tsx'
 import { NodeTable } from './nodes.tsx'
 import { StalledGroups } from './stalled-groups.tsx'
+import { StoppedLogs } from './stopped-logs.tsx'
 
 const TONES = { critical: 'bad', warning: 'warn', note: 'calm' } as const
 
@@ -25,6 +26,7 @@ export function Overview() {
       <Loaded live={findings} title="Overview">
         {(value) => <Headline {...value} exposure={exposure.value} />}
       </Loaded>
+      <StoppedLogs />
       <StalledGroups />
       <p>
         New here? <a href={href('walk')}>Follow one record</a> from the producer to the disk, or see{' '}

@@ -41,6 +41,10 @@ function queuePanel(name: 'Queues' | 'QueuePanel' | 'OldLettersAddress'): Compon
   return onDemand('Queues', async () => (await import('../queues/index.ts'))[name])
 }
 
+function logPanel(name: 'Logs' | 'LogPanel'): ComponentType {
+  return onDemand('Logs', async () => (await import('../logs/index.ts'))[name])
+}
+
 export const PAGES: readonly Page[] = [
   { name: 'overview', title: 'Overview', key: 'o', Panel: Overview },
   { name: 'walk', title: 'Walk of a record', key: 'w', Panel: WalkPanel },
@@ -51,6 +55,7 @@ export const PAGES: readonly Page[] = [
   { name: 'schemas', title: 'Schemas', key: 'h', Panel: schemaPanel('Subjects') },
   { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
   { name: 'queues', title: 'Queues', key: 'q', Panel: queuePanel('Queues') },
+  { name: 'logs', title: 'Logs', key: 'l', Panel: logPanel('Logs') },
   { name: 'transactions', title: 'Transactions', key: 'r', Panel: Transactions },
   { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
   { name: 'users', title: 'Users', key: 'a', Panel: Users },
@@ -67,6 +72,7 @@ export const PAGES: readonly Page[] = [
   { name: 'schema', title: 'Schema', parent: 'schemas', Panel: schemaPanel('SchemaWithId') },
   { name: 'group', title: 'Group', parent: 'groups', Panel: GroupPanel },
   { name: 'queue', title: 'Queue', parent: 'queues', Panel: queuePanel('QueuePanel') },
+  { name: 'log', title: 'Log', parent: 'logs', Panel: logPanel('LogPanel') },
   { name: 'letters', title: 'Queue', parent: 'queues', Panel: queuePanel('OldLettersAddress') },
 ]
 
@@ -78,7 +84,7 @@ export interface Section {
 
 export const SECTIONS: readonly Section[] = [
   { title: 'Overview', pages: ['overview'] },
-  { title: 'Topics', pages: ['topics', 'messages', 'schemas', 'transactions'] },
+  { title: 'Topics', pages: ['topics', 'messages', 'logs', 'schemas', 'transactions'] },
   { title: 'Groups', pages: ['groups'] },
   { title: 'Queues', pages: ['queues'] },
   { title: 'Durability', pages: ['walk', 'exposure', 'plug'] },

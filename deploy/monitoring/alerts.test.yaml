@@ -343,6 +343,27 @@ tests:
               runbook_url: docs/operations/runbook.md#highwaterdeadletters
       - { alertname: HighwaterDeadLetters, eval_time: 35m, exp_alerts: [] }
 
+  # A deploy, then a stop during which the leader changes, and then the machine runs again.
+  - interval: 1m
+    input_series:
+      - series: highwater_state_machine_stopped_offset{job="highwater", instance="a:9644", log="shop", code="OUTDATED"}
+        values: 7 7 stale
+      - series: highwater_state_machine_stopped_offset{job="highwater", instance="a:9644", log="shop", code="FAILED"}
+        values: _x10 12345678x7 stale
+      - series: highwater_state_machine_stopped_offset{job="highwater", instance="b:9644", log="shop", code="FAILED"}
+        values: _x19 12345678x5 stale
+    alert_rule_test:
+      - { alertname: HighwaterStateMachineStopped, eval_time: 3m, exp_alerts: [] }
+      - { alertname: HighwaterStateMachineStopped, eval_time: 4m, exp_alerts: [] }
+      - alertname: HighwaterStateMachineStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater, log: shop, code: FAILED }
+            exp_annotations:
+              summary: The state machine of the log shop has stopped at offset 12345678 with FAILED.
+              runbook_url: docs/operations/runbook.md#highwaterstatemachinestopped
+      - { alertname: HighwaterStateMachineStopped, eval_time: 28m, exp_alerts: [] }
+
   - interval: 1m
     input_series:
       - series: highwater_share_dead_letters_failing{job="highwater", instance="a:9644", group="jobs", topic="orders", partition="0"}

@@ -256,6 +256,16 @@ groups:
           summary: 'The queue {{ $labels.group }} cannot write its dead letters from {{ $labels.topic }}.'
           runbook_url: docs/operations/runbook.md#highwaterdeadlettersfailing
 
+      # `max_over_time` bridges a change of the leader. `for` outlasts that, and the 30 s in which
+      # the new instances of a deploy clear the stops of the old ones.
+      - alert: HighwaterStateMachineStopped
+        expr: max by (job, log, code) (max_over_time(highwater_state_machine_stopped_offset{job="highwater"}[2m]))
+        for: 4m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The state machine of the log {{ $labels.log }} has stopped at offset {{ $value | printf "%.0f" }} with {{ $labels.code }}.'
+          runbook_url: docs/operations/runbook.md#highwaterstatemachinestopped
+
       - alert: HighwaterStuckTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="highwater"} > 0
         for: 5m

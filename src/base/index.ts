@@ -38,6 +38,8 @@ export {
   partitionsOf,
 } from './partitions.ts'
 export type { TopicPartition } from './partitions.ts'
+export { decodeStop, encodeStop, MACHINE_STOPS, MachineStops } from './machine-stops.ts'
+export type { MachineStop } from './machine-stops.ts'
 export { allowsPrivateHooks, imitatesNode, setV8Flags, zlibDecoderOf } from './private-hooks.ts'
 export type { ZlibDecoder } from './private-hooks.ts'
 export { Prng } from './prng.ts'

@@ -45,7 +45,7 @@ export class LogWorld extends TestWorld {
   }
 
   /** Kills the node first if it runs. */
-  async start(id: number): Promise<void> {
+  async start(id: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     const controllerId = this.#isControllerABroker ? 1 : 9
     const roles = [
       ...(id === 9 ? [] : [['broker', `PLAINTEXT://m${id}:9092`]]),
@@ -59,6 +59,7 @@ export class LogWorld extends TestWorld {
       'controller.listener.names': 'CONTROLLER',
       'log.flush.journal.bytes': '0',
       'log.dir.reserve.bytes': '0',
+      ...settings,
     })
     this.node(id).kill()
     await this.node(id).launch({ ...source, clusterId: CLUSTER_ID })

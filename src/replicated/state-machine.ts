@@ -39,6 +39,7 @@ import { abortable, aborted, closed, ofCommit } from './errors.ts'
 import { ReplicatedLog } from './log.ts'
 import { Reader } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
+import { StopReporter } from './stop-reporter.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 import { upgradeLog } from './upgrader.ts'
@@ -62,6 +63,8 @@ export class ReplicatedMachine<
   readonly #history: History<Stored>
   readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
+  /** Null for trusted rules, whose owner reports its own errors. */
+  #stops: StopReporter | null = null
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
   #reader: Reader | null = null
@@ -128,8 +131,10 @@ export class ReplicatedMachine<
           await machine.#becomeWriter(settings.exclusive === true)
         }),
       )
+      if (machine.#stops) await machine.#stops.opened()
       return machine
     } catch (error) {
+      if (error instanceof LogError) void machine.#stops?.stopped(machine.appliedEnd, error)
       await machine.close()
       throw error
     }
@@ -229,6 +234,8 @@ export class ReplicatedMachine<
       const { records, fingerprints } = this.#store
       await within(records.client.io.clock, FINGERPRINT_MS, fingerprints.write(fingerprint))
     }
+    const reported = this.#stops?.close()
+    if (reported) await reported
     await this.log.close()
   }
 
@@ -272,12 +279,14 @@ export class ReplicatedMachine<
 
   async #replay(areRulesTrusted: boolean): Promise<void> {
     const applied = this.#applied
-    const { fingerprints, report } = this.#store
+    const { fingerprints, report, stops, records } = this.#store
     this.#encoder.checksFormat = !areRulesTrusted
-    if (!areRulesTrusted)
+    if (!areRulesTrusted) {
+      this.#stops = new StopReporter(stops, records.client.io.clock, () => this.sync())
       applied.check = await fingerprints.checkNew(
         (all) => new RuleCheck(applied.definition, all, report),
       )
+    }
     await this.#loadSnapshot()
     const { end } = this.log
     if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
@@ -372,6 +381,7 @@ export class ReplicatedMachine<
         this.#apply(record)
       }
     }
+    this.#stops?.applied()
     this.#wake()
   }
 
@@ -447,8 +457,15 @@ export class ReplicatedMachine<
     if (this.#failure !== null) return
     this.#failure = error
     this.#reader?.close()
-    this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
-    this.#wake()
+    const report = (): void =>
+      this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
+    // The program may exit as soon as it hears of the failure, so waiting calls reject once it is
+    // stored. New calls reject at once, and the event must precede them. An opening has none.
+    const stored = this.#stops?.stopped(this.#applied.end, error)
+    if (stored && !this.#hasReplayed) void stored.then(report)
+    else report()
+    if (stored) void stored.then(() => this.#wake())
+    else this.#wake()
   }
 
   #wake(): void {
@@ -462,7 +479,7 @@ export class ReplicatedMachine<
     while (this.#applied.end < offsetEnd) {
       const before = this.#applied.end
       if (await this.#until(() => this.#applied.end > before, signal, timeoutMs)) continue
-      if (this.#encoder.isRunning) continue
+      if (this.#encoder.isRunning || this.#failure !== null) continue
       const message = `Cannot read offset ${before} of '${this.log.name}' within ${timeoutMs} ms`
       throw new LogError('UNAVAILABLE', message)
     }

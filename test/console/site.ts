@@ -177,6 +177,7 @@ export const PANELS: ReadonlyArray<readonly [view: string, shows: string | RegEx
   ['groups?topic=orders', 'with offsets in orders'],
   ['group?group=billing', 'is 270 records behind'],
   ['queues', 'No job queue found'],
+  ['logs', 'No replicated log found'],
   ['nodes', 'broker, active controller'],
   ['node?node=1', 'Bytes out, per second'],
   ['segments?topic=orders&open=0', 'uncompressed'],

@@ -20,7 +20,7 @@ const DESTRUCTIVE = {
   quorum: 'remove-voter unregister',
   reassign: 'cancel start',
   feature: 'downgrade',
-  log: 'strays',
+  log: 'delete strays',
   context: 'delete',
 }
 
@@ -46,7 +46,7 @@ const HARMLESS = {
   feature: 'list upgrade',
   backup: 'list restore status verify',
   explain: 'durability',
-  log: 'move verify',
+  log: 'describe list move verify',
   context: 'list set use',
 }
 

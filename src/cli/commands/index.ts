@@ -122,7 +122,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'log',
-    summary: 'Check log directories, also of Apache Kafka; move an embedded log',
+    summary: 'Look after replicated and embedded logs; check log directories',
     load: () => import('./log.ts'),
   },
   {

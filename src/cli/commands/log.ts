@@ -7,6 +7,9 @@ import type { VerifyFinding } from '../../log/index.ts'
 import { examples, failPartly, printJson, printText, withFormat } from '../command-kit.ts'
 import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { registerDelete } from './log-delete.ts'
+import { registerDescribe } from './log-describe.ts'
+import { registerList } from './log-list.ts'
 import { registerMove } from './log-move.ts'
 import { registerStrays } from './log-strays.ts'
 
@@ -15,7 +18,12 @@ interface VerifyOptions extends FormatOptions {
 }
 
 export function register(program: Command): void {
-  const log = program.command('log').description('Look after log directories')
+  const log = program
+    .command('log')
+    .description('Look after replicated and embedded logs, and log directories')
+  registerList(log)
+  registerDescribe(log)
+  registerDelete(log)
   withFormat(
     log
       .command('verify')

@@ -11,6 +11,7 @@ import type {
   ListedSchedule,
 } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
+import type { LogCalls } from './logs.ts'
 import type { RegistryBroker, SchemaCalls } from './schemas.ts'
 import type { NewTopic, PurgeCut, TopicDefaults, TopicPlan, TopicSize } from './topics.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
@@ -34,7 +35,7 @@ export interface Questions extends AccessQuestions {
 }
 
 /** Calls that reveal messages. */
-export interface MessageCalls extends SchemaCalls {
+export interface MessageCalls extends SchemaCalls, LogCalls {
   planSkip: { query: { group: string; topic: string; partition: number }; value: PlannedSkip }
   ranges: { query: { topic: string; partition: number | null; from: Position }; value: Range[] }
   scan: { query: ScanQuery; value: Scan }

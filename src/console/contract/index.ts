@@ -2,6 +2,7 @@
 export type * from './access.ts'
 export type * from './calls.ts'
 export type * from './job-queues.ts'
+export type * from './logs.ts'
 export type * from './nodes.ts'
 export type * from './schemas.ts'
 export type * from './views.ts'

@@ -7,12 +7,13 @@ import type { AccessViews } from './access.ts'
 import type { Group, GroupRow, StalledGroups } from './groups.ts'
 import type { JobQueueDetail, JobQueueRow } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
+import type { LogViews } from './logs.ts'
 import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
 import type { MissingTopic, TopicDetail, TopicRow } from './topics.ts'
 
 export type { Listed, ListQuery }
 
-export interface Views extends AccessViews {
+export interface Views extends AccessViews, LogViews {
   session: { query: NoQuery; value: Session }
   findings: { query: NoQuery; value: Findings }
   exposure: { query: ListQuery & { disks: number | null }; value: Exposure }

@@ -6,8 +6,12 @@ const EVIDENCE_MAX = 4
 
 /** What `highwater doctor` finds, with the evidence cut to what a page shows. Pure. */
 export function findingsOf(facts: ClusterFacts): Findings {
+  // An error's text may quote a change, and not every visitor may see those.
+  const logs = (facts.logs ?? []).map((it) =>
+    it.stop === null ? it : { ...it, stop: { ...it.stop, message: 'see the page Logs' } },
+  )
   return {
-    findings: diagnose(facts).map((it) => ({
+    findings: diagnose({ ...facts, logs }).map((it) => ({
       ...it,
       evidence: { rows: it.evidence.slice(0, EVIDENCE_MAX), total: it.evidence.length },
     })),

@@ -50,6 +50,7 @@ async function answer({ extra, body, signal, askParent }: ThreadRequest): Promis
 function refuse(error: Error): ThreadResponse {
   const isRefusal =
     error instanceof BadRequest ||
+    (error.name === 'LogError' && 'code' in error && error.code !== 'UNAVAILABLE') ||
     ['ArgumentError', 'KafkaError', 'OwnedError', 'QueueError'].includes(error.name)
   const part = error instanceof PartlyDone && { done: error.done }
   const offer = error.name === 'OwnedError' && { canForce: true }

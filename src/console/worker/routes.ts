@@ -11,6 +11,7 @@ import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../a
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
 import { lines, ranges, record, scan } from '../messages/calls.ts'
 import { describeJob, jobs, schedules } from '../messages/jobs.ts'
+import { logChanges } from '../messages/log-changes.ts'
 import { registryBrokers } from '../schemas/brokers.ts'
 import { schemaCalls } from '../schemas/calls.ts'
 import { events } from '../views/events.ts'
@@ -19,6 +20,7 @@ import { group, groups } from '../views/groups.ts'
 import { doctor, findings, nodes, session } from '../views/health.ts'
 import { pastLag, traffic } from '../views/history.ts'
 import { jobQueue, jobQueues } from '../views/job-queues.ts'
+import { logViews } from '../views/logs.ts'
 import { nodeReplicas } from '../views/node.ts'
 import { ends, replicas } from '../views/replicas.ts'
 import { segments } from '../views/segments.ts'
@@ -46,6 +48,7 @@ export const views: Endpoints<Views> = {
   stalledGroups,
   jobQueues,
   jobQueue,
+  ...logViews,
   nodes,
   nodeReplicas,
   traffic,
@@ -78,6 +81,7 @@ export const messageCalls: Endpoints<MessageCalls> = {
   jobs,
   job: describeJob,
   schedules,
+  logChanges,
 }
 
 export const changes: Endpoints<Changes> = {

@@ -5,6 +5,7 @@ import { checkCluster } from './cluster-checks.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { checkDisks } from './disk-checks.ts'
 import { checkLoad } from './load-checks.ts'
+import { checkLogs } from './log-checks.ts'
 import { checkRecords } from './record-checks.ts'
 import { bySeverity } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -20,6 +21,7 @@ export function diagnose(facts: ClusterFacts): Finding[] {
     ...checkDisks(facts),
     ...checkLoad(facts),
     ...checkClients(facts),
+    ...checkLogs(facts),
     ...checkBackup(facts),
     ...(facts.security ? clusterRisks(facts.security, topics, facts.nowMs) : []),
   ].sort(bySeverity)

@@ -2,6 +2,7 @@ import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/ad
 import type { Diagnosis } from '../../client/groups/index.ts'
 import type { HttpNode, HttpNodes } from '../../client/http/index.ts'
 import type { HangingTransaction } from '../../client/transactions/index.ts'
+import type { LogStatus } from '../../replicated/inspect/index.ts'
 import type { SecurityFacts } from '../../security/risks/index.ts'
 import type { Backup } from '../backup.ts'
 import type { PartitionExposure } from '../exposure.ts'
@@ -45,6 +46,8 @@ export interface ClusterFacts {
   readonly diagnosed?: readonly DiagnosedGroup[]
   /** How many each job queue has, by its name. Missing if only the cheap facts were gathered. */
   readonly deadLetters?: ReadonlyMap<string, number>
+  /** The replicated logs. Missing if only the cheap facts were gathered. */
+  readonly logs?: readonly LogStatus[]
   readonly hanging: readonly HangingTransaction[]
   /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */
   readonly newestMs: ReadonlyMap<string, number>

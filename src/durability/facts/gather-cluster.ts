@@ -16,6 +16,7 @@ import type { Address, ClusterClient } from '../../client/index.ts'
 import { newestTimestamps } from '../../client/offsets/index.ts'
 import { findHanging } from '../../client/transactions/index.ts'
 import { DETECTOR_KEYS } from '../../liveness/index.ts'
+import type { LogStatus } from '../../replicated/inspect/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
 import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
@@ -63,6 +64,7 @@ export async function gatherCluster(
     ...setup,
     groups: groups ?? [],
     deadLetters: await gatherDeadLetters(client, setup.topics, unknown),
+    logs: await gatherLogs(client, unknown),
     hanging: hanging ?? [],
     newestMs: newestMs ?? new Map(),
     exposure,
@@ -136,6 +138,15 @@ async function gatherDeadLetters(
     else known.set(queue, count)
   }
   return known
+}
+
+async function gatherLogs(client: ClusterClient, unknown: string[]): Promise<LogStatus[]> {
+  const { listLogs, statusesOf } = await import('../../replicated/inspect/index.ts')
+  const found = await attempt('Replicated logs', unknown, () => listLogs(client))
+  const logs = await statusesOf(client, found ?? [])
+  for (const { log, state, problem } of logs)
+    if (state === 'unknown') unknown.push(`Replicated log ${log}: ${problem}`)
+  return logs
 }
 
 /** Leaves out the partitions without a leader, because a request would wait for them. */

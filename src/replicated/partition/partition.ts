@@ -44,6 +44,7 @@ export class Partition {
   readonly #brokers: Map<number, Address>
   /** Each of these ends a request that waits for the leader. */
   readonly #interrupts = new Set<() => void>()
+  readonly #onEnd = (): void => this.#interruptAll()
   #refreshCount = 0
   /** True once a leader has answered, so that the topic is no longer new to it. */
   #wasServed = false
@@ -57,7 +58,12 @@ export class Partition {
     this.base = this.#start = this.#end = base
     this.#brokers = new Map(topic.brokers)
     this.#leadership = this.#leadershipIn(topic.metadata) ?? NO_LEADER
-    client.onEnd.add(() => this.#interruptAll())
+    client.onEnd.add(this.#onEnd)
+  }
+
+  /** For a partition that is dropped while its client lives on. */
+  release(): void {
+    this.client.onEnd.delete(this.#onEnd)
   }
 
   get topicId(): Uuid {

@@ -18,6 +18,8 @@ import type { Manifest } from './format.ts'
 const CHUNK_BYTES_MAX = 1_000_000
 const READ_BYTES = 8 * 1024 * 1024
 const UPLOADS_MAX = 3
+/** A log has two, unless a dispute keeps them all. */
+const LISTED_MAX = 20
 
 export interface Snapshot extends Position {
   readonly appliedBytes: number
@@ -35,6 +37,7 @@ const KEEP_NOTHING: SnapshotFilter = () => Promise.resolve(() => Buffer.of())
 /** A manifest, and its own offset in the partition of manifests. */
 interface Listed extends Manifest {
   readonly listedAt: number
+  readonly storedAtMs: number
   /** False if it might not count for a copy that can read a damaged manifest before it. */
   readonly isCertain: boolean
 }
@@ -89,6 +92,16 @@ export class Snapshots {
       const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before`
       throw new LogError('CORRUPT', message)
     }
+  }
+
+  /** Those from which the log continues, the newest first. It reads no data. Rejects with LogError. */
+  async list(): Promise<Listed[]> {
+    const { listed } = await this.#list()
+    await sync(this.#records)
+    const continued: Listed[] = []
+    for (const manifest of listed.toSorted((a, b) => b.offset - a.offset).slice(0, LISTED_MAX))
+      if (await this.#isContinued(manifest)) continued.push(manifest)
+    return continued
   }
 
   /**
@@ -173,7 +186,12 @@ export class Snapshots {
           if (manifest === null || manifest.chunksStart < (listed.at(-1)?.chunksStart ?? 0))
             continue
           const isCertain = manifest.chunksStart >= certainStart
-          listed.push({ ...manifest, listedAt: record.offset, isCertain })
+          listed.push({
+            ...manifest,
+            listedAt: record.offset,
+            storedAtMs: record.timestampMs,
+            isCertain,
+          })
         }
         return { listed, listedEnd }
       } catch (error) {

@@ -21,6 +21,7 @@ import type { Header } from './format.ts'
 import { describeState, StoredHeader } from './header.ts'
 import { ClusterRetention } from './retention.ts'
 import { Snapshots } from './snapshots.ts'
+import { StoredStops } from './stops.ts'
 import { META, setUpTopics, unsuitable } from './topics.ts'
 import { Uploaders } from './uploaders.ts'
 
@@ -42,6 +43,7 @@ export interface Store {
   readonly writer: Writer
   readonly snapshots: Snapshots
   readonly fingerprints: Fingerprints
+  readonly stops: StoredStops
   readonly uploaders: Uploaders
   readonly retention: Retention
   readonly report: (event: LogEvent) => void
@@ -131,6 +133,7 @@ async function open(
     writer,
     snapshots,
     fingerprints,
+    stops: new StoredStops(partitions.manifests),
     uploaders: new Uploaders(partitions.manifests),
     retention,
     report,

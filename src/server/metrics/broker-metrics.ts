@@ -13,6 +13,7 @@ import { registerCoordinatorMetrics } from './coordinator-metrics.ts'
 import { registerCordonMetrics } from './cordon-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
+import { registerMachineMetrics } from './machine-metrics.ts'
 import { registerShareMetrics } from './share-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
@@ -26,6 +27,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerTransactionMetrics(broker)
   registerCoordinatorMetrics(broker)
   registerShareMetrics(broker)
+  registerMachineMetrics(broker)
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)

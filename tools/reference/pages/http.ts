@@ -39,6 +39,9 @@ const CALLS = [
     nodeReplicas: "a node's replicas with their roles and sizes",
     traffic: 'records and bytes of the last hour',
     stalledGroups: 'running groups that need somebody to act, and job queues with dead letters',
+    logs: 'the replicated logs with their states, offsets, sizes and readers',
+    log: 'one replicated log, with its version and snapshots',
+    stoppedLogs: 'the replicated logs whose state machines have stopped',
     jobQueues: 'the job queues with their counts and rates',
     jobQueue: "one job queue's counts, rates and workers",
     pastLag: "a group's lag in the last hour",
@@ -71,6 +74,8 @@ const CALLS = [
     planSkip: 'the record that a group would skip',
     jobs: "a job queue's waiting, delayed or dead jobs that match a search",
     job: 'the state and the history of a job',
+    logChanges:
+      "a replicated log's changes, and the error with which its state machine has stopped",
     schedules: "a job queue's schedules",
     schema: 'a schema of the registry',
     subjects: "the registry's subjects that match a search",

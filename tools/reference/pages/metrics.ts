@@ -76,6 +76,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/share-metrics.ts'],
   },
   {
+    title: 'Replicated logs',
+    text: 'On the broker that leads partition 2 of `NAME.meta`, one scrape late. A log has a sample only while [its state machine is stopped](../operations/replicated-logs.md#a-state-machine-has-stopped).',
+    files: ['server/metrics/machine-metrics.ts'],
+  },
+  {
     title: 'Requests and connections',
     text: 'On every node.',
     files: ['server/metrics/request-metrics.ts', 'server/kafka-server.ts'],
@@ -193,6 +198,7 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     '0',
     'A [transaction is stuck](../operations/stuck-transactions.md).',
   ],
+  highwater_state_machine_stopped_offset: ['no sample', 'A state machine takes no commits.'],
   highwater_queue_dead_letters: ['0', 'Jobs have failed for good, and wait for somebody.'],
   highwater_share_dead_letters_failing: [
     'no sample',

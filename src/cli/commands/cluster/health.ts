@@ -4,6 +4,7 @@ import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index
 import type { Health } from '../../../client/admin/index.ts'
 import { isRetriable, UnreachableError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
+import { within } from '../../../io/index.ts'
 import {
   countArgument,
   durationArgument,
@@ -16,6 +17,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
 import { missingLogin } from '../../security/advice.ts'
 
 interface HealthOptions extends CommonOptions {
@@ -28,6 +30,8 @@ interface HealthOptions extends CommonOptions {
 const POLL_MS = 250
 /** How long after the end of `--wait` the last check may take. */
 const LAST_CHECK_MS = 5_000
+/** How long the look at the state machines may delay the report of an unhealthy cluster. */
+const MACHINES_MS = 3_000
 
 export function register(cluster: Command): void {
   withCommon(
@@ -45,6 +49,10 @@ export function register(cluster: Command): void {
     .option('--nodes <count>', 'with fewer brokers it is not healthy', countArgument(1), 1)
     .addHelpText(
       'after',
+      '\nIt also names the state machines that have stopped. They do not change the exit code.',
+    )
+    .addHelpText(
+      'after',
       examples(
         'highwater cluster health',
         'highwater cluster health --wait 60s --nodes 3      after the first start of three nodes',
@@ -53,12 +61,15 @@ export function register(cluster: Command): void {
       ),
     )
     .action((options: HealthOptions) =>
-      runCommand(options, (client) => healthInTime(client, options)),
+      runCommand(options, async (client) => {
+        const found = await healthInTime(client, options)
+        if (found !== null) await report(client, found, options.format)
+      }),
     )
 }
 
 /** One check of silent nodes takes several request timeouts, which must not add to `--wait`. */
-async function healthInTime(client: ClusterClient, options: HealthOptions): Promise<void> {
+async function healthInTime(client: ClusterClient, options: HealthOptions): Promise<Health | null> {
   if (typeof options.wait !== 'number') return health(client, options)
   const late = Promise.withResolvers<never>()
   const timer = client.io.clock.after(options.wait + LAST_CHECK_MS, () => {
@@ -67,23 +78,20 @@ async function healthInTime(client: ClusterClient, options: HealthOptions): Prom
     late.reject(new UnreachableError(message))
     void client.end()
   })
-  await Promise.race([late.promise, health(client, options)]).finally(() => timer.cancel())
+  return Promise.race([late.promise, health(client, options)]).finally(() => timer.cancel())
 }
 
 async function health(
   client: ClusterClient,
-  { wait, nodes, format }: HealthOptions,
-): Promise<void> {
+  { wait, nodes }: HealthOptions,
+): Promise<Health | null> {
   const endMs = client.nowMs() + (wait === true ? Infinity : wait === false ? 0 : wait)
   let told = ''
   for (;;) {
     const isLast = client.nowMs() >= endMs
     const found = await look(client, nodes, isLast)
-    if (client.isEnded) return
-    if (found?.isHealthy === true || isLast) {
-      if (found !== null) await report(found, format)
-      return
-    }
+    if (client.isEnded) return null
+    if (found?.isHealthy === true || isLast) return found
     const reason = found === null ? 'it does not answer' : problemsOf(found).join(' ')
     if (reason !== told) note(`waiting: ${reason}`)
     told = reason
@@ -104,9 +112,33 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
   }
 }
 
-async function report(health: Health, format: CommonOptions['format']): Promise<void> {
+async function readLogs(client: ClusterClient) {
+  const { listLogs, statusesOf } = await import('../../../replicated/inspect/index.ts')
+  return statusesOf(client, await listLogs(client))
+}
+
+/** A stopped machine is a fault of its program. It must not halt a rolling restart, which waits for exit code 0. */
+async function report(
+  client: ClusterClient,
+  health: Health,
+  format: CommonOptions['format'],
+): Promise<void> {
   if (!health.isHealthy) failPartly()
-  if (format === 'json') return printJson(health)
+  const fork = client.fork()
+  const waitMs = health.isHealthy ? client.timeoutMs : MACHINES_MS
+  const logs = await within(client.io.clock, waitMs, readLogs(fork))
+  void fork.end()
+  const stoppedMachines = (logs ?? []).flatMap(({ log, state, stop }) =>
+    state === 'stopped' && stop !== null ? [{ log, ...stop }] : [],
+  )
+  const areMachinesChecked = logs?.every(({ state }) => state !== 'unknown') ?? false
+  if (format === 'json') return printJson({ ...health, stoppedMachines, areMachinesChecked })
   if (health.isHealthy) printText(`Healthy: ${health.nodes} nodes, ${health.partitions} partitions`)
   else printText(['Not healthy.', ...problemsOf(health)].join('\n'))
+  for (const { log, offset, code, message } of stoppedMachines) {
+    const what = `the state machine of log '${log}' has stopped at offset ${offset} with ${code}`
+    printText(`${health.isHealthy ? 'But' : 'Also,'} ${what}: ${oneLine(message)}`)
+  }
+  if (health.isHealthy && !areMachinesChecked)
+    note("not all state machines could be checked: see 'highwater log list'")
 }

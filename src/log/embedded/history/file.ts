@@ -53,7 +53,8 @@ export function retentionFile(
   }
 }
 
-function readTable(disk: Disk, path: string): RetentionTable {
+/** Throws LogError CORRUPT, FAILED. */
+export function readTable(disk: Disk, path: string): RetentionTable {
   const file = `${path}/${READERS_FILE}`
   try {
     if (disk.stat(file) === null) return new RetentionTable()

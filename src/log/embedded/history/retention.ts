@@ -11,7 +11,7 @@ import { SETTING_NAMES } from './table.ts'
 import type { Entry, ReaderPosition, RetentionTable, Settings } from './table.ts'
 
 /** While a reader of this name exists, no record and no snapshot is deleted. */
-const DISPUTE = 'highwater.diverged'
+export const DISPUTE = 'highwater.diverged'
 const READERS_MAX = 1_000
 
 /** Its calls reject with LogError. */
@@ -157,11 +157,7 @@ export class Retention {
 
   async list(): Promise<ReaderStatus[]> {
     const { start, end } = await this.storage.bounds()
-    return this.#withTable(async ({ readers }) =>
-      Array.from(readers.values(), ({ name, offset }) => {
-        return { name, offset, lag: Math.max(0, end - offset), isLost: offset < start }
-      }).sort((a, b) => (a.name < b.name ? -1 : 1)),
-    )
+    return this.#withTable(async (table) => table.statuses(start, end))
   }
 
   /**

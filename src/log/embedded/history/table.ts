@@ -1,4 +1,5 @@
 /** A log's named readers and the settings of its history, as a fold over stored entries. */
+import type { ReaderStatus } from './contracts.ts'
 
 export interface Settings {
   readonly keepChangesMs: number
@@ -41,6 +42,13 @@ export class RetentionTable {
       ...reader,
     }))
     return [{ type: 'settings', ...this.settings }, ...readers]
+  }
+
+  /** The readers of a log with these ends, sorted by name. */
+  statuses(start: number, end: number): ReaderStatus[] {
+    return Array.from(this.readers.values(), ({ name, offset }) => {
+      return { name, offset, lag: Math.max(0, end - offset), isLost: offset < start }
+    }).sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
   /** Ignores an object that is no entry. */

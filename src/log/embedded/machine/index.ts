@@ -18,7 +18,7 @@ export type {
   StoredChange,
 } from '../history/contracts.ts'
 export { History } from '../history/history.ts'
-export { Retention } from '../history/retention.ts'
+export { DISPUTE, Retention } from '../history/retention.ts'
 export type { RetentionStorage } from '../history/retention.ts'
 export { RetentionTable } from '../history/table.ts'
 export type { Entry, ReaderPosition } from '../history/table.ts'

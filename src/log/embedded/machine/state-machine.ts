@@ -6,7 +6,7 @@
  * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
  * together in one synchronous step, and neither changes while a snapshot is encoded.
  */
-import type { Disk } from '../../../io/index.ts'
+import type { Clock, Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
@@ -28,6 +28,7 @@ import { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 import { writeFingerprint } from './fingerprint-file.ts'
 import { encodeUpgrade } from './format.ts'
 import type { EncodedChange } from './rules.ts'
+import { removeStop, writeStop } from './stop-file.ts'
 
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { force: true }
 const NO_OPTIONS = {}
@@ -41,6 +42,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   /** Woken when a change is applied, or the machine fails. */
   readonly #waiters = new ChangeWaiters()
   readonly #disk: Disk
+  readonly #clock: Clock
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #checkOptions: OptionCheck
   readonly #encoder: SnapshotEncoder
@@ -61,6 +63,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     this.log = log
     this.#applied = applied
     this.#disk = io.disk
+    this.#clock = io.clock
     this.#onEvent = onEvent
     this.#encoder = new SnapshotEncoder(applied, io.clock, (event) => emitOrWarn(event, onEvent))
     this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
@@ -117,6 +120,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     )
     if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
     applied.check?.afterOpening(applied)
+    removeStop(this.#disk, path)
   }
 
   commit(change: unknown, options?: unknown): Promise<unknown> {
@@ -199,7 +203,11 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       for (const record of await this.log.read(applied.end, REPLAY_READ)) {
         while (this.#encoder.isRunning) await this.#encoder.ended()
         this.#checkNext(record.offset)
-        applied.applyRecord(record)
+        try {
+          applied.applyRecord(record)
+        } catch (error) {
+          throw error instanceof LogError && error.code === 'FAILED' ? this.#fail(error) : error
+        }
         this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + (record.value?.length ?? 0)
       }
     }
@@ -245,10 +253,13 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   #fail(error: unknown): LogError {
     this.#waiters.wake()
+    if (this.#failure !== null) return this.#failure
     const isFailure = error instanceof LogError && error.code === 'FAILED'
-    return (this.#failure ??= isFailure
-      ? error
-      : new LogError('FAILED', (error as Error).message, error))
+    this.#failure = isFailure ? error : new LogError('FAILED', (error as Error).message, error)
+    const { code, message } = this.#failure
+    const atMs = Math.floor(this.#clock.wallMs())
+    writeStop(this.#disk, this.log.path, { offset: this.appliedEnd, code, message, atMs })
+    return this.#failure
   }
 
   /** No commit may be sent meanwhile. */

@@ -1,0 +1,29 @@
+/** The replicated logs whose state machines have stopped, and how many were not looked at. */
+import { Mark, Unknown } from '../parts/text.tsx'
+import { count, number } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+import { href } from '../state/route.ts'
+
+export function StoppedLogs() {
+  const { value, error } = useLive('stoppedLogs', {})
+  if (error) return <Unknown reasons={[`The replicated logs are not checked: ${error}`]} />
+  if (value === undefined) return null
+  return (
+    <>
+      {value.rows.map(({ log, stop }) => (
+        <p key={log}>
+          <Mark tone="bad">
+            The state machine of log {log} has stopped at offset {number(stop && stop.offset)}.
+          </Mark>{' '}
+          <a href={href('log', { log })}>See why</a>
+        </p>
+      ))}
+      {value.unchecked > 0 && (
+        <p class="soft">
+          {count(value.unchecked, 'replicated log is', 'replicated logs are')} not checked here.{' '}
+          <a href={href('logs')}>All logs</a>
+        </p>
+      )}
+    </>
+  )
+}

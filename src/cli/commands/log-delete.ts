@@ -1,0 +1,43 @@
+import type { Command } from 'commander'
+import { counted } from '../../base/index.ts'
+import type { Owner } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { deleteLog, findLog, statusesOf } from '../../replicated/inspect/index.ts'
+import { examples, printJson, printText, runCommand, withCommon } from '../command-kit.ts'
+import type { CommonOptions } from '../command-kit.ts'
+import { confirmed, withConfirmation } from '../confirm.ts'
+import type { ConfirmOptions, Loss } from '../confirm.ts'
+
+export function registerDelete(log: Command): void {
+  const command = log
+    .command('delete')
+    .description('Delete a replicated log with its records, snapshots and named readers')
+    .argument('<log>', 'its name')
+  withConfirmation(withCommon(command))
+    .addHelpText('after', HELP)
+    .action((name: string, options: CommonOptions & ConfirmOptions) =>
+      runCommand(options, async (client) => {
+        const owner = await findLog(client, name)
+        const confirm = () => confirmed(options, () => findLoss(client, owner))
+        if (!(await deleteLog(client, owner, confirm))) return
+        if (options.format === 'json') printJson({ log: name, isDeleted: true })
+        else printText(`Deleted log '${name}'`)
+      }),
+    )
+}
+
+const HELP = `
+Stop its programs first: one that runs fails, and one that starts creates an empty log. If the command is interrupted, run it again.
+${examples('highwater log delete shop --dry-run')}`
+
+async function findLoss(client: ClusterClient, owner: Owner): Promise<Loss> {
+  const [status] = await statusesOf(client, [owner])
+  const topics = owner.topics.map(({ topic }) => topic).join(', ')
+  const records = status?.readers ? counted(status.end - status.start, 'record') : 'all its records'
+  const readers = (status?.readers ?? []).map(
+    ({ name, lag }) =>
+      `Would delete its reader '${name}', which is ${counted(lag, 'record')} behind`,
+  )
+  const line = `Would delete log '${owner.name}' for good, with ${records} and its snapshots (topics: ${topics})`
+  return { question: 'Delete it?', lines: [line, ...readers] }
+}

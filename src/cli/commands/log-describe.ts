@@ -1,0 +1,151 @@
+import { existsSync } from 'node:fs'
+import { resolve, sep } from 'node:path'
+import { InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
+import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
+import { nodeIo } from '../../io/index.ts'
+import { describeDirectory } from '../../log/embedded/description/index.ts'
+import { describeLog, findLog } from '../../replicated/inspect/index.ts'
+import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
+import {
+  countArgument,
+  examples,
+  noteMissing,
+  note,
+  printJson,
+  printTable,
+  printText,
+  tellingFailure,
+  useClient,
+  withCommon,
+} from '../command-kit.ts'
+import type { CommonOptions } from '../command-kit.ts'
+import { UsageError } from '../failure.ts'
+import { oneLine } from '../output.ts'
+import { indented } from '../text/findings.ts'
+import type { Column } from '../text/table.ts'
+
+interface DescribeOptions extends CommonOptions {
+  readonly changes: number
+  readonly from?: number
+}
+
+type Described = LogDescription & Pick<LogStatus, 'log' | 'state' | 'problem'>
+
+const CHANGES_MAX = 1_000
+const EXCERPT_CHARS = 200
+
+export function registerDescribe(log: Command): void {
+  const command = log
+    .command('describe')
+    .description(
+      "Show a log's offsets, version, snapshots, readers and changes, and why its state machine has stopped",
+    )
+    .argument('<log>', "a replicated log's name, or an embedded log's directory with a slash in it")
+    .option(
+      '--changes <count>',
+      `how many changes to show, up to ${CHANGES_MAX}`,
+      countArgument(0),
+      10,
+    )
+    .option(
+      '--from <offset>',
+      'the first change to show (default: the last changes, or those up to a stop)',
+      offsetArgument,
+    )
+  withCommon(command)
+    .addHelpText(
+      'after',
+      examples(
+        'highwater log describe shop',
+        'highwater log describe shop --from 1200 --changes 50',
+        'highwater log describe ./shop --format json',
+      ),
+    )
+    .action((name: string, options: DescribeOptions) =>
+      tellingFailure(options, async () => {
+        const described = await describe(name, options)
+        if (options.format === 'json') printJson(described)
+        else await print(described)
+        for (const reason of described.unknown) noteMissing(new Error(reason))
+      }),
+    )
+}
+
+function offsetArgument(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('It must be a whole number from 0 on.')
+}
+
+async function describe(name: string, options: DescribeOptions): Promise<Described> {
+  const query = { from: options.from ?? null, count: options.changes }
+  if (query.count > CHANGES_MAX)
+    throw new UsageError(`Cannot show ${query.count} changes: allowed are 0 to ${CHANGES_MAX}`)
+  const path = resolve(name).replaceAll(sep, '/')
+  // No topic can have such a name.
+  if (/[/\\]|^\.\.?$/.test(name)) {
+    const found = await describeDirectory(nodeIo(), path, query)
+    return { log: path, state: found.stop ? 'stopped' : 'ok', problem: null, ...found }
+  }
+  if (existsSync(`${path}/log-0`))
+    note(`asking the cluster. For the embedded log in this directory, write ./${name}`)
+  return useClient(options, async (client) =>
+    describeLog(client, await findLog(client, name), query),
+  )
+}
+
+const SNAPSHOTS: readonly Column<Described['snapshots'][number]>[] = [
+  { title: 'offset', align: 'right', cell: ({ offset }) => offset },
+  { title: 'size', align: 'right', cell: ({ sizeBytes }) => formatSize(sizeBytes) },
+  { title: 'stored', cell: ({ storedAtMs }) => isoTime(storedAtMs) },
+]
+
+const READERS: readonly Column<Described['readers'][number]>[] = [
+  { title: 'reader', cell: ({ name, isLost }) => (isLost ? `${name} (has lost changes)` : name) },
+  { title: 'offset', align: 'right', cell: ({ offset }) => offset },
+  { title: 'lag', align: 'right', cell: ({ lag }) => lag },
+]
+
+async function print(described: Described): Promise<void> {
+  const { log, start, end, sizeBytes, version, problem, stop, keepChangesMs } = described
+  const size = sizeBytes === null ? 'size unknown' : formatSize(sizeBytes)
+  printText(
+    `Log ${oneLine(log)}: ${counted(end - start, 'record')}, start ${start}, end ${end}, ${size}, version ${version ?? 'unknown'}`,
+  )
+  if (keepChangesMs === Number.MAX_SAFE_INTEGER) printText('It keeps all changes.')
+  else if (keepChangesMs > 0) printText(`It keeps changes for ${keepChangesMs} ms.`)
+  if (problem !== null) printText(`\n${oneLine(problem)}.`)
+  if (stop !== null) {
+    printText(
+      `\nIts state machine stopped at offset ${stop.offset} with ${stop.code}, at ${isoTime(stop.atMs)}:`,
+    )
+    printText(indented(stop.message))
+    printText(indented(`-> See ${manualPage('docs/operations/replicated-logs.md')}`))
+  }
+  await printSection('Snapshots', SNAPSHOTS, described.snapshots)
+  await printSection('Named readers', READERS, described.readers)
+  const mark = (offset: number): string => (offset === stop?.offset ? 'stopped at ' : '')
+  const columns: readonly Column<ChangeRow>[] = [
+    { title: 'offset', align: 'right', cell: ({ offset }) => `${mark(offset)}${offset}` },
+    { title: 'time', cell: ({ timestampMs }) => isoTime(timestampMs) },
+    { title: 'version', align: 'right', cell: (it) => it.version },
+    { title: 'change', cell: changeText },
+  ]
+  if (described.changes.length > 0) await printSection('Changes', columns, described.changes)
+}
+
+async function printSection<Row>(
+  title: string,
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+): Promise<void> {
+  printText(`\n${title}:${rows.length === 0 ? ' none' : ''}`)
+  if (rows.length > 0) await printTable(columns, rows)
+}
+
+function changeText({ kind, value }: ChangeRow): string {
+  const notes = [kind !== 'change' && `(${kind})`, value?.encoding === 'hex' && '(hex)']
+  const { text = '', sizeBytes = 0 } = value ?? {}
+  const rest = text.length > EXCERPT_CHARS && `... (${formatSize(sizeBytes)})`
+  return [...notes, text.slice(0, EXCERPT_CHARS), rest].filter(Boolean).join(' ')
+}

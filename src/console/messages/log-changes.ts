@@ -1,0 +1,14 @@
+import * as v from 'valibot'
+import { describeLog, findLog } from '../../replicated/inspect/index.ts'
+import type { LogCalls } from '../contract/index.ts'
+import { natural, rowLimit, topicName } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+export const logChanges: Endpoint<LogCalls['logChanges']> = {
+  query: v.object({ log: topicName, from: v.nullable(natural), limit: rowLimit }),
+  async run({ client }, { log, from, limit: count }) {
+    const owner = await findLog(client, log)
+    const { stop, changes, unknown } = await describeLog(client, owner, { from, count })
+    return { cause: stop?.message ?? null, changes, unknown }
+  },
+}

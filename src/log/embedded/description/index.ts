@@ -1,0 +1,4 @@
+/** What the commands and the console show of a log. No library loads this. */
+export { describeRecords } from './description.ts'
+export type { ChangeRow, ChangesQuery, LogDescription, LogSummary } from './description.ts'
+export { describeDirectory } from './directory.ts'

@@ -1,0 +1,4 @@
+/** Replicated logs as the commands, the doctor and the console see them. */
+export type { ChangeRow, LogDescription } from '../../log/embedded/description/index.ts'
+export { deleteLog, describeLog, findLog, listLogs, sizesOf, statusesOf } from './logs.ts'
+export type { LogStatus } from './logs.ts'

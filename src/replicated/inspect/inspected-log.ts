@@ -1,0 +1,119 @@
+/**
+ * Reads a log for an operator. Unlike `openStore`, it writes nothing, needs only READ, and also takes
+ * a log that no program may open, because it has moved or has unsafe settings.
+ */
+import { minInsyncReplicas } from '../../client/admin/index.ts'
+import { checkError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { describeRecords } from '../../log/embedded/description/index.ts'
+import type {
+  ChangesQuery,
+  LogDescription,
+  LogSummary,
+} from '../../log/embedded/description/index.ts'
+import { Retention } from '../../log/embedded/machine/index.ts'
+import { asLogError } from '../errors.ts'
+import { Partition } from '../partition/partition.ts'
+import type { Topic } from '../partition/partition.ts'
+import { recordsOf } from '../partition/reader.ts'
+import { sync } from '../partition/sync.ts'
+import { FORMAT } from '../storage/format.ts'
+import type { Move } from '../storage/format.ts'
+import { StoredHeader } from '../storage/header.ts'
+import { ClusterRetention } from '../storage/retention.ts'
+import { Snapshots } from '../storage/snapshots.ts'
+import { StoredStops } from '../storage/stops.ts'
+import { META } from '../storage/topics.ts'
+
+/** One log without a leader must not hold up a list for long. */
+const RETRY_MS = 2_000
+
+export interface InspectedLog {
+  readonly summary: LogSummary
+  readonly move: Move | null
+  describe(query: ChangesQuery): Promise<Omit<LogDescription, 'sizeBytes'>>
+}
+
+/** Rejects with LogError. */
+export async function inspectLog<T>(
+  client: ClusterClient,
+  name: string,
+  look: (log: InspectedLog) => T | Promise<T>,
+): Promise<T> {
+  const partitions: Partition[] = []
+  const partitionOf = (topic: Topic, index: number, base = 0): Partition => {
+    const partition = new Partition(client, topic, index, RETRY_MS, base)
+    partitions.push(partition)
+    return partition
+  }
+  try {
+    return await look(await open(client, name, partitionOf))
+  } catch (error) {
+    throw asLogError(error, `read the log '${name}'`)
+  } finally {
+    for (const partition of partitions) partition.release()
+  }
+}
+
+async function open(
+  client: ClusterClient,
+  name: string,
+  partitionOf: (topic: Topic, index: number, base?: number) => Partition,
+): Promise<InspectedLog> {
+  const [topic, meta] = (await findTopics(client, [name, `${name}.meta`])) as [Topic, Topic]
+  const header = partitionOf(meta, META.header)
+  const manifests = partitionOf(meta, META.manifests)
+  const chunks = partitionOf(meta, META.chunks)
+  await sync(header)
+  // Opening would write the header that a new log still lacks.
+  const stored =
+    header.end === 0 ? null : await StoredHeader.open(name, header, { format: FORMAT, base: 0 })
+  const records = partitionOf(topic, 0, stored?.base)
+  const damage: string[] = []
+  const report = ({ message }: { message: string }): void => void damage.push(message)
+  const retention = new Retention(new ClusterRetention({ records, header, manifests }, report))
+  const stop = await new StoredStops(manifests).newest()
+  const readers = await retention.list()
+  const summary = { start: records.start, end: records.end, stop, readers }
+  const describe: InspectedLog['describe'] = async (query) => {
+    const listed = await new Snapshots({ records, manifests, chunks }, retention, report).list()
+    const source = {
+      records: (offset: number, offsetEnd: number) => recordsOf(records, offset, offsetEnd),
+      async newestSnapshot() {
+        await sync(chunks)
+        const first = listed.find(({ chunksEnd }) => chunksEnd <= chunks.end)?.chunksStart
+        if (first === undefined) return undefined
+        return (await recordsOf(chunks, first, first + 1, 1).next()).value?.value ?? undefined
+      },
+    }
+    const described = await describeRecords(source, summary, query)
+    return {
+      ...summary,
+      ...retention.storage.table.settings,
+      snapshots: listed.map(({ offset, sizeBytes, storedAtMs }) => ({
+        offset,
+        sizeBytes,
+        storedAtMs,
+      })),
+      ...described,
+      unknown: [...damage, ...described.unknown],
+    }
+  }
+  return { summary, move: stored?.move ?? null, describe }
+}
+
+async function findTopics(client: ClusterClient, names: readonly string[]): Promise<Topic[]> {
+  const { topics, brokers } = await client.metadata(names)
+  const minInsync = await minInsyncReplicas(client, names, () => {})
+  return names.map((name) => {
+    const metadata = topics.find((it) => it.name === name)
+    checkError(metadata?.errorCode ?? -1, `describe topic '${name}'`)
+    return {
+      name,
+      metadata: metadata as Topic['metadata'],
+      brokers: new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
+      minInsyncReplicas: minInsync.get(name) ?? 1,
+      batchBytesMax: 0,
+    }
+  })
+}

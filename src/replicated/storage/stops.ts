@@ -1,0 +1,53 @@
+/** Why a state machine's instances have stopped. These records lie among the manifests, and are trimmed with them. */
+import { encodeStop, MachineStops } from '../../base/index.ts'
+import type { MachineStop } from '../../base/index.ts'
+import { hasCode } from '../errors.ts'
+import type { Partition } from '../partition/partition.ts'
+import { recordsOf } from '../partition/reader.ts'
+import { sync } from '../partition/sync.ts'
+import { Writer } from '../partition/writer.ts'
+
+/** Its calls reject with LogError. */
+export class StoredStops {
+  readonly #partition: Partition
+  readonly #stops = new MachineStops()
+
+  constructor(manifests: Partition) {
+    this.#partition = manifests
+  }
+
+  /** @param isSynced the partition's ends were read a moment ago */
+  async newest(isSynced = false): Promise<MachineStop | null> {
+    const [partition, stops] = [this.#partition, this.#stops]
+    if (!isSynced) await sync(partition)
+    for (const { end } = partition; ;) {
+      stops.seek(partition.start, end)
+      if (stops.end >= end) return stops.newest
+      try {
+        for await (const { offset, value } of recordsOf(partition, stops.end, end))
+          if (offset >= stops.end) stops.apply(offset, String(value))
+      } catch (error) {
+        // Whoever lists the snapshots reports the damage.
+        if (hasCode(error, 'CORRUPT')) stops.end += 1
+        else if (!hasCode(error, 'OUT_OF_RANGE')) throw error
+      }
+    }
+  }
+
+  async add(stop: MachineStop): Promise<void> {
+    await this.newest()
+    if (this.#stops.isWorthStoring(stop)) await this.#write(encodeStop(stop))
+  }
+
+  /** @param catchUp runs after the stops were read, and rejects unless this instance reaches the log's end */
+  async clear(catchUp: () => Promise<void>, isSynced: boolean): Promise<void> {
+    if ((await this.newest(isSynced)) === null) return
+    const { clearing } = this.#stops
+    await catchUp()
+    await this.#write(clearing)
+  }
+
+  #write(value: string): Promise<number> {
+    return new Writer(this.#partition).commit([value])
+  }
+}
