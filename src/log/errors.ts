@@ -116,6 +116,13 @@ export class LogError extends Error {
     this.code = code
     this.mayBeStored = mayBeStored
   }
+
+  /** Each entry point has its own copy of this class. `instanceof` accepts the errors of all. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true
+    if (this !== LogError || !(value instanceof Error)) return false
+    return value.name === 'LogError' && 'mayBeStored' in value
+  }
 }
 
 /**

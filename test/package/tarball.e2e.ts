@@ -52,6 +52,27 @@ describe('highwater/log', () => {
     expect(await node('program.cjs', 'shared')).toBe('0 hello\n1 hello\ntrue INVALID 1\n')
   })
 
+  it('has the same LogError for `instanceof` as the replicated log, in both module systems', async () => {
+    write(
+      'errors.mjs',
+      `import assert from 'node:assert/strict'
+import { createRequire } from 'node:module'
+const copies = []
+for (const name of ['highwater/log', 'highwater/log/replicated'])
+  copies.push(await import(name), createRequire(import.meta.url)(name))
+for (const { openLog } of copies) {
+  const error = await openLog('', {}).catch((error) => error)
+  console.log(copies.filter(({ LogError }) => error instanceof LogError).length)
+  class Own extends copies[0].LogError {}
+  assert(!(error instanceof Own) && new Own('FAILED', '') instanceof Own)
+}
+for (const other of [null, 'text', Object.assign(new Error(), { name: 'LogError' })])
+  assert(!(other instanceof copies[0].LogError))
+`,
+    )
+    expect(await node('errors.mjs')).toBe('4\n'.repeat(4))
+  })
+
   it('has a backup in an entry point of its own, which takes a log of either module system', async () => {
     const body = `
 const main = async (name) => {
