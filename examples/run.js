@@ -1,15 +1,43 @@
 /** Runs an example: from the sources in a working copy, from the built package elsewhere. `node examples/run.js kv [directory]` */
-import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { spawn } from 'node:child_process'
+import { cpSync, existsSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join, resolve } from 'node:path'
 
+const NAMES = ['kv', 'pages', 'cache', 'outbox', 'leader', 'shop']
 const [name = '', ...args] = process.argv.slice(2)
-const main = join(import.meta.dirname, name, 'main.js')
-if (name === '' || !existsSync(main)) {
-  console.error('Cannot run the example: name one of kv, pages, cache, outbox, leader')
-  process.exit(2)
-}
+if (!NAMES.includes(name)) refuse(`name one of ${NAMES.join(', ')}`)
+
 const isWorkingCopy = existsSync(join(import.meta.dirname, '../src/log'))
 const flags = isWorkingCopy ? ['--conditions=highwater-source'] : []
-const { status } = spawnSync(process.execPath, [...flags, main, ...args], { stdio: 'inherit' })
-process.exit(status ?? 1)
+const folder = join(import.meta.dirname, name)
+const main = name === 'shop' ? join(shopFolder(), 'main.ts') : join(folder, 'main.js')
+const child = spawn(process.execPath, [...flags, main, ...args], { stdio: 'inherit' })
+for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
+  process.on(signal, () => child.kill(signal))
+child.on('exit', (code) => process.exit(code ?? 1))
+
+/** Node runs no TypeScript inside `node_modules`, so a project gets a copy of its own. */
+function shopFolder() {
+  if (!process.features.typescript) refuse('the shop needs Node.js 22.22, or 24.6 and later')
+  if (isWorkingCopy) return folder
+  const copy = resolve('shop-example')
+  const packages = ['fastify', '@platformatic/kafka']
+  try {
+    for (const each of packages) createRequire(copy).resolve(each)
+  } catch {
+    refuse(`first run 'npm install ${packages.join(' ')}'`)
+  }
+  if (!existsSync(copy)) {
+    cpSync(folder, copy, { recursive: true })
+    writeFileSync(join(copy, 'package.json'), '{ "type": "module" }\n')
+    console.log(`Copied the shop to ${copy}`)
+  }
+  return copy
+}
+
+/** @param {string} advice */
+function refuse(advice) {
+  console.error(`Cannot run the example: ${advice}`)
+  process.exit(2)
+}

@@ -3,7 +3,10 @@ import { fork } from 'node:child_process'
 import { EventEmitter, on } from 'node:events'
 import { join } from 'node:path'
 
-const [name = 'election', brokers = 'localhost:9092'] = process.argv.slice(2)
+const [name = 'election', given] = process.argv.slice(2)
+// Without brokers, the example brings one that keeps its files in memory.
+const own = given ? null : await (await import('highwater/testing')).startCluster({ brokers: 1 })
+const brokers = given || (own?.bootstrap ?? '')
 const news = new EventEmitter()
 const candidates = new Map(
   Array.from({ length: 3 }, () => {
@@ -30,4 +33,5 @@ try {
   }
 } finally {
   for (const child of candidates.values()) child.kill()
+  await own?.close()
 }

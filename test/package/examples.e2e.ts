@@ -91,17 +91,22 @@ describe('on a cluster', () => {
     expect(await run(name, kafka.bootstrap)).toContain(line)
   })
 
-  it('three processes agree on the leader of each term, and elect another when it is killed', async () => {
-    await using kafka = await startTestCluster({ brokers: 3 })
-    const output = await run('leader', kafka.bootstrap)
-    const reports = [...output.matchAll(/^(.+): term (\d+) is led by (.+)$/gm)]
-    const distinct = (of: (report: RegExpExecArray) => unknown) => new Set(reports.map(of)).size
-    expect(distinct(([, id]) => id)).toBe(3)
-    expect(distinct(([, , term, leader]) => `${term} ${leader}`)).toBe(
-      distinct(([, , term]) => term),
-    )
-    const killed = /^killing (.+)$/m.exec(output)?.[1]
-    expect(killed).toBeDefined()
-    expect(reports.at(-1)?.[3]).not.toBe(killed)
-  })
+  it.each(byDepth([0], [0], [0, 3]))(
+    'with %i given brokers, three processes agree on each leader, and replace a killed one',
+    async (brokers) => {
+      await using kafka = brokers > 0 ? await startTestCluster({ brokers }) : null
+      const output = kafka
+        ? await run('leader', kafka.bootstrap)
+        : (await runOk('npm', ['run', '-s', 'example:leader'])).stdout
+      const reports = [...output.matchAll(/^(.+): term (\d+) is led by (.+)$/gm)]
+      const distinct = (of: (report: RegExpExecArray) => unknown) => new Set(reports.map(of)).size
+      expect(distinct(([, id]) => id)).toBe(3)
+      expect(distinct(([, , term, leader]) => `${term} ${leader}`)).toBe(
+        distinct(([, , term]) => term),
+      )
+      const killed = /^killing (.+)$/m.exec(output)?.[1]
+      expect(killed).toBeDefined()
+      expect(reports.at(-1)?.[3]).not.toBe(killed)
+    },
+  )
 })
