@@ -42,7 +42,7 @@ function queuePanel(name: 'Queues' | 'QueuePanel' | 'OldLettersAddress'): Compon
 }
 
 function logPanel(name: 'Logs' | 'LogPanel'): ComponentType {
-  return onDemand('Logs', async () => (await import('../logs/index.ts'))[name])
+  return onDemand('Logs', async () => (await import('../queues/index.ts'))[name])
 }
 
 export const PAGES: readonly Page[] = [

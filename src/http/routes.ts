@@ -140,7 +140,7 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/console/live', {
     who: ['client'],
-    query: { views: 'a JSON list of up to 8 pairs `[name, query]`' },
+    query: { views: 'a JSON list of up to 10 pairs `[name, query]`' },
     doc: 'Server-sent events `{index, value}` or `{index, error}`: each view at once, and again when it changes.',
     async answer(call) {
       const { clock } = asBroker(call.node)

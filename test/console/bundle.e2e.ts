@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'vitest'
 import { packagedCommand } from '../harness/command.ts'
 
-/** The first page brings every panel but those of the schema registry and the job queues. */
+/** The first page brings every panel but those of the schema registry, the job queues and the logs. */
 const PAGE_BYTES_MAX = 60_000
 /** The console may add 300 KB to the package. This leaves a third of that to the back end. */
 const ALL_BYTES_MAX = 200_000

@@ -10,7 +10,7 @@ import { REST_FACTOR, REST_MS_MAX } from '../core/shared.ts'
 type Subscription = readonly [name: keyof Views, query: unknown]
 
 const EVERY_MS = 500
-const VIEWS_MAX = 8
+const VIEWS_MAX = 10
 const viewName = v.picklist(Object.keys(views) as Array<keyof Views>)
 const subscriptionList = v.pipe(v.array(v.tuple([viewName, v.unknown()])), v.maxLength(VIEWS_MAX))
 
