@@ -102,3 +102,14 @@ test(
     await expect(scene.state('q')).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION')
   }),
 )
+
+test(
+  'a point with half of the shared state is passed over',
+  inScene(async (scene) => {
+    const meta = { 'q.queue-state.meta': idOf('M') }
+    const whole = await archiveQueue(scene, { ...meta, 'q.queue-state': idOf('Q') })
+    await archiveQueue(scene, meta)
+    const restored = await scene.restoreAll([], { owners, dryRun: true })
+    expect(restored.map(({ plan }) => plan.point.id)).toEqual(Array(5).fill(whole.id))
+  }),
+)

@@ -1,5 +1,6 @@
 /** Checks that a whole log or queue can come back. */
 import type { ArchiveReader, Point } from '../../archive/index.ts'
+import { isoTime } from '../../base/index.ts'
 import { findGroup, ownerOfTopic, possibleTopicsOf } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -9,10 +10,19 @@ import { TopicRestoreError } from './error.ts'
 import { withRestoreRetries } from './retries.ts'
 import { describeTarget } from './target.ts'
 
-/** The topics that an owner always has, and those others that the point has. */
+/**
+ * The topics that an owner always has, and those others that the point has. A shared state that was
+ * ever written needs both of its topics, even if the point lacks one.
+ */
 export function topicsOfOwner(owner: OwnerName, point?: Point): string[] {
-  return possibleTopicsOf(owner)
-    .filter(({ topic, isOptional }) => !isOptional || (point && topicIdIn(point, topic) !== null))
+  const parts = possibleTopicsOf(owner)
+  const state = parts.filter(({ role }) => role.startsWith('state'))
+  const hasState = [...(point?.logs ?? [])].some(
+    ([log, { end }]) => end > 0 && state.some(({ topic }) => log.startsWith(`${topic}/`)),
+  )
+  const isInPoint = (topic: string) => point !== undefined && topicIdIn(point, topic) !== null
+  return parts
+    .filter((it) => !it.isOptional || isInPoint(it.topic) || (hasState && state.includes(it)))
     .map(({ topic }) => topic)
 }
 
@@ -42,7 +52,7 @@ export async function checkOwnerIsGone(
     !isOwned || !live.isWhole
       ? `there are topics with its names (${[...liveIds.keys()].join(', ')})`
       : isNew
-        ? `a program or an earlier restore has created it again`
+        ? `it was deleted after ${isoTime(point.timeMs)}, and a program or a restore has created it again`
         : 'it exists'
   const why = `${found}, and a restore never overwrites. To give up what is there now, stop its programs, run 'highwater ${removal}', and then this command${isNew ? ` with --point ${point.id}` : ''}`
   throw new TopicRestoreError('TOPIC_EXISTS', owner, why)

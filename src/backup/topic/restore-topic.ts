@@ -271,10 +271,16 @@ async function findCommonPoint(
     marks.set(wish, present(existing.mark, 'It is being restored'))
   }
   const topics = wishes.map(({ topic }) => topic)
-  const point = await chooseCommonPoint(reader, topics, { ...query, pointId })
+  const { owners = [] } = query
+  let point = await chooseCommonPoint(reader, topics, { ...query, pointId })
+  // Somebody may have deleted one topic of a queue's shared state before the others.
+  const all = [...topics, ...owners.flatMap((it) => topicsOfOwner(it, point))]
+  const lacking = all.filter((topic) => topicIdIn(point, topic) === null)
+  if (lacking.length > 0)
+    point = await chooseCommonPoint(reader, [...topics, ...lacking], { ...query, pointId })
   for (const [wish, mark] of marks) if (pointIdOf(mark) !== point.id) throw otherRestore(wish, mark)
   // An owner's first topic speaks for the others, whose last points may lack it.
-  const others = query.owners?.flatMap((it) => topicsOfOwner(it).slice(1)) ?? []
+  const others = owners.flatMap((it) => topicsOfOwner(it).slice(1))
   const named = wishes.filter(({ topic }) => !others.includes(topic))
   if (isOpen && marks.size === 0) for (const it of named) await warnOfNamesake(reader, point, it)
   return point
