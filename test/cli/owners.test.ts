@@ -86,7 +86,7 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue cancel @ first': OF_QUEUE,
   'queue retry @ --all': OF_QUEUE,
   'queue delete-dead @ --all': OF_QUEUE,
-  'log delete @': { on: allBut('shop') },
+  'log delete @': { on: allBut('shop'), refused: TOPICS },
   'queue delete @': { on: allBut('mails') },
   'topic delete @': refusedFor(NEEDED),
 }
@@ -293,7 +293,7 @@ test(
     expect(before).not.toContain('')
     expect((await hw(restore)).stderr).toContain("replicated log 'shop': it exists")
     await ok('queue delete mails')
-    await ok('topic delete shop shop.meta')
+    await ok('log delete shop')
     await ok('queue create mails')
     const { stderr } = await hw(restore)
     const [, removal = '', point] =
