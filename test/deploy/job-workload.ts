@@ -10,6 +10,7 @@
  * `reports`, which has no workers, and must hold each confirmed job exactly once.
  */
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 
@@ -25,6 +26,7 @@ import type { Workload } from './workload.ts'
 export const TRIMMED_TOPICS = ['mails', 'mails.delayed']
 
 const PROGRAMS = 2
+const REPEATED_ID = 'welcome'
 /** A program adds one job for each of these in every step. */
 const MAILS = [
   { delayMs: 0, failures: 0 },
@@ -49,6 +51,7 @@ interface Program {
 
 export class JobWorkload implements Workload {
   readonly #brokers: string
+  readonly #hasOwnIds: boolean
   readonly #adder = new Repeater(() => Promise.all(this.#programs.map((it) => this.#add(it))))
   readonly #mailIds: string[] = []
   readonly #reportIds: string[] = []
@@ -60,8 +63,13 @@ export class JobWorkload implements Workload {
   #openQueue: typeof openQueue
   #programs: Program[] = []
 
-  /** @param earlier the `highwater` command of the earlier commit */
-  constructor(brokers: string, earlier: string) {
+  /**
+   * @param earlier the `highwater` command of the earlier commit
+   * @param hasOwnIds gives the queue shared state, whose format is upgraded after the programs
+   */
+  constructor(brokers: string, earlier: string, hasOwnIds: boolean) {
+    this.#hasOwnIds = hasOwnIds
+    if (hasOwnIds) this.#mailIds.push(REPEATED_ID)
     this.#brokers = brokers
     const library: unknown = createRequire(earlier)(join(earlier, '../../queue/package/index.ts'))
     this.#openQueue = (library as { openQueue: typeof openQueue }).openQueue
@@ -75,6 +83,8 @@ export class JobWorkload implements Workload {
 
   async resume(): Promise<void> {
     while (this.#programs.length < PROGRAMS) this.#programs.push(await this.#startProgram())
+    // This job is done after the first time, and its id must keep it from running again.
+    if (this.#hasOwnIds) await this.#programs[0]?.mails.add({ failures: 0 }, { id: REPEATED_ID })
     await this.#adder.start()
     await this.#whenAllWork()
   }
@@ -87,6 +97,9 @@ export class JobWorkload implements Workload {
       await closeProgram(earlier)
       await this.#whenAllWork()
     }
+    if (!this.#hasOwnIds) return
+    const upgrade = () => this.#programs[0]?.mails.upgrade().then(() => true)
+    await eventually('the upgrade of the queue', upgrade, PATIENCE_MS)
   }
 
   async pauseAndCheck(): Promise<void> {
@@ -123,9 +136,10 @@ export class JobWorkload implements Workload {
   }
 
   #add({ mails, reports }: Program): Promise<unknown> {
+    const idOf = (index: number) => (this.#hasOwnIds && index % 2 === 0 ? { id: randomUUID() } : {})
     return Promise.all([
-      ...MAILS.map(async ({ delayMs, failures }) =>
-        this.#mailIds.push(await mails.add({ failures }, { delayMs })),
+      ...MAILS.map(async ({ delayMs, failures }, index) =>
+        this.#mailIds.push(await mails.add({ failures }, { delayMs, ...idOf(index) })),
       ),
       ...REPORT_DELAYS_MS.map(async (delayMs) =>
         this.#reportIds.push(await reports.add(null, { delayMs })),

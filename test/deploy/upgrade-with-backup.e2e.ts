@@ -5,9 +5,9 @@
  * empty disks, where the load's checks must pass once more.
  *
  * With 0.1, each side of `protocol/extensions/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
- * the schema registry are under load too.
+ * the schema registry are under load too, and with 0.3 a state machine and a queue with shared state.
  *
- * @module-tag long
+ * Below the depth `long` only 0.3 runs, without the way back and the restores of topics.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
@@ -21,7 +21,7 @@ import { ArchivingCluster, asFlags } from '../backup/archiving-cluster.ts'
 import { TestClient } from '../harness/client.ts'
 import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
-import { firstSeed } from '../harness/depth.ts'
+import { byDepth, firstSeed, isLong } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
@@ -30,6 +30,7 @@ import { runRounds } from '../soak/rounds.ts'
 import type { CreateScene, Scene } from '../soak/rounds.ts'
 import { installCommit, startEarlier } from './earlier-version.ts'
 import { JobWorkload, TRIMMED_TOPICS } from './job-workload.ts'
+import { MachineWorkload } from './machine-workload.ts'
 import { SchemaWorkload } from './schema-workload.ts'
 import { Repeater } from './workload.ts'
 import type { Workload } from './workload.ts'
@@ -39,33 +40,60 @@ const SETTINGS = {
   ...fewCoordinators,
   'share.coordinator.state.topic.num.partitions': '3',
   'group.initial.rebalance.delay.ms': '500',
-  'backup.interval.ms': '1000',
+  'backup.interval.ms': byDepth('3000', '3000', '1000'),
 }
 
-test.for([
-  { commit: 'bd6eeabc', what: 'a backup', hasQueueAndRegistry: false },
-  { commit: 'c93a9008', what: 'a queue, a registry and a backup', hasQueueAndRegistry: true },
-])(
-  'a rolling upgrade from $commit with $what, and the way back, lose and repeat nothing',
-  async ({ commit, hasQueueAndRegistry }, { annotate }) => {
+const ROUNDS = byDepth(1, 1, 2) * NODES
+
+interface Release {
+  readonly commit: string
+  readonly what: string
+  readonly tags: string[]
+  readonly hasRegistry?: true
+  readonly workloadsOf: (cluster: HighwaterCluster, earlier: string) => Workload[]
+}
+
+const RELEASES: readonly Release[] = [
+  { commit: 'bd6eeabc', what: 'a backup', tags: ['long'], workloadsOf: () => [] },
+  {
+    commit: 'c93a9008',
+    what: 'a queue, a registry and a backup',
+    tags: ['long'],
+    hasRegistry: true,
+    workloadsOf: (cluster, earlier) => [
+      new JobWorkload(cluster.bootstrap, earlier, false),
+      new SchemaWorkload(cluster),
+    ],
+  },
+  {
+    commit: 'b0ed1216',
+    what: 'a state machine, a queue and a backup',
+    tags: [],
+    workloadsOf: ({ bootstrap }, earlier) => [
+      new MachineWorkload(bootstrap, earlier),
+      new JobWorkload(bootstrap, earlier, true),
+    ],
+  },
+]
+
+for (const { commit, what, tags, hasRegistry, workloadsOf } of RELEASES) {
+  const title = `a rolling upgrade from ${commit} with ${what} loses and repeats nothing`
+  test(title, { tags }, async ({ annotate }) => {
     const [earlier = ''] = await required(installCommit(commit))
     const url = pathToFileURL(temporaryFolder('backup')).href
-    const figures = { rate: 500, seed: firstSeed }
+    const figures = { rate: byDepth(20, 20, 500), seed: firstSeed }
     const create: CreateScene = async (python) => {
       const ports = await freePorts(NODES)
       const cluster = await startEarlier(earlier, NODES, { ...SETTINGS, 'backup.url': url }, (id) =>
-        hasQueueAndRegistry ? { 'schema.registry.listener': `127.0.0.1:${ports[id - 1]}` } : {},
+        hasRegistry ? { 'schema.registry.listener': `127.0.0.1:${ports[id - 1]}` } : {},
       )
       const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
       const load = new Load(python, cluster.bootstrap, { ...figures, script })
-      const workloads = hasQueueAndRegistry
-        ? [new JobWorkload(cluster.bootstrap, earlier), new SchemaWorkload(cluster)]
-        : []
-      return new ThereAndBack(cluster, load, workloads, earlier, url)
+      return new ThereAndBack(cluster, load, workloadsOf(cluster, earlier), earlier, url)
     }
-    await runRounds({ rounds: 2 * NODES, ...figures }, create, annotate)
-  },
-)
+    await runRounds({ rounds: ROUNDS, ...figures }, create, annotate)
+  })
+}
 
 /** The topics `input-NAME` and `output-NAME`, from one point. */
 interface Restored {
@@ -89,6 +117,7 @@ class ThereAndBack implements Scene {
   readonly #url: string
   readonly #restored: Restored[] = []
   readonly #notes: string[] = []
+  #roundCount = 0
 
   constructor(
     cluster: HighwaterCluster,
@@ -106,12 +135,12 @@ class ThereAndBack implements Scene {
   }
 
   async prepare(): Promise<void> {
-    for (const node of this.#cluster.nodes) await this.#backup.whenInSync(node)
+    await this.#whenHealthy()
     await this.#backup.nextPoint()
   }
 
   async round(): Promise<void> {
-    const round = this.#restored.length
+    const round = this.#roundCount++
     const isUpgrade = round < NODES
     const node = this.#cluster.node(1 + (round % NODES))
     await Promise.all(this.#workloads.map((it) => it.resume()))
@@ -120,26 +149,31 @@ class ThereAndBack implements Scene {
     node.launch(isUpgrade ? MAIN : this.#earlier)
     await node.ready()
     await this.#backup.whenInSync(node)
+    await this.#whenHealthy()
     // Every worker commits a transaction in every mix of versions.
     await this.load.nextAck()
     const areAllUpgraded = round === NODES - 1
-    if (areAllUpgraded) for (const workload of this.#workloads) await workload.upgradePrograms?.()
+    if (areAllUpgraded) {
+      const doctor = ['doctor', '-b', this.#cluster.bootstrap, '--format', 'json']
+      const { stdout } = await this.#backup.command(doctor)
+      const { findings } = JSON.parse(stdout) as { findings: { severity: string }[] }
+      assert(
+        findings.every(({ severity }) => severity !== 'critical'),
+        stdout,
+      )
+      for (const workload of this.#workloads) await workload.upgradePrograms?.()
+    }
 
-    const inputsMin = Number((await this.#ask('counts'))['acknowledged'])
-    const { point, archiverId, gaps } = await this.#pointWithAllSoFar()
-    assert(point)
-    // The archiver of 0.2 takes finished jobs for gaps. That of this version must report none.
-    const newGaps = gaps.filter(({ noticedMs }) => noticedMs > stoppedMs)
-    if (areAllUpgraded) assert.deepEqual(newGaps, [])
-    const name = String(round)
-    const [first, second] = round % 2 === 0 ? [MAIN, this.#earlier] : [this.#earlier, MAIN]
-    await Promise.all([
-      this.#restoreTopic(first, 'input', name, point.id),
-      this.#restoreTopic(second, 'output', name, point.id),
-    ])
+    if (isLong)
+      await this.#restoreTopics(round, `node ${node.id} ${isUpgrade ? 'upgraded' : 'back'}`)
     await Promise.all(this.#workloads.map((it) => it.pauseAndCheck()))
-    const circumstances = `node ${node.id} ${isUpgrade ? 'upgraded' : 'back'}, node ${archiverId} archives`
-    this.#restored.push({ name, inputsMin, circumstances })
+    if (!areAllUpgraded) return
+    // The archiver of 0.2 takes finished jobs for gaps. That of this version must report none.
+    const { gaps } = await this.#backup.nextPoint()
+    assert.deepEqual(
+      gaps.filter(({ noticedMs }) => noticedMs > stoppedMs),
+      [],
+    )
   }
 
   async stop(): Promise<void> {
@@ -191,6 +225,10 @@ class ThereAndBack implements Scene {
     await this.#backup.killAll()
   }
 
+  #whenHealthy(): Promise<unknown> {
+    return this.#backup.json(['cluster', 'health', '--wait', '10m', '-b', this.#cluster.bootstrap])
+  }
+
   #ask(command: string): Promise<Record<string, unknown>> {
     this.load.say(command)
     return this.load.answer()
@@ -230,6 +268,19 @@ class ThereAndBack implements Scene {
     for (const node of nodes) node.launch(MAIN)
     await Promise.all(nodes.map((node) => node.ready()))
     for (const node of nodes) await this.#backup.whenInSync(node)
+  }
+
+  async #restoreTopics(round: number, event: string): Promise<void> {
+    const inputsMin = Number((await this.#ask('counts'))['acknowledged'])
+    const { point, archiverId } = await this.#pointWithAllSoFar()
+    assert(point)
+    const name = String(round)
+    const [first, second] = round % 2 === 0 ? [MAIN, this.#earlier] : [this.#earlier, MAIN]
+    await Promise.all([
+      this.#restoreTopic(first, 'input', name, point.id),
+      this.#restoreTopic(second, 'output', name, point.id),
+    ])
+    this.#restored.push({ name, inputsMin, circumstances: `${event}, node ${archiverId} archives` })
   }
 
   #restoreTopic(program: string, topic: string, name: string, pointId: string): Promise<unknown> {

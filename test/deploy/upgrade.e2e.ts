@@ -1,6 +1,8 @@
 /**
  * docs/operations/upgrade.md, under the load of exactly-once-load.py: three nodes that an earlier
  * commit has formatted and run get this version one by one, and then the earlier one again.
+ *
+ * @module-tag long
  */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
@@ -23,7 +25,7 @@ import {
 import { TestClient } from '../harness/client.ts'
 import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
-import { byDepth, firstSeed } from '../harness/depth.ts'
+import { firstSeed } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { projectRoot } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
@@ -43,7 +45,7 @@ const PATIENCE_MS = 300_000
 const SETTINGS = {
   ...fewCoordinators,
   'group.initial.rebalance.delay.ms': '500',
-  'log.roll.ms': byDepth('5000', '5000', '2000'),
+  'log.roll.ms': '2000',
   'log.cleaner.backoff.ms': '500',
   'metadata.log.max.record.bytes.between.snapshots': '4096',
 }
@@ -52,8 +54,8 @@ test(`a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothin
   annotate,
 }) => {
   const [earlier = ''] = await required(installCommit(COMMIT))
-  const rounds = RESTARTS_PER_TRIP * byDepth(1, 1, 5)
-  const figures = { rate: byDepth(60, 60, 2_000), seed: firstSeed }
+  const rounds = RESTARTS_PER_TRIP * 5
+  const figures = { rate: 2_000, seed: firstSeed }
   const create: CreateScene = async (python, random) => {
     const cluster = await startEarlier(earlier, NODES, SETTINGS)
     const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')

@@ -1,9 +1,11 @@
 /** Applications that run while the nodes of a cluster are replaced, and that check what it has kept. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { byDepth } from '../harness/depth.ts'
+
 /** It only ends a wait that hangs. */
 export const PATIENCE_MS = 180_000
-const PAUSE_MS = 100
+const PAUSE_MS = byDepth(1_000, 1_000, 100)
 
 export interface Workload {
   /** Starts writing, and resolves when the first writes have succeeded. */
@@ -26,6 +28,11 @@ export class Repeater {
 
   constructor(step: () => Promise<unknown>) {
     this.#step = step
+  }
+
+  /** After {@link start}: rejects as soon as a step fails. */
+  get ended(): Promise<void> {
+    return this.#loop
   }
 
   /** Resolves after the first step. */
