@@ -1,7 +1,8 @@
-import { defineConfig } from 'vitest/config'
+import { defaultExclude, defineConfig } from 'vitest/config'
 import { testsApache } from './test/harness/broker.ts'
 import { byDepth, isTooDeep } from './test/harness/depth.ts'
 import { LongFilesFirst } from './test/harness/runner/long-files-first.ts'
+import { passedBefore } from './test/harness/runner/passed-before.ts'
 import { Verdict } from './test/harness/runner/verdict.ts'
 
 /** The folders of `test/` whose `*.e2e.ts` need more than Node: each is a project. */
@@ -40,7 +41,12 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'core', include: ['{src,console,test,sim}/**/*.test.ts'], isolate: false },
+        test: {
+          name: 'core',
+          include: ['{src,console,test,sim}/**/*.test.ts'],
+          exclude: [...defaultExclude, ...passedBefore.map(({ path }) => path)],
+          isolate: false,
+        },
       },
       ...SUITES.map((name) => ({
         extends: true as const,

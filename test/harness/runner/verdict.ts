@@ -1,7 +1,8 @@
 /**
  * The last word of a test run: `N passed, N failed, N skipped`. It also fails the run for what
  * vitest lets pass: a process that is left behind and, beyond the depth `quick`, a skip that is not listed.
- * Such a run takes long, so it also tells at once why a test has failed.
+ * Such a run takes long, so it also tells at once why a test has failed. Tests that wait for a greater
+ * depth count as skipped, and need no entry in the list.
  */
 import type { TestError } from 'vitest'
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
@@ -9,6 +10,7 @@ import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
 import { depth, isLong, isTooDeep } from '../depth.ts'
 import { ALLOWED_SKIPS } from './allowed-skips.ts'
 import { endLeftBehind } from './left-behind.ts'
+import { listPassed, passedBefore } from './passed-before.ts'
 
 export class Verdict implements Reporter {
   #vitest!: Vitest
@@ -46,15 +48,18 @@ export class Verdict implements Reporter {
       ...unhandled.map(() => 'an error that no test has caught'),
     ]
     if (failures.length > 0) process.exitCode = 1
+    listPassed(files)
 
     const allowed = skipped.filter((test) => !isForbidden(test))
     const deeper = named.length - tests.length
+    const earlier = passedBefore.reduce((sum, { testCount }) => sum + testCount, 0)
     const lines = [
       ...allowed.map((test) => `skipped: ${describeSkip(test)}`),
       ...failures.map((failure) => `FAILED ${failure}`),
-      ...(deeper > 0 ? [`${deeper} tests need a greater TEST_DEPTH than ${depth}`] : []),
+      ...(earlier > 0 ? [`${earlier} tests have passed in npm test, and did not run again`] : []),
+      ...(deeper > 0 ? [`${deeper} skipped tests need a greater TEST_DEPTH than ${depth}`] : []),
       ...(isLong ? [`To repeat: TEST_DEPTH=long TEST_SEED=${process.env['TEST_SEED']}`] : []),
-      `${ended('passed').length} passed, ${failures.length} failed, ${allowed.length} skipped`,
+      `${ended('passed').length + earlier} passed, ${failures.length} failed, ${allowed.length + deeper} skipped`,
     ]
     this.#vitest.logger.log(lines.join('\n'))
   }
