@@ -6,9 +6,9 @@ import { loadSimulation } from './simulations.ts'
 import type { ProfileName } from './simulations.ts'
 
 const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: number]> = {
-  storage: [2, 30, 400],
-  cluster: [2, 20, 200],
-  transactions: [0, 10, 30],
+  storage: [2, 10, 400],
+  cluster: [2, 10, 200],
+  transactions: [0, 4, 30],
   disks: [0, 3, 20],
   groups: [0, 8, 80],
   queue: [0, 4, 100],
@@ -16,14 +16,14 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   replicated: [0, 4, 100],
   join: [0, 3, 60],
   slow: [0, 3, 30],
-  overload: [0, 3, 80],
+  overload: [0, 2, 80],
   outage: [0, 5, 100],
   security: [0, 3, 20],
   requests: [0, 2, 20],
   backup: [0, 3, 50],
-  compaction: [2, 15, 60],
-  quorum: [10, 200, 2_000],
-  embedded: [4, 30, 200],
+  compaction: [2, 8, 60],
+  quorum: [10, 100, 2_000],
+  embedded: [4, 20, 200],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'

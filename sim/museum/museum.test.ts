@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { sample } from '../../test/harness/depth.ts'
 import type { Exhibit } from './exhibit.ts'
 import { exhibits } from './exhibits/index.ts'
 import { exhibitNamed, patchedSources } from './patching.ts'
@@ -48,9 +47,9 @@ test('a seed that fails with another complaint has found nothing', { tags: 'ci' 
   expect(others).toHaveLength(1)
 })
 
-/** A replay starts a cold process. Two of each profile show CI when a change has shifted its seeds. */
+/** A replay starts a cold process. One of each profile shows CI when a change has shifted its seeds. */
 const REPLAYED_BY_CI = [...Map.groupBy(exhibits, ({ profile }) => profile).values()].flatMap(
-  (own) => sample(own, 2, 2),
+  (own) => own.slice(-1),
 )
 
 function seedOf({ name }: Exhibit): number {

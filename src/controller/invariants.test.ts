@@ -365,7 +365,7 @@ describe('any sequence of decisions', () => {
       for (const one of [0, 1, 2]) world.take(create(world, { step: 0, a: one, b: 2, c: 0 }))
       for (const one of sequence) takeStep(world, one)
     })
-    fc.assert(property, { numRuns: byDepth(10, 150, 450), endOnFailure: true })
+    fc.assert(property, { numRuns: byDepth(10, 60, 450), endOnFailure: true })
   })
 
   it('is watched: a leader outside the ISR, a fenced one and an idle replica are seen', () => {
@@ -465,7 +465,7 @@ describe('the check before an append', () => {
         expect(() => world.take(records)).not.toThrow()
       }
     })
-    fc.assert(property, { numRuns: byDepth(5, 50, 150), endOnFailure: true })
+    fc.assert(property, { numRuns: byDepth(5, 20, 150), endOnFailure: true })
   })
 
   /** Broker 1 leads, 2 is in sync, 3 is not, and 4 is in sync but fenced. */

@@ -22,6 +22,7 @@ const LONG_PAGES = new Set([
   'docs/guides/console.md',
   'docs/guides/consumer-groups.md',
   'docs/guides/queues.md',
+  'docs/guides/testing.md',
   'docs/operations/backup.md',
 ])
 

@@ -11,9 +11,13 @@ testPages(PARTS.start)
 
 // The README offers this way to run its examples, where nothing is built or installed.
 for (const { file, code } of stepsOfPage('README.md').filter((step) => step.kind === 'save')) {
-  test(`README.md: npm run example ${file}`, async () => {
-    const { folder } = await freshClone()
-    writeFileSync(join(folder, file), code)
-    await runOk('npm', ['run', 'example', file], { cwd: folder })
-  })
+  test(
+    `README.md: npm run example ${file}`,
+    { tags: file.includes('.test.') ? ['long'] : [] },
+    async () => {
+      const { folder } = await freshClone()
+      writeFileSync(join(folder, file), code)
+      await runOk('npm', ['run', 'example', file], { cwd: folder })
+    },
+  )
 }

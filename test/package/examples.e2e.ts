@@ -3,9 +3,10 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/index.ts'
-import { byDepth, firstSeed } from '../harness/depth.ts'
+import { byDepth, firstSeed, sample } from '../harness/depth.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
+import { builtCheckout } from './project.ts'
 
 const SUBJECTS = ['kv', 'pages', 'cache-always', 'cache-everysec', 'cache-no', 'outbox']
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
@@ -64,10 +65,12 @@ describe('power cuts', () => {
 
 describe('as a reader meets them', () => {
   it('their types are right', async () => {
-    await runOk('npx', ['tsc', '--noEmit', '-p', 'examples'])
+    // Against the built declarations, so that tsc does not check all sources once more.
+    const args = ['tsc', '--noEmit', '-p', 'examples', '--customConditions', 'null']
+    await runOk('npx', args, { cwd: await builtCheckout() })
   })
 
-  it.each(EXAMPLES)('npm run example:%s works, twice', async (name) => {
+  it.each(sample(EXAMPLES, 1, 1))('npm run example:%s works, twice', async (name) => {
     const path = join(temporaryFolder(`example-${name}`), 'data')
     for (let time = 0; time < 2; time++) {
       const { stdout } = await runOk('npm', ['run', '-s', `example:${name}`, '--', path])

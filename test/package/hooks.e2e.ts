@@ -44,7 +44,7 @@ for (const { version, tags } of [{ version: process.versions.node, tags: [] }, .
 }
 
 for (const runtime of OTHER_RUNTIMES) {
-  describe(`${runtime.name} ${runtime.version}`, () => {
+  describe(`${runtime.name} ${runtime.version}`, { tags: 'long' }, () => {
     const program = async (): Promise<string> => join(await installOtherRuntime(runtime), 'node')
 
     test(NO_STRAY_BYTES, async () => checkResets(await program(), RESETS))

@@ -26,6 +26,11 @@ export async function pack(): Promise<string> {
   return join(built, TARBALL)
 }
 
+/** The copy in which {@link pack} has built the package. Change nothing in it. */
+export async function builtCheckout(): Promise<string> {
+  return join(await pack(), '..', 'clone')
+}
+
 export class Project {
   readonly folder: string
   readonly #path: string

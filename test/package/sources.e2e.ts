@@ -36,7 +36,7 @@ for (const version of [NODES.oldestForSources, NODES.newest]) {
       pass(version, depth, [`test/clients/${file}.e2e.ts`], flags)
 
     const tags = isOldest ? [] : ['long']
-    test('the unit tests of io and compression', { tags }, () => unitsPass(NEAR_NODE))
+    test('the unit tests of io and compression', { tags: 'long' }, () => unitsPass(NEAR_NODE))
     test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
     test('kcat', { tags }, () => clientsPass('kcat'))
     test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))

@@ -16,8 +16,9 @@ test.concurrent('rounds of kill -9, page-cache mode', { tags: 'long' }, ({ annot
   killNine({ ...killing, rounds: 3, usesPageCache: true }, annotate),
 )
 
-test.concurrent('rounds of a power cut, flush mode', ({ annotate }) =>
-  powerCut({ ...cutting, mode: 'flush' }, annotate))
+test.concurrent('rounds of a power cut, flush mode', { tags: 'long' }, ({ annotate }) =>
+  powerCut({ ...cutting, mode: 'flush' }, annotate),
+)
 
 test.concurrent(
   'rounds of a power cut, flush mode, on a slow disk',

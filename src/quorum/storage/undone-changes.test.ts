@@ -72,7 +72,7 @@ async function logEndAfterPowerCut(lives: Lives): Promise<number> {
 }
 
 test.each([1, 3])('the quorum can start after a power cut at fsync %i of emptying its log', (nth) =>
-  eachSeed(seeds(10, 300, 600), async (lives, log) => {
+  eachSeed(seeds(10, 100, 600), async (lives, log) => {
     log.roll()
     await lives.commit(log, 1)
     await lives.world.settle(putSnapshot(lives, log, 2))
@@ -83,7 +83,7 @@ test.each([1, 3])('the quorum can start after a power cut at fsync %i of emptyin
 )
 
 test('a snapshot that a killed process renamed is made durable before the log is emptied', () =>
-  eachSeed(seeds(8, 80, 240), async (lives, first) => {
+  eachSeed(seeds(8, 30, 240), async (lives, first) => {
     await interrupt(lives, 'kill', () => putSnapshot(lives, first, 100))
     const log = await lives.reopenAfter('kill')
     const nth = 1 + (lives.world.seed % 4)

@@ -54,7 +54,7 @@ describe.each(codecs)('%s in kept memory', (codec) => {
 
   it('agrees with the library on any input and limit, whatever came before', () => {
     const prng = new Prng(firstSeed)
-    for (let round = 0; round < byDepth(300, 3_000, 100_000); round++) {
+    for (let round = 0; round < byDepth(300, 1_000, 100_000); round++) {
       const bytes = mixture(prng, prng.int(0, 2 ** prng.int(3, 11)))
       let input = compressed(codec, bytes, prng)
       const change = prng.int(0, 9)

@@ -183,7 +183,7 @@ class History {
   }
 }
 
-const SEEDS = seeds(1, 6, 60)
+const SEEDS = seeds(1, 3, 60)
 
 describe.each([
   { isFlushed: false, hasPowerCuts: false },

@@ -19,7 +19,7 @@ import { byDepth, firstSeed, seeds } from '../../harness/depth.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
 import { cachedFolder } from '../../harness/shared-folders.ts'
 
-const PAIRS = byDepth(500, 500, 10_000)
+const PAIRS = 10_000
 
 /** What AvroTwin.java writes. A pair with an invalid schema has no verdicts. */
 interface Answer extends Partial<Record<Direction, boolean>> {
@@ -37,36 +37,40 @@ interface Answer extends Partial<Record<Direction, boolean>> {
   readonly hasPlaceholder?: true
 }
 
-test('Apache Avro accepts, prints and compares random schemas as we do', async ({ annotate }) => {
-  const prng = new Prng(firstSeed)
-  const pairs = Array.from({ length: PAIRS }, () => randomPair(prng))
-  const theirs = await askApache<Answer>('AvroTwin.java', pairs)
-  const differences = differencesIn(pairs, theirs)
-  const unexplained = differences.filter((it) => !it.hasStumbled && !it.hasPlaceholder)
-  expect(unexplained.slice(0, 3)).toEqual([])
-  expect(differences.length).toBeLessThan(PAIRS / 100)
+test(
+  'Apache Avro accepts, prints and compares random schemas as we do',
+  { tags: 'long' },
+  async ({ annotate }) => {
+    const prng = new Prng(firstSeed)
+    const pairs = Array.from({ length: PAIRS }, () => randomPair(prng))
+    const theirs = await askApache<Answer>('AvroTwin.java', pairs)
+    const differences = differencesIn(pairs, theirs)
+    const unexplained = differences.filter((it) => !it.hasStumbled && !it.hasPlaceholder)
+    expect(unexplained.slice(0, 3)).toEqual([])
+    expect(differences.length).toBeLessThan(PAIRS / 100)
 
-  // Clients get a schema as we print it, with each definition at its first use. Java must read that.
-  const printed = differences.filter((it) => !it.hasStumbled).map(({ pair }) => asPrinted(pair))
-  expect(printed.length).toBeLessThan(PAIRS / 1000)
-  if (printed.length > 0) {
-    expect(differencesIn(printed, await askApache<Answer>('AvroTwin.java', printed))).toEqual([])
-  }
+    // Clients get a schema as we print it, with each definition at its first use. Java must read that.
+    const printed = differences.filter((it) => !it.hasStumbled).map(({ pair }) => asPrinted(pair))
+    expect(printed.length).toBeLessThan(PAIRS / 1000)
+    if (printed.length > 0) {
+      expect(differencesIn(printed, await askApache<Answer>('AvroTwin.java', printed))).toEqual([])
+    }
 
-  const count = (backward?: boolean, forward?: boolean): number =>
-    theirs.filter((it) => it.backward === backward && it.forward === forward).length
-  const counts = {
-    'compatible both ways': count(true, true),
-    'only backward': count(true, false),
-    'only forward': count(false, true),
-    'incompatible both ways': count(false, false),
-    invalid: count(),
-  }
-  await annotate(
-    `${PAIRS} pairs: ${JSON.stringify(counts)}; its parser alone stumbled in ${differences.length}`,
-  )
-  expect(Math.min(...Object.values(counts))).toBeGreaterThan(PAIRS / 50)
-})
+    const count = (backward?: boolean, forward?: boolean): number =>
+      theirs.filter((it) => it.backward === backward && it.forward === forward).length
+    const counts = {
+      'compatible both ways': count(true, true),
+      'only backward': count(true, false),
+      'only forward': count(false, true),
+      'incompatible both ways': count(false, false),
+      invalid: count(),
+    }
+    await annotate(
+      `${PAIRS} pairs: ${JSON.stringify(counts)}; its parser alone stumbled in ${differences.length}`,
+    )
+    expect(Math.min(...Object.values(counts))).toBeGreaterThan(PAIRS / 50)
+  },
+)
 
 test('Apache Avro reads the records that we write, and we read those that it writes', async ({
   annotate,

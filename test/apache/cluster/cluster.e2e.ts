@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll, describe, test } from 'vitest'
 
-import { byDepth } from '../../harness/depth.ts'
 import { newCluster } from '../brokers.ts'
 import { step } from '../step.ts'
 import { Tools } from '../tools/tools.ts'
@@ -34,18 +33,18 @@ describe('the tools', async () => {
   movingTests(cluster, tools)
 })
 
-test('an application outlives restarts and kills, and Apache Kafka reads the files', async ({
-  annotate,
-}) => {
-  // Fewer restarts write less metadata, and there must still be a snapshot.
-  const snapshotBytes = byDepth('8000', '8000', '20000')
-  const cluster = await newCluster({
-    'metadata.log.max.record.bytes.between.snapshots': snapshotBytes,
-  })
-  const tools = new Tools(cluster.bootstrap)
-  await step('three nodes start', () => cluster.start())
-  await step('topics, configs and replicas change', () => writeHistory(tools))
-  await annotate(await checkSurvival(cluster, tools))
-  await step('three nodes stop cleanly', () => cluster.stop())
-  await checkFiles(cluster)
-})
+test(
+  'an application outlives restarts and kills, and Apache Kafka reads the files',
+  { tags: 'long' },
+  async ({ annotate }) => {
+    const cluster = await newCluster({
+      'metadata.log.max.record.bytes.between.snapshots': '20000',
+    })
+    const tools = new Tools(cluster.bootstrap)
+    await step('three nodes start', () => cluster.start())
+    await step('topics, configs and replicas change', () => writeHistory(tools))
+    await annotate(await checkSurvival(cluster, tools))
+    await step('three nodes stop cleanly', () => cluster.stop())
+    await checkFiles(cluster)
+  },
+)

@@ -34,7 +34,7 @@ const ENDINGS: ReadonlyArray<'stop' | 'kill'> = isLong
   ? ['stop', 'stop', 'kill', 'kill', 'stop']
   : ['stop', 'kill', 'kill', 'stop']
 
-test('both brokers serve and continue one directory in turn', async () => {
+test('both brokers serve and continue one directory in turn', { tags: 'long' }, async () => {
   const apache = await ApacheNode.create()
   const peer = await brokerOn(apache)
   const tools = new Tools(apache.bootstrap)

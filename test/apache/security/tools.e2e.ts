@@ -24,8 +24,12 @@ describe('SASL_SSL with an authorizer', () => {
   test('kafka-acls lets the console clients in and locks them out', () =>
     acls(as('admin'), as('alice')))
   test('kafka-configs adds, describes and deletes a user', () => users(as('admin'), as('bob')))
-  test('kafka-configs manages the quotas of users, clients and ips', () => quotas(as('admin')))
-  test("Java's clients are throttled and lose nothing", () => throttling(as('admin')))
+  test('kafka-configs manages the quotas of users, clients and ips', { tags: 'long' }, () =>
+    quotas(as('admin')),
+  )
+  test("Java's clients are throttled and lose nothing", { tags: 'long' }, () =>
+    throttling(as('admin')),
+  )
 })
 
 async function says(finished: Promise<Finished>, pattern: RegExp): Promise<void> {

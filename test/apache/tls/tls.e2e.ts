@@ -1,4 +1,8 @@
-/** TLS with Java as the judge: its principals, its stores, and its client. */
+/**
+ * TLS with Java as the judge: its principals, its stores, and its client.
+ *
+ * @module-tag long
+ */
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -26,6 +26,7 @@ const CLIENTS: Readonly<Record<string, Client>> = {
   confluent_node: { run: runConfluentRegistry, isHeavy: true },
   confluent_python: {
     run: program(installPythonSerializers, 'test/clients/schema-registry/serializers.py'),
+    isHeavy: true,
   },
   franz_go: { run: program(installFranzGoSerializers), isHeavy: true },
 }

@@ -15,7 +15,7 @@ const deployBundle = once(async () => {
   return shop.deploy('dist')
 })
 
-for (const { version, tags } of nodeVersions(NODES.oldest)) {
+for (const { version, tags } of nodeVersions()) {
   test(`a traced bundle runs by itself, on Node ${version}`, { tags }, async () => {
     const deployed = await Shop.in(await deployBundle(), version)
     const server = deployed.start('node dist/bundle.mjs')

@@ -3,13 +3,12 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
-import { NODES } from '../../harness/nodes.ts'
 import { recipeCommand } from './page.ts'
 import { nodeVersions, PATIENCE_MS, Shop } from './shop.ts'
 
 const FILES = ['jobs.mjs', 'server.mjs', 'ecosystem.config.cjs']
 
-for (const { version, tags } of nodeVersions(NODES.oldest)) {
+for (const { version, tags } of nodeVersions()) {
   test(`pm2 reload fails no request and loses no job, on Node ${version}`, { tags }, async () => {
     const shop = await Shop.create(version, ['fastify', 'pm2'], FILES)
     onTestFinished(async () => void (await shop.run('pm2 kill')))

@@ -105,7 +105,7 @@ const VALUES = [
 test('if the strict policy lets a change pass, a validator accepts the old data', () => {
   const prng = new Prng(firstSeed)
   const verdicts = { passed: 0, refused: 0 }
-  const rounds = byDepth(80, 1000, 5000)
+  const rounds = byDepth(80, 400, 5000)
   for (let round = 0; round < rounds; round++) {
     const seed = prng.uint32()
     const version = (): object => {

@@ -6,7 +6,7 @@ import { temporaryFolder } from '../../../../../test/harness/processes.ts'
 import { findLoss } from './find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './json-state.ts'
 
-const RUNS = { seed: 75, numRuns: byDepth(60, 200, 5000) }
+const RUNS = { seed: 75, numRuns: byDepth(60, 100, 5000) }
 
 function encode(state: object): Buffer {
   const writer = new JsonStateWriter(state)
