@@ -27,7 +27,7 @@ export function followsFlushedTopics(topic: string, facts: FlushFacts): boolean 
 
 /**
  * A job queue's topics flush together, unless they have a setting of their own. Otherwise a power
- * cut could keep a job's id and take the job, so that adding it again would run nothing. Or it could
+ * cut could keep a job's id and take the job. Or it could
  * keep the acceptance of a failed job, and take its retry. Returns the topic that `topic` follows.
  */
 export function flushedTopicOfQueue(topic: string, facts: FlushFacts): string | undefined {

@@ -65,9 +65,10 @@ export class RowTable {
   /** Open addressing with linear probing. A slot has a row's index plus one, or 0. */
   #slots = new Uint32Array(0)
   readonly #kindCounts = new Uint32Array(KINDS.length)
-  /** A read and a write of one key usually follow each other. */
-  #lastKey: string | null = null
-  readonly #digest = Buffer.alloc(KEY_BYTES)
+  /** A new job is looked up under two keys, and then written under the first. */
+  #last = { key: null as string | null, digest: Buffer.alloc(KEY_BYTES) }
+  #previous = { key: null as string | null, digest: Buffer.alloc(KEY_BYTES) }
+  #ownCount = 0
 
   /** @param bytes from {@link encode}. The table keeps and changes them. */
   constructor(bytes: Buffer = Buffer.alloc(0)) {
@@ -78,6 +79,10 @@ export class RowTable {
       this.pages.push(page.length < PAGE_BYTES ? Buffer.concat([page], PAGE_BYTES) : page)
     }
     this.#reindex()
+  }
+
+  get hasOnlyOwnRows(): boolean {
+    return this.#ownCount === this.size
   }
 
   /** Views on the table. */
@@ -99,7 +104,7 @@ export class RowTable {
       index = this.size++
       this.#slots[slot] = this.size
       if (index % PAGE_ROWS === 0) this.pages.push(Buffer.alloc(PAGE_BYTES))
-      this.#pageOf(index).set(this.#digest, positionOf(index))
+      this.#pageOf(index).set(this.#last.digest, positionOf(index))
     } else this.#tally(index, -1)
     this.#write(index, row)
     this.#tally(index, 1)
@@ -140,9 +145,10 @@ export class RowTable {
 
   /** The key's slot, or the free one that it would get. */
   #slotOf(key: string): number {
-    const digest = this.#digest
-    if (key !== this.#lastKey) digest.write(sha256Of(key), 'hex')
-    this.#lastKey = key
+    if (key !== this.#last.key) [this.#last, this.#previous] = [this.#previous, this.#last]
+    const { digest } = this.#last
+    if (key !== this.#last.key) digest.write(sha256Of(key), 'hex')
+    this.#last.key = key
     const [first, mask] = [digest.readInt32LE(0), this.#slots.length - 1]
     for (let slot = first & mask; ; slot = (slot + 1) & mask) {
       const index = this.#indexIn(slot)
@@ -157,6 +163,7 @@ export class RowTable {
     const slots = (this.#slots = new Uint32Array(2 ** (32 - Math.clz32(2 * this.size + 8))))
     const mask = slots.length - 1
     this.#kindCounts.fill(0)
+    this.#ownCount = 0
     for (let index = 0; index < this.size; index++) {
       let slot = this.#pageOf(index).readInt32LE(positionOf(index)) & mask
       while (slots[slot] !== 0) slot = (slot + 1) & mask
@@ -178,6 +185,7 @@ export class RowTable {
     const count = (this.#kindCounts[kind] ?? 0) + change
     assert(count >= 0, 'Each row is counted once')
     this.#kindCounts[kind] = count
+    if (KINDS[kind]?.isOwn) this.#ownCount += change
   }
 
   #read(index: number): Row {

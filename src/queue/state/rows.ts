@@ -71,7 +71,7 @@ export function rowOfJob(state: RowState, { id, claim }: JobRef): FoundRow | nul
 export function rowOfToken(state: RowState, key: string, token: number): FoundRow | null {
   const holder = holderOf(state, key)
   if (holder?.row.token === token) return holder
-  const row = state.rows.get(`${token} ${key}`)
+  const row = state.rows.hasOnlyOwnRows ? null : state.rows.get(`${token} ${key}`)
   return row && { key, isHolder: false, row }
 }
 

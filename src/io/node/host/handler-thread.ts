@@ -80,7 +80,7 @@ export class HandlerThread {
       this.#openCalls.get(callId)?.(question) ?? Promise.reject(new Error('The request has ended'))
     const thread = startThread<WorkerSide>(this.#entry, {
       functions: { ask },
-      limits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
+      limits: { maxOldGenerationSizeMb: HEAP_MB_MAX, maxYoungGenerationSizeMb: 8 },
     })
     void thread.ended.then(() => this.#thread === thread && (this.#thread = null))
     this.#resetIdleTimer()
