@@ -1,10 +1,14 @@
 /** What it costs to ask for a job, and to start a worker, among many delayed jobs with own ids. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { HighwaterNode } from '../../test/harness/highwater.ts'
-import { Child, projectRoot, runOk } from '../../test/harness/processes.ts'
+import { Child, freePorts, projectRoot, runOk } from '../../test/harness/processes.ts'
+import { residentBytesOf } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import type { Table } from '../lib/table.ts'
 
 const PATIENCE_MS = 600_000
+/** A worker that has replayed the log waits for another's snapshot before it stores its own. */
+const SNAPSHOT_WAIT_MS = 30_000
 
 /** Each role has a process of its own, and prints some columns of a row. */
 const PROGRAM = `
@@ -32,6 +36,13 @@ if (role === 'add') {
 } else if (role === 'work') {
   await time('first job', 1, () => new Promise((resolve) => queue.work(resolve)))
   memory('worker')
+} else if (role === 'next') {
+  await queue.add('x', { id: 'second of ' + to })
+  await time('next worker', 1, () => new Promise((resolve) => queue.work(resolve)))
+  memory('next worker')
+} else if (role === 'count') {
+  await time('counts without worker', 1, () => queue.counts())
+  memory('without worker')
 } else {
   await time('first counts', 1, () => queue.counts())
   await time('counts', 21, () => queue.counts())
@@ -44,8 +55,31 @@ if (role === 'work') process.once('SIGTERM', () => queue.close())
 else await queue.close()
 console.log(JSON.stringify(row))`
 
+/** Three lists at once, and the most that the node grows meanwhile. */
+async function listInConsole({ child }: HighwaterNode, port: number) {
+  const residentMb = () => residentBytesOf([child.pid]) / 1e6
+  const [beforeMb, startMs] = [residentMb(), performance.now()]
+  let peakMb = beforeMb
+  const timer = setInterval(() => (peakMb = Math.max(peakMb, residentMb())), 50)
+  const list = async (): Promise<void> => {
+    const response = await fetch(`http://127.0.0.1:${port}/console/messages/jobs`, {
+      method: 'POST',
+      headers: { 'Content-Type': 'application/json', Origin: `http://127.0.0.1:${port}` },
+      body: JSON.stringify({ queue: 'reminders', state: 'delayed', search: '', limit: 50 }),
+    })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`The console lists no jobs: ${text}`)
+  }
+  await Promise.all([list(), list(), list()]).finally(() => clearInterval(timer))
+  return {
+    'console, ms': Math.round(performance.now() - startMs),
+    'console, MB': Math.round(peakMb - beforeMb),
+  }
+}
+
 export async function queueIdsCase(table: Table, { waitingJobs }: BenchOptions): Promise<void> {
-  const node = await HighwaterNode.create({})
+  const [port = 0] = await freePorts(1)
+  const node = await HighwaterNode.create({ settings: { 'http.listener': `127.0.0.1:${port}` } })
   await node.start()
   let added = 0
   for (const jobs of [100, 10, 1].map((part) => Math.ceil(waitingJobs / part))) {
@@ -62,13 +96,26 @@ export async function queueIdsCase(table: Table, { waitingJobs }: BenchOptions):
     const run = (role: string) =>
       runOk(process.execPath, argsOf(role), { cwd: projectRoot, timeoutMs: PATIENCE_MS })
     await run('add')
+    const counter = await run('count')
     const worker = new Child(process.execPath, argsOf('work'), { cwd: projectRoot })
     await worker.waitForOutput(/\}\n/, PATIENCE_MS)
-    const [asked, worked] = [await run('ask'), worker].map(
+    const [counted, asked, worked] = [counter, await run('ask'), worker].map(
       ({ stdout }) => JSON.parse(stdout) as Record<string, number>,
     )
-    table.row({ jobs, ...asked, ...worked })
+    await sleep(jobs >= 100_000 ? SNAPSHOT_WAIT_MS : 0)
     await worker.stop()
+    const next = JSON.parse((await run('next')).stdout) as Record<string, number>
+    // A new process, whose console has not run yet.
+    await node.stop()
+    await node.start()
+    table.row({
+      jobs,
+      ...counted,
+      ...asked,
+      ...worked,
+      ...next,
+      ...(await listInConsole(node, port)),
+    })
     added = jobs
   }
   await node.stop()

@@ -204,9 +204,35 @@ export class Ledger {
 
   /** Call it with `counts`. Jobs move meanwhile, so the ledger has only bounds. */
   counting(): (counts: JobCounts) => void {
+    const { profile } = this.#scene
+    const { ownIdChance, cancels, retriesLetters, timing, mishapKinds } = profile.queue
     const running = [...this.running]
+    const stored = this.#entries.filter((it) => it.confirmedMs < Infinity)
     return (counts) => {
-      const { ownIdChance, cancels, retriesLetters } = this.#scene.profile.queue
+      // A job that is cancelled or a duplicate can be subtracted from a figure that was read earlier.
+      const mayBeDropped = (it: Entry): boolean =>
+        this.#cancellations.mayBeCancelled(it) ||
+        (it.hasOwnId && this.#entriesOf(String(it.id)).length > 1)
+      const retryCount = this.#entries.reduce((sum, { retries }) => sum + retries, 0)
+      const delayed = stored.filter((it) => this.#isDelayed(it))
+      const delayedMin =
+        mishapKinds.includes('clockJump') || (timing !== null && !this.isUndisturbed)
+          ? 0
+          : delayed.length - this.#entries.filter(mayBeDropped).length - retryCount
+      // Without faults, only an attempt, a pause or a restart writes a job again.
+      const writesOnce =
+        this.isUndisturbed &&
+        timing === null &&
+        !profile.queue.pauses &&
+        profile.queue.restarts === 0
+      const waitingMax = writesOnce
+        ? this.#entries.reduce((sum, it) => sum + it.dueMs.length * (1 + it.retries), 0)
+        : Infinity
+      if (counts.delayed < delayedMin || counts.waiting > waitingMax) {
+        const bounds = `at least ${delayedMin} are delayed, and at most ${waitingMax} wait`
+        throw new Violation('counts', `${JSON.stringify(counts)}, but ${bounds}`)
+      }
+      this.#scene.count('checked counts')
       const hasDiscards = ownIdChance > 0 || cancels || retriesLetters
       const waitingMin = hasDiscards ? 0 : running.filter((it) => this.#stillRuns(it)).length
       const mayDie = this.#entries.filter(({ kind }) => kind !== 'quick')
@@ -231,12 +257,13 @@ export class Ledger {
       if (this.#cancellations.possibleCount(id) > ownCount) return null
       if (running.some((it) => this.#stillRuns(it))) return 'running'
       if (wasDone && this.isUndisturbed) return 'done'
-      const { world, profile } = this.#scene
-      if (profile.queue.mishapKinds.includes('clockJump')) return null
-      const isDelayed = (it: Entry) =>
-        world.nowMs < it.addedMs + it.delayMs - this.#clockErrorMs - ROUNDING_MS
-      return wasStored && before.every(isDelayed) ? 'delayed' : null
+      if (this.#scene.profile.queue.mishapKinds.includes('clockJump')) return null
+      return wasStored && before.every((it) => this.#isDelayed(it)) ? 'delayed' : null
     }
+  }
+
+  #isDelayed({ addedMs, delayMs }: Entry): boolean {
+    return this.#scene.world.nowMs < addedMs + delayMs - this.#clockErrorMs - ROUNDING_MS
   }
 
   #stillRuns(job: Job<Entry>): boolean {

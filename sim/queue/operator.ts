@@ -2,7 +2,8 @@
 import type { Prng } from '../../src/base/index.ts'
 import { isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
-import { QueueError, SharedState } from '../../src/queue/index.ts'
+import { JobQueue, QueueError, SharedState } from '../../src/queue/index.ts'
+import { Violation } from '../violation.ts'
 import { SCHEDULE } from './due-times.ts'
 import { lettersOf } from './inspector.ts'
 import type { Ledger } from './ledger.ts'
@@ -116,6 +117,42 @@ export class Operator {
     } finally {
       await shared.close()
     }
+  }
+
+  /** Call it when the queue is empty and its programs have ended. Nothing moves, so answers are exact. */
+  async checkWithoutWorkers(): Promise<void> {
+    const [scene, prng] = [this.#scene, this.#prng]
+    if (this.#ledger.rowsSinceMs === Infinity || scene.profile.queue.restores) return
+    // These programs repeat no call.
+    Object.assign(scene.world.network.options, { cutChance: 0, stallChance: 0 })
+    const process = scene.world.machine('last').process('last')
+    const open = () => JobQueue.open(scene.clientOn(process), LAYOUT.name, { report: () => {} })
+    const [queue, counter] = [await open(), await open()]
+    const states = new Map<string, string>()
+    const check = (call: string, answer: unknown, expected: unknown): void => {
+      if (answer !== expected)
+        throw new Violation(
+          call,
+          `without workers it says ${String(answer)}, not ${String(expected)}`,
+        )
+    }
+    for (let step = 0; step < 8; step++) {
+      const [id, list] = [`last ${prng.int(1, 3)}`, prng.pick(['waiting', 'delayed'] as const)]
+      const waits = (states.get(id) ?? 'cancelled') !== 'cancelled'
+      if (prng.chance(0.3)) {
+        check('cancel', await queue.cancel(id), waits)
+        if (waits) states.set(id, 'cancelled')
+      } else {
+        await queue.add(0, { id, delayMs: list === 'delayed' ? 86_400_000 : 0 })
+        if (!waits) states.set(id, list)
+      }
+      check('get', (await queue.get(id))?.state, states.get(id))
+      const counts = await counter.counts()
+      for (const it of ['waiting', 'delayed'] as const)
+        check('counts', counts[it], [...states.values()].filter((state) => state === it).length)
+    }
+    scene.count('exact checks')
+    process.kill()
   }
 
   async #upgrade(): Promise<void> {

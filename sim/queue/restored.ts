@@ -1,11 +1,14 @@
 /**
  * Restores the busiest point on one new node. There a program adds every own id again, as one would that
- * cannot know which of its jobs the point has.
+ * cannot know which of its jobs the point has. In a third of the runs the jobs are deleted first, as if
+ * the point were inexact.
  */
 import { ArchiveReader } from '../../src/archive/index.ts'
 import { restoreNode } from '../../src/backup/restore/index.ts'
 import { present } from '../../src/base/index.ts'
+import { deleteRecords } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
+import { partitionsOf } from '../../src/client/offsets/index.ts'
 import { readRestoreNode } from '../../src/node/index.ts'
 import { JobQueue } from '../../src/queue/index.ts'
 import { plansOn } from '../backup/scene.ts'
@@ -46,11 +49,20 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
 
   const process = machine.process('app')
   const client = scene.clientOn(process, undefined, undefined, plans)
-  const runs = await addAgainAndDrain(scene, client, ledger.ownIds)
+  const losesJobs = !profile.queue.isOld && profile.seed % 3 === 0
+  const { runs, known } = await addAgainAndDrain(scene, client, ledger.ownIds, losesJobs)
   const dead = new Set((await lettersOf(client)).map(({ job }) => job.id))
   const { settledIds, newIdCount } = readingOf(pointId)
   for (const own of ledger.ownIds) {
     const count = runs.get(own)?.size ?? 0
+    if (losesJobs && ledger.mayHaveTwoJobs(own)) continue
+    if (
+      !losesJobs &&
+      known.has(own) &&
+      runs.get(own)?.has(ADDED_AGAIN) &&
+      !ledger.mayHaveTwoJobs(own)
+    )
+      throw new Violation('restored id', `point ${pointId} has '${own}' without its job`)
     const isLost = count === 0 && !settledIds.has(own) && !dead.has(own)
     if (isLost || (count > 1 && !ledger.mayHaveTwoJobs(own))) {
       throw new Violation('restored id', `after point ${pointId}, '${own}' runs as ${count} jobs`)
@@ -61,22 +73,34 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
   site.kill()
 }
 
-/** Returns the values with which each id has run. */
+/** Returns the values with which each id has run, and the ids that had a row before. */
 async function addAgainAndDrain(
   scene: Scene,
   client: ClusterClient,
   ids: ReadonlySet<string>,
-): Promise<Map<string, Set<number>>> {
+  losesJobs: boolean,
+): Promise<{ runs: Map<string, Set<number>>; known: Set<string> }> {
   const queue = await JobQueue.open<number>(client, LAYOUT.name, {
     report: ({ code, message }) => scene.world.fail(new Violation('error', `${code}: ${message}`)),
   })
   await queue.removeSchedule(SCHEDULE)
   await queue.resume()
+  const rows = scene.profile.queue.isOld
+    ? []
+    : await Promise.all(Array.from(ids, (id) => queue.get(id)))
+  if (losesJobs) {
+    const partitions = await partitionsOf(client, [LAYOUT.name, LAYOUT.delayed], null)
+    await deleteRecords(
+      client,
+      partitions.map((it) => ({ ...it, newStart: -1 })),
+    )
+    scene.count('restores without jobs')
+  }
   await Promise.all(Array.from(ids, (id) => queue.add(ADDED_AGAIN, { id })))
   const runs = new Map<string, Set<number>>()
   queue.work(({ id, value }) => void runs.set(id, (runs.get(id) ?? new Set<number>()).add(value)), {
     concurrency: 10,
   })
   await scene.until(() => whatWaits(client, [LAYOUT.name, LAYOUT.delayed]), 700)
-  return runs
+  return { runs, known: new Set(rows.flatMap((it) => it?.id ?? [])) }
 }

@@ -89,6 +89,7 @@ export class QueueScenario extends Scenario<Scene> {
       await this.#drain()
     }
     await this.#judge()
+    await this.#operator.checkWithoutWorkers()
     this.cluster.kill()
     if (this.#backup === null || !this.profile.queue.restores) return
     this.stopRestarts()

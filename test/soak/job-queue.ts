@@ -59,6 +59,8 @@ const CLOCKS_OFF_MS = [-600_000, 0, 600_000]
 const RESTARTS = 12
 const JOBS_AT_ONCE = 100
 const REMINDER_MS = 86_400_000
+/** So many reminders wait during all faults. */
+const STANDING_JOBS = 1_500
 const OWN_ID_CHANCE = 0.2
 const BACKUP_INTERVAL_MS = 5_000
 const PATIENCE_MS = 180_000
@@ -90,6 +92,7 @@ export async function jobQueue({ jobs, rounds, seed }: JobQueueOptions, note: No
     // The first due time goes by the clock of the first caller.
     await queue.schedule(...SCHEDULE, { number: -1, kind: 'quick', dueMs: 0 })
     soak = new QueueSoak(power, queue, rival, random)
+    await soak.addStandingJobs()
     const faults = Array.from({ length: rounds }, () => FAULTS).flat()
     for (const [index, fault] of faults.entries()) {
       note(await soak.addDuring(fault, Math.round((jobs * (index + 1)) / faults.length)))
@@ -121,6 +124,7 @@ class QueueSoak {
   readonly #backupEvents = new Set<string>()
   #addedCount = 0
   #valueCount = 0
+  #checkedCounts = 0
   /** The last quick job without an own id, unless it was given to `cancel`. */
   #lastQuickId: string | null = null
   /** The own ids around the present fault, which are added once more after it. */
@@ -140,6 +144,13 @@ class QueueSoak {
     this.#random = random
     this.#client = new TestClient(power.cluster.bootstrap)
     this.#workers = CLOCKS_OFF_MS.map((_, index) => this.#startWorker(index))
+  }
+
+  async addStandingJobs(): Promise<void> {
+    const value = { number: -2, kind: 'quick', dueMs: Date.now() + REMINDER_MS } as const
+    const add = (_: unknown, at: number) =>
+      this.#queue.add(value, { id: `standing-${at}`, delayMs: REMINDER_MS })
+    await Promise.all(Array.from({ length: STANDING_JOBS }, add))
   }
 
   /** Adds jobs until there are `total`, with the fault in their midst. Returns what to say. */
@@ -187,7 +198,7 @@ class QueueSoak {
         letters,
       )
     }
-    return `${this.#addedCount} added; ${this.#shadow.judge(letters)}; get is right about ${ids.length} ids`
+    return `${this.#addedCount} added; ${this.#shadow.judge(letters)}; get is right about ${ids.length} ids, and counts ${this.#checkedCounts} times`
   }
 
   /** Mends the cause of the dead letters, and retries them from two programs at once. */
@@ -233,7 +244,8 @@ class QueueSoak {
     const look = async (): Promise<Array<DeadLetter<SoakJob>>> => {
       for (const id of this.#failedReminders) await this.#queue.cancel(id)
       const { waiting, delayed, dead } = await this.#queue.counts()
-      if (waiting + delayed > 0) throw new Error(`${waiting} jobs wait, and ${delayed} are delayed`)
+      if (waiting > 0 || delayed !== STANDING_JOBS)
+        throw new Error(`${waiting} jobs wait, and ${delayed} are delayed`)
       const letters: Array<DeadLetter<SoakJob>> = []
       for await (const letter of this.#queue.deadLetters()) letters.push(letter)
       if (dead !== letters.length)
@@ -254,7 +266,7 @@ class QueueSoak {
     }
     const operate = async (): Promise<void> => {
       while (this.#addedCount < total)
-        await Promise.all([this.#operate(), this.#remind(), sleep(200)])
+        await Promise.all([this.#operate(), this.#remind(), this.#count(), sleep(200)])
     }
     await Promise.all([add(), operate()])
   }
@@ -306,6 +318,18 @@ class QueueSoak {
     if (answer === null)
       await eventually('cancel', () => this.#rival.cancel(id).then(() => true), PATIENCE_MS)
     await expectState('cancelled')
+  }
+
+  /** Jobs move meanwhile, so there are only bounds. A duplicate may be subtracted before it is counted. */
+  async #count(): Promise<void> {
+    const counts = await this.#rival.counts().catch(nullIfUnavailable)
+    if (counts === null) return
+    const { waiting, delayed, dead } = counts
+    const delayedMin = Math.max(0, STANDING_JOBS - 2 * this.#lastOwnIds.length - JOBS_AT_ONCE)
+    const recordsMax = STANDING_JOBS + 2 * this.#valueCount + JOBS_AT_ONCE
+    if (waiting < 0 || delayed < delayedMin || waiting + delayed + dead > recordsMax)
+      throw new Error(`counts says ${JSON.stringify(counts)} after ${this.#valueCount} jobs`)
+    this.#checkedCounts += 1
   }
 
   async #operate(): Promise<void> {
