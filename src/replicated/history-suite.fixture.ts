@@ -66,6 +66,22 @@ export const HISTORY_STORIES: Readonly<Record<string, (place: Place) => Promise<
     expect(place.events).toEqual([])
   },
 
+  async 'refuses a change that a restore has lost, while new ones take its offset'(place) {
+    const list = await place.open()
+    let end = 0
+    for (const lostCount of [1, 2]) {
+      for (const ticks of [0, 1, 2, 4, 8, 16]) {
+        const after = { offset: end + lostCount - 1, timestampMs: place.nowMs() - 60_000 }
+        const refusal = codeOf(list.openReader(`reader-${end}`, { after }))
+        for (let tick = 0; tick < ticks; tick++) await Promise.resolve()
+        await Promise.all([list.commit('a'), list.commit('b')])
+        end += 2
+        expect(await refusal).toBe('OUT_OF_RANGE')
+      }
+    }
+    expect(await list.readers()).toEqual([])
+  },
+
   async 'keeps changes for a time, and finds them by time'(place) {
     const list = await place.open({ keepChangesMs: 100_000 })
     await fill(list, 'ab')

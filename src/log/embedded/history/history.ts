@@ -92,15 +92,14 @@ export class History<Change> implements MachineHistory<Change> {
       const message = `Cannot open ${label}: ${found}. If the log was restored or replaced, rebuild what was made from its changes`
       return new LogError('OUT_OF_RANGE', message)
     }
-    if (after?.timestampMs !== undefined) {
-      const timestampMs = await this.#timestampAt(after.offset)
-      if ((timestampMs ?? after.timestampMs) !== after.timestampMs) {
-        throw notInLog(`the log has another change at offset ${after.offset}`)
-      }
-    }
+    const foundMs =
+      after?.timestampMs === undefined ? undefined : await this.#timestampAt(after.offset)
     return this.#retention.register(name, (stored, { start, end }) => {
       const offset = wanted ?? stored ?? first ?? start
       if (offset > end) throw notInLog(`it wants offset ${offset}, and the log ends at ${end}`)
+      // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
+      if (foundMs !== after?.timestampMs && (foundMs !== undefined || offset > start))
+        throw notInLog(`the log has another change at offset ${offset - 1}`)
       if (offset >= start) return offset
       const advice = `. To go on without them, open it with after: { offset: ${start - 1} }`
       throw deletedError(label, offset, start, advice)
