@@ -80,6 +80,23 @@ it.for(Object.keys(QUORUM_KEYS) as QuorumKey[])(
   },
 )
 
+it('the voters learn of a new listener at once, not after a fetch timeout', { tags: 'ci' }, () => {
+  const world = new JoiningWorld()
+  return world.run(async () => {
+    await grow(world)
+    for (const id of VOTERS) {
+      await world.stop(id)
+      await world.join(id, {
+        ...settingsOf('cluster.join', id, ['CONTROLLER', 'SECURED']),
+        'controller.quorum.fetch.timeout.ms': '30000',
+      })
+      await world.sleep(500)
+      const known = VOTERS.map((it) => quorumOf(world, it).voters.find((voter) => voter.id === id))
+      expect(known.map((voter) => voter?.endpoints.length)).toEqual([2, 2, 2])
+    }
+  })
+})
+
 it('a node that changes the protocol of its controller port names the page', { tags: 'ci' }, () => {
   const world = new JoiningWorld()
   return world.run(async () => {

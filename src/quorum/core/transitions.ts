@@ -94,8 +94,7 @@ export function becomeFollower(
       hasFetched: false,
       isLost: false,
       leaderHighWatermark: null,
-      voterChangeAtMs:
-        context.nowMs + (state.kraftVersion === 0 ? 0 : state.timings.fetchTimeoutMs),
+      voterChangeAtMs: context.nowMs + (announcesAtOnce(state) ? 0 : state.timings.fetchTimeoutMs),
       hasAnnounced: false,
     },
     fetching: { kind: 'idle', atMs: context.nowMs },
@@ -223,6 +222,13 @@ export function becomeLeader(context: StepContext): void {
   context.persist()
   const voters = votersToWrite(state)
   context.do({ kind: 'appendEpochStart', epoch, grantingVoters: granted, voters })
+}
+
+/** Until the voter set has a new listener, nodes that move to it try its protocol on the old port. */
+function announcesAtOnce({ kraftVersion, voters, self, selfEndpoints }: QuorumState): boolean {
+  const stored = voters.find((voter) => isVoter([voter], self))?.endpoints ?? selfEndpoints
+  const isNew = (name: string): boolean => !stored.some((endpoint) => endpoint.name === name)
+  return kraftVersion === 0 || selfEndpoints.some(({ name }) => isNew(name))
 }
 
 /**
