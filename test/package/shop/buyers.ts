@@ -31,6 +31,8 @@ export class Buyers {
   readonly #site: Site
   readonly #buying: Promise<void>
   #isStopped = false
+  #isPaused = false
+  #request: Promise<unknown> = Promise.resolve()
 
   constructor(site: Site) {
     this.#site = site
@@ -58,6 +60,9 @@ export class Buyers {
   /** Each confirmed order has its result and its mails, and the projection and the consumer work. */
   async check(): Promise<void> {
     await this.moreOrders()
+    // A new order could hide a difference in the projection.
+    this.#isPaused = true
+    await this.#request
     const orders = Array.from(this.confirmed.values(), ({ order }) => order)
     const stored = await this.#stored()
     const lost = orders.map(({ id }) => id).filter((id) => !stored.has(id))
@@ -69,21 +74,21 @@ export class Buyers {
     )
     await until('all mails', () => assert.deepEqual(this.#unsentMails(orders), []))
     await until('the projection', () => this.#checkSales())
+    this.#isPaused = false
+    // So the next event meets mails that are not due yet.
+    await this.moreOrders()
   }
 
   async #buy(): Promise<void> {
     for (let count = 0; !this.#isStopped; await sleep(PAUSE_MS)) {
       const { instance } = this.#site
-      if (instance === null) continue
+      if (instance === null || this.#isPaused) continue
       const { item, quantity } = BASKETS[count % BASKETS.length] ?? BASKETS[0]
       const [id, email] = [`order-${count}`, `buyer-${count}@example.com`]
       try {
-        const { result, cents } = await this.#site.ask<Order>('/orders', {
-          id,
-          email,
-          item,
-          quantity,
-        })
+        const request = this.#site.ask<Order>('/orders', { id, email, item, quantity })
+        this.#request = request.catch(() => {})
+        const { result, cents } = await request
         const order = { id, email, item, result, cents, isPaid: false }
         this.confirmed.set(id, { order, atMs: Date.now() })
         count += 1
@@ -125,15 +130,11 @@ export class Buyers {
       .filter((mail) => !sent.has(mail))
   }
 
-  /** Orders go on, so the table must match the orders up to some moment during the question. */
   async #checkSales(): Promise<void> {
-    const countBefore = (await this.#stored()).size
-    const sales = await this.#site.ask<Record<string, number>>('/admin/sales')
-    for (const [index, order] of [...(await this.#stored()).values()].entries()) {
-      if (order.result === 'accepted') sales[order.item] = (sales[order.item] ?? 0) - order.cents
-      if (index + 1 >= countBefore && Object.values(sales).every((cents) => cents === 0)) return
-    }
-    assert.fail(`The sales differ from the orders by ${JSON.stringify(sales)}`)
+    const expected: Record<string, number> = {}
+    for (const { result, item, cents } of (await this.#stored()).values())
+      if (result === 'accepted') expected[item] = (expected[item] ?? 0) + cents
+    assert.deepEqual(await this.#site.ask('/admin/sales'), expected)
   }
 }
 

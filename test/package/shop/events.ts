@@ -31,7 +31,7 @@ const events = {
   upgrade: { run: upgrade, from: [0, 1, 3] },
   move: { run: move, from: [0], to: 1 },
   grow: { run: grow, from: [1], to: 3 },
-  secure: { run: secure, from: [3], announced: /security\.risk/ },
+  secure: { run: secure, from: [3], announced: /security\.risk|authorizer\.missing/ },
   'new-address': { run: moveOneNode, from: [3] },
   'new-addresses': {
     run: moveAllNodes,
