@@ -4,6 +4,7 @@ import { LogError, openStateMachine } from '../../src/log/embedded/index.ts'
 import type { StateMachine } from '../../src/log/embedded/index.ts'
 import type { OpenedLog } from '../../src/log/embedded/log.ts'
 import { sleep } from '../../src/io/index.ts'
+import { erases } from '../erasing.ts'
 import type { SimProcess } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import type { SlowReader } from '../slow-reader.ts'
@@ -45,6 +46,11 @@ export async function runMachine(life: MachineLife): Promise<void> {
     }
     reading = null
   }
+  const erase = (): Promise<void> =>
+    list.erase({ waitMs: 0 }).catch((error: unknown) => {
+      const isClosed = closing !== null && error instanceof LogError && error.code === 'CLOSED'
+      if (!isClosed && !String(error).includes('has not passed offsets')) troubled(error)
+    })
   const caller = async (): Promise<void> => {
     for (;;) {
       await sleep(life.process.io.clock, life.prng.float() * life.profile.thinkMs)
@@ -52,6 +58,7 @@ export async function runMachine(life: MachineLife): Promise<void> {
       // The other callers may be in the middle of anything.
       if (life.prng.chance(release.version < releases.newest ? 0.1 : 0.015))
         closing = list.close().catch(troubled)
+      else if (erases(life.process.world) && life.prng.chance(0.1)) await erase()
       else if (life.prng.chance(0.05)) await list.snapshot().catch(troubled)
       else if (list.version < release.version && life.prng.chance(0.1))
         await upgrade(life, list, release).catch(troubled)

@@ -2,6 +2,7 @@ import type { Prng } from '../../src/base/index.ts'
 import { LogError, openLog } from '../../src/log/embedded/index.ts'
 import type { Log, StateAt } from '../../src/log/embedded/index.ts'
 import type { OpenedLog } from '../../src/log/embedded/log.ts'
+import { erases } from '../erasing.ts'
 import type { SimProcess } from '../index.ts'
 import type { EmbeddedProfile } from './profile.ts'
 import { fail, stateFromElsewhere } from './shadow.ts'
@@ -191,6 +192,7 @@ export class Program {
     const start = await log.truncateBefore(offset)
     this.#shadow.startMin = Math.max(this.#shadow.startMin, offset)
     if (start !== offset) fail('undeleted', `truncated before ${offset}, the start is ${start}`)
+    if (erases(this.#process.world)) await log.erase()
   }
 
   async #truncateFrom(log: Log, offsetMin = log.start): Promise<void> {

@@ -9,6 +9,7 @@ import { AppendAtEndRequest } from '../../src/protocol/extensions/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
+import { erases } from '../erasing.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import { SlowReader } from '../slow-reader.ts'
@@ -183,6 +184,9 @@ export class Program {
       await machine.upgrade({ signal })
       this.#releases.read(machine, release.version)
       this.#history.count('calls of upgrade')
+    } else if (chance < 0.05 && erases(this.#world)) {
+      await machine.erase({ signal, waitMs: 1_000 })
+      this.#history.count('erasures')
     } else if (chance < 0.9) {
       const isConditional = this.#profile.log.mode !== 'kafka' && prng.chance(0.25)
       const length = prng.pick([1, 1, 1, 3])
@@ -223,6 +227,7 @@ export class Program {
     if (code === 'FENCED' || code === 'OUTDATED') copy.shallClose = true
     if (this.#releases.explains(copy.release, message)) return
     if (['UNAVAILABLE', 'ABORTED', 'CONFLICT', 'SNAPSHOT_FAILED'].includes(code)) return
+    if (code === 'BUSY' && message.startsWith('Cannot erase')) return
     if (code === 'OUT_OF_RANGE' && mayBeStored) return
     if (code === 'FENCED' && this.#profile.log.mode === 'exclusive') return
     throw new Violation('error', `${code}: ${message}`)

@@ -84,6 +84,8 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
   const log = await ReplicatedLog.open(client(), 'plain')
   const closingLog = await ReplicatedLog.open(client(), 'plain')
   await log.commitAll(['0', '1'])
+  const erased = await world.openList(client(), 'erased')
+  await erased.commit('item')
 
   const takeover = world.sleep(afterMs).then(async () => {
     world.node(1).kill()
@@ -118,6 +120,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     sync: machine.sync(),
     waitFor: machine.waitFor(({ items }) => items.length > 0),
     snapshot: machine.snapshot(),
+    erase: erased.erase(),
     upgrade: past.upgrade().then(() => past.version),
     changes: past.changes({ from: new Date(0) }).next(),
     openReader: past.openReader('new'),
@@ -140,6 +143,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     saveSnapshot: log.saveSnapshot({ offset: 1, data: Buffer.from('0') }),
     loadSnapshot: log.loadSnapshot(),
     truncateBefore: log.truncateBefore(0),
+    erase: log.erase(),
     close: Promise.all([closingLog.commit('4'), closingLog.close()]),
   })
   // The exported functions use the real network. These are what they call.

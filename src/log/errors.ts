@@ -35,7 +35,8 @@
  * - OUT_OF_RANGE: the offset is outside the log.
  * - CORRUPT: stored records fail validation.
  * - INSIDE_BATCH: the offset would split records that were appended together.
- * - BUSY: also when the log is being truncated, or a named reader is open already.
+ * - BUSY: also when the log is being truncated, a named reader is open already, or the history
+ *   holds the changes that `erase` would delete.
  * - SNAPSHOT_FAILED: a snapshot or a reader's position could not be stored. The log is unchanged.
  *
  * In both state machines:

@@ -28,6 +28,7 @@ export interface HousekeepingOptions {
   readonly logs: () => Iterable<StoredLog>
   readonly retentionCheckIntervalMs: number
   readonly producerExpirationMs: () => number
+  readonly afterRetention?: () => void
 }
 
 export class Housekeeping {
@@ -78,6 +79,7 @@ export class Housekeeping {
       const message = `${partitionName(log)}: retention removed ${count} segments; the log starts at ${log.logStart}`
       this.#telemetry.log('info', 'log.retention', message)
     })
+    this.#options.afterRetention?.()
     this.#schedule(retentionCheckIntervalMs, () => this.#runRetention())
   }
 

@@ -90,3 +90,4 @@ export type {
 export type { LogOffsetsAndSize, StoredLog } from './dirs/stored-log.ts'
 export type { VerifyFinding } from './verify/verify-segment.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'
+export type { Erasure } from './erasure/eraser.ts'

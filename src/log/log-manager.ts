@@ -7,6 +7,7 @@ import type { TopicPartition, Uuid } from '../base/index.ts'
 import type { AsyncDisk } from '../io/index.ts'
 import { LogRegistry } from './dirs/catalog.ts'
 import type { LogConfig } from './config.ts'
+import { Eraser } from './erasure/eraser.ts'
 import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { LogDir } from './dirs/log-dir.ts'
@@ -38,6 +39,8 @@ export class LogManager {
   onDamage: (log: PartitionLog) => void = () => {}
   /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null
+  /** Removes deleted records from the disk. */
+  readonly eraser: Eraser
   /** Moves logs between the log dirs. */
   readonly moves: LogDirMoves
   readonly #options: LogManagerOptions
@@ -60,11 +63,13 @@ export class LogManager {
       logs: () => this.list(),
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
       producerExpirationMs: () => producerExpirationMsOf(options),
+      afterRetention: () => this.eraser.check(),
     })
     const { retentionClock } = this.#housekeeping
     const cleanerDeps = { ...deps, logs: () => this.list(), retentionClock }
     this.cleaner =
       options.cleaner === undefined ? null : new Cleaner({ ...cleanerDeps, ...options.cleaner })
+    this.eraser = new Eraser({ ...cleanerDeps, dirs: this.#dirs, cleaner: this.cleaner })
     this.#scrubber = new Scrubber(deps, {
       logs: () => this.list(),
       intervalMs: options.scrubIntervalMs ?? -1,
@@ -257,6 +262,7 @@ export class LogManager {
       this.#housekeeping.stop(),
       this.#scrubber.stop(),
       this.cleaner?.stop(),
+      this.eraser.stop(),
     ])
     for (const dir of this.#dirs) await dir.quiesce()
     const uncleanDirs = new Set<LogDir>()

@@ -49,7 +49,7 @@ export {
 export type { BatchHeader } from './batch/header.ts'
 export { verifyBatch, wholeBatches } from './batch/iterate.ts'
 export type { BatchProblem } from './batch/iterate.ts'
-export { BatchFilter, buildEmptyBatch, emptiedBatch } from './encoding/filter.ts'
+export { BatchFilter, batchFrom, buildEmptyBatch, emptiedBatch } from './encoding/filter.ts'
 export { findRecord, readRecords } from './encoding/read.ts'
 export type { RecordView } from './encoding/read.ts'
 export { SharedBatchBuilder, truncateBatch } from './encoding/shared-batch.ts'

@@ -9,6 +9,7 @@ import type {
   RecordInput,
   SaveSnapshotOptions as EmbeddedSaveSnapshotOptions,
   StateAt,
+  EraseOptions as EmbeddedEraseOptions,
   UpgradeOptions as EmbeddedUpgradeOptions,
 } from '../log/embedded/machine/index.ts'
 import type { Codec } from '../records/index.ts'
@@ -112,6 +113,11 @@ export interface Log extends AsyncDisposable {
    */
   truncateBefore(offset: number, options?: CallOptions): Promise<number>
   /**
+   * Removes the records and snapshots below the log's start from every broker's disk. Rejects with
+   * LogError UNSUITABLE on Apache Kafka. See docs/operations/erase.md.
+   */
+  erase(options?: CallOptions): Promise<void>
+  /**
    * Stores the program's state in the cluster. The offset is the one after the last record that the
    * state includes. The data is copied at once. An undamaged snapshot at the same offset stays.
    * Rejects with LogError INVALID, OUT_OF_RANGE, SNAPSHOT_FAILED.
@@ -145,6 +151,8 @@ export interface StateMachineOptions<
   Input = Change,
 >
   extends ConnectionOptions, MachineSettings<State, Change, Result, Previous, Input> {}
+
+export interface EraseOptions extends EmbeddedEraseOptions, CallOptions {}
 
 export interface UpgradeOptions extends EmbeddedUpgradeOptions, CallOptions {}
 
@@ -190,6 +198,14 @@ export interface StateMachine<State extends object, Change, Result = void, Store
    * their state with this snapshot; a difference shows at the next one that is due.
    */
   snapshot(options?: CallOptions): Promise<void>
+  /**
+   * Leaves only the present state on disk. It stores and verifies a snapshot twice, deletes all
+   * earlier changes and snapshots, and removes them from every broker's disk. Commits go on meanwhile.
+   *
+   * Rejects with LogError BUSY if `keepChangesMs`, a named reader or a dispute holds those changes.
+   * After any failure the state is whole, and you can call it again. See docs/operations/erase.md.
+   */
+  erase(options?: EraseOptions): Promise<void>
   /**
    * Upgrades the log to the program's version, unless it has that already. Copies with that version
    * follow, and their commits only wait. Older ones stop with OUTDATED. Rejects as {@link commit}

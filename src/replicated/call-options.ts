@@ -3,6 +3,7 @@ import type { OptionNames } from '../log/embedded/machine/index.ts'
 import type {
   CallOptions,
   CommitOptions,
+  EraseOptions,
   IterateOptions,
   ReadOptions,
   SaveSnapshotOptions,
@@ -18,4 +19,5 @@ export const SAVE_SNAPSHOT_OPTIONS: OptionNames<SaveSnapshotOptions> = {
   signal: true,
   truncate: true,
 }
+export const ERASE_OPTIONS: OptionNames<EraseOptions> = { signal: true, force: true, waitMs: true }
 export const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { signal: true, force: true }

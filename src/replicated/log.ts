@@ -20,6 +20,7 @@ import {
   READ_OPTIONS,
   SAVE_SNAPSHOT_OPTIONS,
 } from './call-options.ts'
+import { eraseFiles } from './erasure.ts'
 import { abortable, closed, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
@@ -145,6 +146,14 @@ export class ReplicatedLog implements Log {
       this.#checkOffset(offset, -Infinity)
       await this.#store.records.trim(offset)
       return this.start
+    })
+  }
+
+  erase(options?: CallOptions): Promise<void> {
+    this.#store.checkOptions('erase', options, CALL_OPTIONS)
+    return this.#call(options, async () => {
+      await this.#store.snapshots.dropBelowStart()
+      await eraseFiles(this.#store)
     })
   }
 

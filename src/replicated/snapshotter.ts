@@ -19,7 +19,7 @@ const UPLOAD_BYTES_PER_MS = 5_000
 /** Offers may come from copies that have died since. */
 const OFFERS_AWAITED_MAX = 6
 
-interface DueSnapshot extends Snapshot {
+export interface DueSnapshot extends Snapshot {
   /** Must be stored before the snapshot, and stay as long. */
   readonly fingerprint: Fingerprint | null
 }

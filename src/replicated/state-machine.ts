@@ -30,16 +30,19 @@ import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import type {
   CallOptions,
   CommitOptions,
+  EraseOptions,
   MachineSettings,
   StateMachine,
   UpgradeOptions,
 } from './api.ts'
-import { CALL_OPTIONS, COMMIT_OPTIONS, UPGRADE_OPTIONS } from './call-options.ts'
+import { CALL_OPTIONS, COMMIT_OPTIONS, ERASE_OPTIONS, UPGRADE_OPTIONS } from './call-options.ts'
+import { eraseMachine } from './erasure.ts'
 import { abortable, aborted, closed, ofCommit } from './errors.ts'
 import { ReplicatedLog } from './log.ts'
 import { Reader } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { StopReporter } from './stop-reporter.ts'
+import type { DueSnapshot } from './snapshotter.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 import { upgradeLog } from './upgrader.ts'
@@ -77,7 +80,7 @@ export class ReplicatedMachine<
   /** Resolves when the calls of `upgrade` so far have ended, in whichever way. */
   #upgraded: Promise<unknown> = Promise.resolve()
   /** That after the last upgrade or skipped change. Opening and `upgrade` wait for it. */
-  #awaitedSnapshot: Promise<void> | null = null
+  #awaitedSnapshot: Promise<unknown> | null = null
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
@@ -182,6 +185,17 @@ export class ReplicatedMachine<
       this.#checkOpen()
       await this.#snapshotForCaller()
     })
+  }
+
+  erase(options: EraseOptions = {}): Promise<void> {
+    this.#store.checkOptions('erase', options, ERASE_OPTIONS)
+    const takeSnapshot = async (): Promise<DueSnapshot> => {
+      await this.sync()
+      const snapshot = await this.#takeSnapshot(true)
+      this.#applied.definition.decodeSnapshot(snapshot.data)
+      return snapshot
+    }
+    return abortable(options.signal, () => eraseMachine(this.#store, takeSnapshot, options))
   }
 
   upgrade(options: UpgradeOptions = {}): Promise<void> {
@@ -415,7 +429,7 @@ export class ReplicatedMachine<
     }
   }
 
-  #snapshotOrReport(isOwn: boolean): Promise<void> {
+  #snapshotOrReport(isOwn: boolean): Promise<unknown> {
     return this.#takeSnapshot(isOwn).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (this.#failure !== null) return
@@ -437,7 +451,7 @@ export class ReplicatedMachine<
   }
 
   /** Of the state at the call. */
-  async #takeSnapshot(isOwn: boolean): Promise<void> {
+  async #takeSnapshot(isOwn: boolean): Promise<DueSnapshot> {
     if (this.#failure !== null) throw this.#failure
     const applied = this.#applied
     const position = {
@@ -450,6 +464,7 @@ export class ReplicatedMachine<
     const snapshot = { ...position, data: data instanceof Promise ? await data : data }
     await this.#snapshotter.request(snapshot, isOwn)
     applied.noteSnapshot(snapshot)
+    return snapshot
   }
 
   /** An idle copy has no call that could reject, so the operator is told too. */

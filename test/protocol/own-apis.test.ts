@@ -51,6 +51,13 @@ const CASES = {
     needs: 'CLUSTER_ACTION CLUSTER',
     answers: ['TOPIC_AUTHORIZATION_FAILED', 'TOPIC_AUTHORIZATION_FAILED'],
   },
+  EraseRecords: {
+    request: {
+      topics: [{ name: 'topic', partitions: [{ partitionIndex: 0, start: 0, end: 0 }] }],
+    },
+    needs: 'DELETE TOPIC',
+    answers: ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION'],
+  },
 } as const
 
 async function answerTo(node: NodeConnection, key: number, request: unknown): Promise<string> {
@@ -83,8 +90,10 @@ test.each([...highwaterApis.values()])('$name needs its right, in either form', 
     const inBothForms = async () => [
       await send(),
       // The older form of HoldTransactions needs the archiver's client id: cluster-source.test.ts.
-      // AppendAtEnd has none.
-      await (['HoldTransactions', 'AppendAtEnd'].includes(name) ? send() : inOlderForms(send)),
+      // AppendAtEnd and EraseRecords have none.
+      await (['HoldTransactions', 'AppendAtEnd', 'EraseRecords'].includes(name)
+        ? send()
+        : inOlderForms(send)),
     ]
     expect(await inBothForms()).toEqual([answers[0], answers[0]])
     await ask(await world.admin(), 'CreateAcls', { creations: [grant('alice', needs)] })

@@ -227,6 +227,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "This runtime's flush leaves records in the drive's cache, as Bun's does on macOS. A power cut can take flushed records.",
     'Use Node.js for data that must survive a power cut.',
   ],
+  'log.erase.failed': [
+    'Deleted records could not be removed from a file. Each retention check tries again.',
+    CHECK_DISK,
+  ],
   'log.housekeeping.failed': [
     'Retention or other background work failed on one log. The other logs go on.',
     CHECK_DISK,

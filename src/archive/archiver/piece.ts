@@ -1,5 +1,11 @@
 /** Checks the bytes that a source has sent, before they enter the archive. */
-import { offsetEndOf, readBatchHeader, verifyBatch } from '../../records/index.ts'
+import {
+  batchFrom,
+  offsetEndOf,
+  readBatchHeader,
+  RecordsError,
+  verifyBatch,
+} from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 
 /** Whole, undamaged batches in the order of their offsets. */
@@ -68,4 +74,21 @@ export function scanBatches(bytes: Buffer, from: number, until: number): Scan {
       ? null
       : { bytes: bytes.subarray(0, position), first, last, recordCount, oldestMs, newestMs }
   return { piece, reached, holeEnd, problem, isDamaged }
+}
+
+/**
+ * Leaves out the records of the first batch that lie below the log's start. `last` stays the source's
+ * header, by which the source recognizes that batch.
+ */
+export function withoutDeletedRecords(piece: Piece, start: number): Piece {
+  const { bytes, first, last } = piece
+  if (first.baseOffset >= start) return piece
+  try {
+    const rest = Buffer.concat([batchFrom(bytes, first, start), bytes.subarray(first.sizeBytes)])
+    return { ...(scanBatches(rest, start, offsetEndOf(last)).piece ?? piece), last }
+  } catch (error) {
+    // A batch that cannot be decoded here is still worth its backup.
+    if (error instanceof RecordsError) return piece
+    throw error
+  }
 }

@@ -5,6 +5,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { Block, Extent } from '../point.ts'
 import type { FetchRange } from '../source.ts'
 import type { Offsets } from './holes.ts'
+import { withoutDeletedRecords } from './piece.ts'
 import type { Piece, Scan } from './piece.ts'
 import { LARGE_EXTENT_BYTES } from './rules.ts'
 
@@ -76,8 +77,8 @@ export class RangeCopy {
 
   async keep(scan: Scan): Promise<void> {
     assert(!this.overlaps(scan), 'extents do not overlap')
+    const piece = scan.piece && withoutDeletedRecords(scan.piece, this.next)
     this.pass(scan)
-    const { piece } = scan
     if (piece !== null) this.bufferedBytes += piece.bytes.length
     const isFull = this.isComplete || this.bufferedBytes >= LARGE_EXTENT_BYTES
     // The source may use its buffer again at the next fetch.

@@ -1,6 +1,7 @@
 /**
  * Keeps a log's copy small: merges small extents, moves extents out of packs that are mostly unused,
- * and refreshes a compacted log. All three copy a range anew from the source. If compaction has
+ * refreshes a compacted log, and rids the first extent of deleted records. All of them copy a range
+ * anew from the source. If compaction has
  * changed a range in the middle of a log, the first two take its bytes from the archive instead.
  */
 import { present, retryDelayMs } from '../../base/index.ts'
@@ -21,11 +22,14 @@ const RETRY_DELAY_MS = { first: 10_000, max: 6 * 3_600_000 }
 
 /** The next piece of upkeep that a log needs, or null. */
 function spanToRecopy(log: FollowedLog, sparsePacks: ReadonlySet<string>): Span | null {
-  const { extents } = log.archived
+  const { extents, start } = log.archived
   const holeEnd = log.holes.open.at(-1)?.offsetEnd
   if (holeEnd === undefined && log.tombstoneMs !== null && isRefreshDue(log.archived)) {
     return { index: 0, indexEnd: extents.length }
   }
+  // Later points must not hold deleted records.
+  if (holeEnd === undefined && (extents[0]?.offset ?? start) < start)
+    return { index: 0, indexEnd: 1 }
   // A range begins where the extent before it ends, and must not reach into a hole.
   const first = holeEnd === undefined ? 0 : extents.filter((it) => it.offset < holeEnd).length + 1
   const later = first === 0 ? extents : extents.slice(first)
@@ -86,7 +90,8 @@ class Upkeep implements Job {
     if (answer.kind === 'batches' && answer.bytes.length === 0) return this.#giveUp(nowMs)
     const { kind } = await this.#recopy.take(answer, nowMs, tombstoneMs)
     if (kind === 'more') return true
-    if (kind === 'done') return this.#replace()
+    const hasDeleted = (this.#recopy.copy.extents[0]?.offset ?? Infinity) < range.from
+    if (kind === 'done' && !hasDeleted) return this.#replace()
     if (kind !== 'changed' || range.part === null) return this.#giveUp(nowMs)
     this.needsMove = true
     return false

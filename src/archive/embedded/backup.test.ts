@@ -13,6 +13,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { filesWith, MARK } from '../../../test/harness/traces.ts'
+import { realDisk } from '../../log/logs.fixture.ts'
 import { machineIo, openLog } from '../../log/embedded/index.ts'
 import type { Log, LogEvent } from '../../log/embedded/index.ts'
 import { listArchives, listPoints, restoreLog, startBackup, verifyArchive } from './index.ts'
@@ -76,6 +78,25 @@ it('restores offsets and snapshots, at the newest point or an earlier one, with 
     code: 'NO_POINT',
   })
   await expect(restored()).rejects.toMatchObject({ name: 'BackupError', code: 'NO_KEY' })
+})
+
+it('leaves deleted records out of a first copy and of later points, and follows an erasure', async () => {
+  const log = await openLog(at('log'))
+  await log.commitAll(['never copied', MARK, 'a'])
+  await log.saveSnapshot({ offset: 1, data: Buffer.from('1') }, { truncate: true })
+  const backup = await startBackup(log, { url })
+  running.push({ log, backup })
+  await backup.archiveNow()
+  expect(filesWith(realDisk, at('store'), 'never copied')).toEqual([])
+  expect(filesWith(realDisk, at('store'))).toHaveLength(1)
+  await log.saveSnapshot({ offset: 2, data: Buffer.from('2') }, { truncate: true })
+  await log.erase()
+  await log.commit('b')
+  await backup.archiveNow()
+  await backup.archiveNow()
+  expect(await restored({}, at('copy'))).toEqual(['2 (2)', '2 a', '3 b'])
+  expect(filesWith(realDisk, at('copy'))).toEqual([])
+  expect(await listArchives({ url })).toHaveLength(1)
 })
 
 it('follows a truncation, even if the last batch comes back the same or no backup runs', async () => {

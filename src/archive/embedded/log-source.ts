@@ -114,7 +114,13 @@ export class LogSource implements Source {
     if (result.kind === 'corrupt') return true
     if (result.buffer.length === 0) return false
     const header = readBatchHeader(result.buffer, 0)
-    return offsetEndOf(header) === offsetEnd && this.markOf(header) === mark
+    if (offsetEndOf(header) !== offsetEnd) return false
+    if (this.markOf(header) === mark) return true
+    // An erasure shortens the batch that holds the log's start, which changes its checksum.
+    const mayBeShortened = header.baseOffset > 0 && header.baseOffset <= partition.logStart
+    return (
+      mayBeShortened && !this.#log.io.disk.exists(`${this.#path}/${BACKUP_TRUNCATION_MARKER_FILE}`)
+    )
   }
 
   async #readSnapshot(name: string, offset: number, version: string): Promise<Buffer> {

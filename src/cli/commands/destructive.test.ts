@@ -6,7 +6,7 @@ import { commands } from './index.ts'
 
 /** At least with some arguments, these delete records, offsets, replicas, members, rights or settings. */
 const DESTRUCTIVE = {
-  topic: 'alter delete elect-leaders trim',
+  topic: 'alter delete elect-leaders erase trim',
   group: 'delete delete-offsets import-offsets reset-offsets skip',
   queue: 'cancel delete delete-dead remove-schedule upgrade',
   schema: 'copy delete',

@@ -5,6 +5,7 @@ import * as create from './topic/create.ts'
 import * as deleteTopics from './topic/delete.ts'
 import * as describe from './topic/describe.ts'
 import * as electLeaders from './topic/elect-leaders.ts'
+import * as erase from './topic/erase.ts'
 import * as list from './topic/list.ts'
 import * as trim from './topic/trim.ts'
 
@@ -17,6 +18,7 @@ export function register(program: Command): void {
     alter,
     addPartitions,
     trim,
+    erase,
     electLeaders,
     deleteTopics,
   ]) {

@@ -88,6 +88,7 @@ export type { Copy } from './throttle.ts'
 export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
+export { eraseTopics } from './erase.ts'
 export { topicSizes } from './topic-sizes.ts'
 export {
   addPartitions,

@@ -9,6 +9,7 @@ import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
+import { segmentAt } from '../log-state.ts'
 import { runCompaction } from '../maintenance.ts'
 import type { CleanerOptions } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -84,6 +85,25 @@ export class Cleaner {
     await this.#runningPass
   }
 
+  /** Runs a round, however clean the log is, if it can get further. Rejects with LogError. */
+  async compactNow(log: PartitionLog): Promise<void> {
+    const { clock, settings } = this.#deps
+    const plan = await log.planCompaction(this.#compactionContextOf(log))
+    const { threads } = settings()
+    const cleanableEnd = segmentAt(log.state, plan.firstUncleanableOffset)?.baseOffset ?? 0
+    const canAdvance = cleanableEnd > (log.state.compaction.firstDirtyOffset ?? 0)
+    if (!canAdvance || threads === 0 || this.#isStopped) return
+    const throttler = new Throttler(clock, () => settings().bytesPerSecond / this.#throttlers.size)
+    this.#throttlers.add(throttler)
+    try {
+      await this.#clean(log, throttler, threads, { ...plan, needsCompaction: true })
+    } catch (error) {
+      throw error instanceof RecordsError ? new LogError('UNREADABLE', error.message, error) : error
+    } finally {
+      this.#throttlers.delete(throttler)
+    }
+  }
+
   get #backoffMs(): number {
     return Math.max(BACKOFF_MS_MIN, this.#deps.settings().backoffMs)
   }
@@ -151,9 +171,14 @@ export class Cleaner {
     this.#throttlers.delete(throttler)
   }
 
-  async #clean(log: PartitionLog, throttler: Throttler, threads: number): Promise<void> {
+  async #clean(
+    log: PartitionLog,
+    throttler: Throttler,
+    threads: number,
+    givenPlan?: CompactionPlan,
+  ): Promise<void> {
     // The log or its configuration may have changed while it waited for a worker.
-    const plan = log.config.cleanupCompact ? await this.#planOrSkip(log) : null
+    const plan = log.config.cleanupCompact ? (givenPlan ?? (await this.#planOrSkip(log))) : null
     if (plan?.needsCompaction !== true) return
     const { clock, settings } = this.#deps
     const { dedupeBufferBytes, dedupeBufferLoadFactor, ioBufferBytes } = settings()

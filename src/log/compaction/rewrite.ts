@@ -1,6 +1,6 @@
 /**
  * Replaces segments below the recovery point of an open log with new segments. The log cleaner uses
- * it, and so does the repair of a corrupt compacted log from another replica.
+ * it, and so do the eraser, and the repair of a corrupt compacted log from another replica.
  *
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
  * step that creates or renames a file takes the log's lock, and aborts the rewrite if the log has
@@ -20,6 +20,11 @@ import { CleanedSegment } from './cleaned-segment.ts'
 import type { CleanerIoLimits } from './reader.ts'
 import { SwapFiles } from './swap-files.ts'
 import { OpenTransactions } from './transactions.ts'
+
+interface RewriteOptions extends Pick<CleanerIoLimits, 'throttle'> {
+  /** The new segments lack no record from the log start on. */
+  readonly leavesNoGaps?: boolean
+}
 
 export class SegmentRewrite {
   /** The transactions that are open after the batches written so far. */
@@ -41,7 +46,7 @@ export class SegmentRewrite {
    */
   static async run<T>(
     log: LogState,
-    { throttle }: Pick<CleanerIoLimits, 'throttle'>,
+    { throttle, leavesNoGaps = false }: RewriteOptions,
     work: (rewrite: SegmentRewrite) => Promise<T>,
   ): Promise<T> {
     const { compaction } = log
@@ -49,7 +54,7 @@ export class SegmentRewrite {
     const rewrite = new SegmentRewrite(log, throttle)
     compaction.isRewriting = true
     try {
-      await rewrite.#prepare()
+      await rewrite.#prepare(leavesNoGaps)
       return await work(rewrite)
     } catch (error) {
       // A concurrent truncation can look like corruption to the reader. In that case throw CLOSED
@@ -118,7 +123,7 @@ export class SegmentRewrite {
    * Flushes and checkpoints the log, so that crash recovery would neither truncate nor overwrite
    * the new segments.
    */
-  async #prepare(): Promise<void> {
+  async #prepare(leavesNoGaps: boolean): Promise<void> {
     const log = this.#log
     const { checkpoints, journal } = log.env
     // Remove `.cleaned` files of failed attempts: they would make recovery roll back a committed
@@ -139,7 +144,7 @@ export class SegmentRewrite {
     })
     // Give the log an entry in the cleaner checkpoint before it has an offset gap, because that
     // entry tells recovery to accept gaps.
-    await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
+    if (!leavesNoGaps) await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
     // Detach the log from the commit journal (the log dir's write-ahead file): replaying it would
     // write old batches into the new files.
     if (journal !== null) await this.#withLock('exclusive', () => journal.detachLog(log))

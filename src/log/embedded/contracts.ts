@@ -111,6 +111,12 @@ export interface Log extends AsyncDisposable {
    */
   retain(): Promise<number>
   /**
+   * Removes from the directory what the log has deleted: truncated records, and snapshots below its
+   * start. An open log does that by itself once a day. It copies at most one segment, and commits go
+   * on. Rejects with LogError BUSY, NO_SPACE, CORRUPT, FAILED, CLOSED. See docs/operations/erase.md.
+   */
+  erase(): Promise<void>
+  /**
    * Stores a snapshot (`StateAt`: the program's serialized state as of an offset), so that the next
    * start replays only later records. First flushes the log up to the snapshot's offset, so that a
    * snapshot is never ahead of its log. The data is copied synchronously. The log keeps the two

@@ -42,6 +42,7 @@ export { checkStateMachine, openStateMachine } from './machine/open.ts'
 export type {
   ChangeReader,
   ChangesOptions,
+  EraseOptions,
   FollowOptions,
   OpenReaderOptions,
   ReaderStatus,

@@ -12,6 +12,7 @@ import type { Clock, Disk } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
+import { closedError } from '../log-state.ts'
 import { applyRetention, checkpointRecoveryPoint } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import {
@@ -37,6 +38,7 @@ import { encodeRecords, toRecordDrafts } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
 import type { Retention } from './history/retention.ts'
 import { countFailedSnapshot, measureSnapshot } from './instruments.ts'
+import { eraseFiles } from './erasure.ts'
 import { flatten } from './flatten.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
@@ -116,6 +118,8 @@ export class OpenedLog implements Log {
     // Retention and `truncateBefore` stop at the high watermark. Without replicas, that is the log
     // end.
     this.#partition.highWatermark = this.#partition.logEnd
+    parts.manager.eraser.ownPass = async () =>
+      (this.start > 0 || this.#truncations.count > 0) && this.erase()
     const internals: LogInternals = {
       io: parts.io,
       partition: parts.partition,
@@ -312,6 +316,19 @@ export class OpenedLog implements Log {
   /** Deletes the segments that exceed the retention limits, without waiting for the next check. */
   async retain(): Promise<number> {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
+  }
+
+  erase(): Promise<void> {
+    return this.eraseAfter(async () => {})
+  }
+
+  /** No part of {@link Log}. No snapshot is stored or pruned while `trim` runs. */
+  async eraseAfter(trim: (snapshots: SnapshotStore) => Promise<void>): Promise<void> {
+    while (this.#runningSnapshot !== null) await this.#runningSnapshot
+    if (this.#closing !== null) throw closedError(this.path)
+    this.#throwIfTruncating('erase')
+    const erase = () => eraseFiles(this.#manager, this.#partition, this.#snapshots)
+    return this.#trackSnapshot(trim(this.#snapshots).then(erase))
   }
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {

@@ -21,6 +21,8 @@ import type { OpenLogOptions, StateAt } from './options.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
+/** A second file of one snapshot, for a log that has no earlier one to fall back on. */
+export const COPY_SUFFIX = '.copy'
 const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_POSITION = 8
 const OFFSET_POSITION = 12
@@ -39,6 +41,7 @@ export class SnapshotStore {
   /** The offsets of the snapshots, in descending order. */
   #offsets: number[] = []
   #pendingOffset: number | null = null
+  #copiedOffsets = new Set<number>()
   /**
    * True until the removals of {@link dropAbove} are fsynced, and so also after it has failed.
    * Meanwhile a power cut could bring a snapshot back.
@@ -56,6 +59,8 @@ export class SnapshotStore {
     withLogErrors(() => {
       const names = this.#disk.list(this.#path).map(({ name }) => name)
       this.#offsets = offsetsIn(names, '')
+      this.#copiedOffsets = new Set(offsetsIn(names, COPY_SUFFIX))
+      for (const offset of this.#copiedOffsets) this.#register(offset)
       this.#pendingOffset = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
       if (this.#pendingOffset !== null) this.#register(this.#pendingOffset)
       for (const name of names) {
@@ -86,6 +91,8 @@ export class SnapshotStore {
       if (snapshot !== null) return snapshot
       const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
       this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
+      const copy = this.#copiedOffsets.has(offset) && this.#readSnapshot(offset, COPY_SUFFIX)
+      if (copy) return copy
     }
     return null
   }
@@ -95,12 +102,16 @@ export class SnapshotStore {
    * Rejects with LogError. If {@link pending} is set after a rejection, the snapshot may be on
    * disk.
    */
-  async write(offset: number, bytes: Buffer, { isPending = false } = {}): Promise<void> {
+  async write(
+    offset: number,
+    bytes: Buffer,
+    { isPending = false, isCopy = false } = {},
+  ): Promise<void> {
     const temporary = this.#pathOf(offset, '.tmp')
     try {
       await this.#writeFile(temporary, bytes)
       if (isPending) this.#pendingOffset = offset
-      this.#disk.rename(temporary, this.#pathOf(offset))
+      this.#disk.rename(temporary, this.#pathOf(offset, isCopy ? COPY_SUFFIX : undefined))
       // Register the snapshot before the directory fsync, which may fail: a later truncation must
       // still find and remove it.
       this.#register(offset)
@@ -110,6 +121,29 @@ export class SnapshotStore {
       withLogErrors(() => this.#disk.removeFile(temporary))
       throw asLogError(error)
     }
+  }
+
+  /**
+   * Stores a second file of the newest snapshot, reads both back, and returns that snapshot. Rejects
+   * with LogError.
+   */
+  async copyLatest(): Promise<StateAt> {
+    const offset = present(this.latest, 'a snapshot is stored before it is copied')
+    const verified = (suffix: string): StateAt => {
+      const snapshot = this.#readSnapshot(offset, suffix)
+      if (snapshot !== null) return snapshot
+      const message = `Cannot read ${this.#pathOf(offset, suffix)} back: it is damaged`
+      throw new LogError('SNAPSHOT_FAILED', message)
+    }
+    this.#copiedOffsets.add(offset)
+    await this.write(offset, encodeSnapshot(verified('')), { isCopy: true })
+    return verified(COPY_SUFFIX)
+  }
+
+  /** Durably removes the snapshots below `offset`. Rejects with LogError. */
+  async dropBelow(offset: number): Promise<void> {
+    withLogErrors(() => this.#remove(this.#offsets.filter((candidate) => candidate < offset)))
+    await this.sync()
   }
 
   /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
@@ -163,14 +197,16 @@ export class SnapshotStore {
 
   #remove(offsets: readonly number[]): void {
     for (const offset of offsets) {
+      if (this.#copiedOffsets.has(offset)) this.#disk.removeFile(this.#pathOf(offset, COPY_SUFFIX))
+      this.#copiedOffsets.delete(offset)
       this.#disk.removeFile(this.#pathOf(offset))
       this.#offsets = this.#offsets.filter((other) => other !== offset)
     }
   }
 
-  #readSnapshot(offset: number): StateAt | null {
+  #readSnapshot(offset: number, suffix?: string): StateAt | null {
     try {
-      return decodeSnapshot(this.#disk.readFile(this.#pathOf(offset)), offset)
+      return decodeSnapshot(this.#disk.readFile(this.#pathOf(offset, suffix)), offset)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'NOT_FOUND' || error.code === 'IO') return null

@@ -90,6 +90,7 @@ export class Journal implements CommitJournal {
    * file failed.
    */
   #isStopped = false
+  #isErasing = false
   /** How many commits have fsynced their segments because there was no file. */
   #bypassCount = 0
   /**
@@ -121,7 +122,7 @@ export class Journal implements CommitJournal {
   }
 
   get isReady(): boolean {
-    return this.#file !== null && !this.#isStopped
+    return this.#file !== null && !this.#isStopped && !this.#isErasing
   }
 
   /** True if {@link commit} may be called now. */
@@ -196,6 +197,22 @@ export class Journal implements CommitJournal {
     await this.#runExclusively(async () =>
       this.#pendingInvalidations.has(name) ? this.#finishPendingWork() : undefined,
     )
+  }
+
+  /**
+   * Removes the file, whose old frames may hold deleted records. Commits fsync their segments until
+   * they have caused a new one. Rejects with LogError.
+   */
+  async erase(): Promise<void> {
+    await this.#runExclusively(async () => {
+      this.#logDir.health.throwIfFailed()
+      if (this.#file === null) return
+      this.#isErasing = true
+      this.onIdle()
+      await this.#flushAndRemove(this.#file).finally(() => (this.#isErasing = false))
+    })
+    // A resize has copied frames, and now removes its file.
+    await this.#resizeTask
   }
 
   /** Stops taking commits and waits for the running work. */

@@ -138,7 +138,10 @@ async function segmentsReplacedBy(
     last,
   )
   const offsets = new Set(SEGMENT_SUFFIXES.flatMap((suffix) => offsetsOfFileNames(names, suffix)))
-  return [...offsets].filter((offset) => offset >= first && (offset <= last || offset < end))
+  // An erasure replaces the first segment with one that begins later, at the log start.
+  const logStart = logDir.checkpoints.offsetOf(path.slice(path.lastIndexOf('/') + 1), 'logStart')
+  const from = first <= (logStart ?? 0) ? 0 : first
+  return [...offsets].filter((offset) => offset >= from && (offset <= last || offset < end))
 }
 
 async function readEndOffset(

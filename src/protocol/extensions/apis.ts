@@ -5,6 +5,7 @@ import { RestoreAppendApi } from './32003-restore-append.ts'
 import { HoldTransactionsApi } from './32004-hold-transactions.ts'
 import { LoadSharePartitionsApi } from './32005-load-share-partitions.ts'
 import { AppendAtEndApi } from './32006-append-at-end.ts'
+import { EraseRecordsApi } from './32007-erase-records.ts'
 
 /** The `clientSoftwareName` of our nodes and commands. ApiVersions lists our own APIs only to them. */
 export const HIGHWATER_SOFTWARE_NAME = 'highwater'
@@ -18,5 +19,6 @@ export const highwaterApis: ReadonlyMap<number, Api> = new Map(
     HoldTransactionsApi,
     LoadSharePartitionsApi,
     AppendAtEndApi,
+    EraseRecordsApi,
   ].map((api: Api) => [api.key, api]),
 )

@@ -5,6 +5,7 @@ export * from './32003-restore-append.ts'
 export * from './32004-hold-transactions.ts'
 export * from './32005-load-share-partitions.ts'
 export * from './32006-append-at-end.ts'
+export * from './32007-erase-records.ts'
 export { HIGHWATER_SOFTWARE_NAME, highwaterApis } from './apis.ts'
 export {
   actAsUserInSasl,

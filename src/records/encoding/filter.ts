@@ -2,7 +2,7 @@
  * Rewrites a stored batch with fewer records, for compaction (MemoryRecords.filterTo in Apache
  * Kafka). Offsets, sequence numbers, producer, leader epoch and codec stay the same.
  */
-import { varint, writeInt64 } from '../../base/index.ts'
+import { INT32_MAX, varint, writeInt64 } from '../../base/index.ts'
 import {
   AT,
   BATCH_HEADER_SIZE,
@@ -15,7 +15,7 @@ import {
 } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { sealBatch } from '../batch/stamp.ts'
-import { compressAsync } from '../compression/compress.ts'
+import { compress, compressAsync } from '../compression/compress.ts'
 import { READ_LIMIT_BYTES } from '../limits.ts'
 import { buildBatch } from './build.ts'
 import type { BatchOptions } from './build.ts'
@@ -135,6 +135,45 @@ export class BatchFilter {
     }
     return target
   }
+}
+
+/**
+ * The rest of a batch from `offset` on, which lies inside it, as a batch that begins there. Its
+ * records keep their offsets, timestamps and sequence numbers.
+ *
+ * @throws RecordsError
+ */
+export function batchFrom(buffer: Buffer, header: BatchHeader, offset: number): Buffer {
+  const shift = offset - header.baseOffset
+  const filter = new BatchFilter(buffer, header)
+  const { bytes, record } = filter
+  const kept = Buffer.allocUnsafe(bytes.length)
+  let [count, position, maxTimestamp] = [0, 0, -1]
+  while (filter.next()) {
+    const { bodyStart, offsetDeltaStart, keyLengthStart, end } = record
+    const delta = record.offsetDelta - shift
+    if (delta < 0) continue
+    const length = offsetDeltaStart - bodyStart + varint.varintSize(delta) + end - keyLengthStart
+    position = varint.writeVarint(kept, length, position)
+    position += bytes.copy(kept, position, bodyStart, offsetDeltaStart)
+    position = varint.writeVarint(kept, delta, position)
+    position += bytes.copy(kept, position, keyLengthStart, end)
+    maxTimestamp = Math.max(maxTimestamp, header.baseTimestamp + record.timestampDelta)
+    count += 1
+  }
+  const body = compress(codecOf(header) ?? 'uncompressed', kept.subarray(0, position))
+  const batch =
+    count === 0 ? emptiedBatch(buffer, header) : copyHeader(buffer, header, count, body.length)
+  body.copy(batch, BATCH_HEADER_SIZE)
+  writeInt64(batch, offset, AT.baseOffset)
+  batch.writeInt32BE(header.lastOffsetDelta - shift, AT.lastOffsetDelta)
+  if (header.baseSequence >= 0)
+    batch.writeInt32BE((header.baseSequence + shift) % (INT32_MAX + 1), AT.baseSequence)
+  const isExact = Math.abs(header.baseTimestamp) + maxTimestamp < EXACT_MS_MAX
+  if (count > 0 && isExact && !isLogAppendTime(header))
+    writeInt64(batch, maxTimestamp, AT.maxTimestamp)
+  sealBatch(batch)
+  return batch
 }
 
 /** The batch without any record. It still tells its offsets, its producer and its leader epoch. */

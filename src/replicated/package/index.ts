@@ -31,6 +31,7 @@ export type {
 export type {
   CallOptions,
   CommitOptions,
+  EraseOptions,
   IterateOptions,
   Log,
   OpenLogOptions,

@@ -157,7 +157,59 @@ export class Snapshots {
     if (kept === null) return
     if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
     const first = listed.find(({ offset }) => offset >= kept.offset)
-    if (first === undefined) return
+    if (first !== undefined) await this.#dropBefore(first)
+  }
+
+  /**
+   * Stores the snapshot twice more, and reads both back. Then calls `onVerified`, and removes all
+   * that was stored before them, but for later snapshots. Resolves with false if another copy has
+   * interfered. Rejects with LogError.
+   */
+  async replaceEarlier(snapshot: Snapshot, onVerified: () => Promise<void>): Promise<boolean> {
+    const ids = [await this.#upload(snapshot), await this.#upload(snapshot)]
+    const { listed } = await this.#list()
+    const own = listed.filter(({ id, isCertain }) => isCertain && ids.includes(id))
+    if (own.length < ids.length) return false
+    for (const manifest of own) if ((await this.#newestOf([manifest])) === null) return false
+    await onVerified()
+    for (const manifest of listed) {
+      const isLater = manifest.offset > snapshot.offset && (await this.#isContinued(manifest))
+      if (!isLater && manifest !== own[0]) continue
+      await this.#dropBefore(manifest)
+      break
+    }
+    return true
+  }
+
+  /** True if a chunk belongs to a snapshot below `offset`, or to none. Rejects with LogError. */
+  async mayHaveStateBefore(offset: number): Promise<boolean> {
+    const chunks = this.#chunks
+    const ids = new Set<string>()
+    await sync(chunks)
+    try {
+      for await (const { key } of recordsOf(chunks, chunks.start, chunks.end, READ_BYTES))
+        ids.add(String(key))
+    } catch (error) {
+      if (hasCode(error, 'OUT_OF_RANGE')) return true
+      throw error
+    }
+    for (const it of (await this.#list()).listed) if (it.offset >= offset) ids.delete(it.id)
+    return ids.size > 0
+  }
+
+  /** Removes the oldest snapshots, as far as they lie below the log's start. Rejects with LogError. */
+  async dropBelowStart(): Promise<void> {
+    await sync(this.#records)
+    const { start } = this.#records
+    const { listed } = await this.#list()
+    const first = listed.find(({ offset }) => offset >= start) ?? listed.at(-1)
+    if (first?.isCertain !== true || !(await this.#retention.trim(0))) return
+    if (first.offset >= start) return this.#dropBefore(first)
+    const message = `Cannot erase '${this.#records.topic.name}': its last snapshot, at offset ${first.offset}, lies below its start. Save a newer one first`
+    throw new LogError('INVALID', message)
+  }
+
+  async #dropBefore(first: Listed): Promise<void> {
     await this.#retention.repeatProgress()
     await this.#manifests.trim(first.listedAt)
     await sync(this.#chunks)

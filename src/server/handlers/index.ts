@@ -20,6 +20,7 @@ import { envelope } from './envelope.ts'
 import { fetch } from './fetch.ts'
 import { findCoordinator } from './find-coordinator.ts'
 import { groupHandlers } from './groups.ts'
+import { eraseRecords } from './erase-records.ts'
 import { holdTransactions } from './hold-transactions.ts'
 import { listConfigResources } from './list-config-resources.ts'
 import { listOffsets } from './list-offsets.ts'
@@ -79,6 +80,7 @@ export const handlers = brokerHandlerList([
   actAsUser, // Makes the connection impersonate a user of the web console.
   restoreAppend, // Appends batches from a backup at their original offsets.
   appendAtEnd, // A compare-and-swap append, conditional on the log end offset.
+  eraseRecords, // Removes deleted records from the disks.
   holdTransactions, // Briefly pauses transaction state changes, for a consistent backup.
 ])
 

@@ -95,3 +95,13 @@ export interface MachineHistory<Change> {
   /** Trimming no longer waits for this reader. Resolves with false if there is none. */
   removeReader(name: string): Promise<boolean>
 }
+
+export interface EraseOptions {
+  /**
+   * Also deletes the changes that `keepChangesMs`, a named reader or a dispute holds. It still waits
+   * for the readers first.
+   */
+  readonly force?: boolean | undefined
+  /** How long to wait for named readers to pass the changes. Default 10 s. */
+  readonly waitMs?: number | undefined
+}

@@ -3,16 +3,19 @@
  * named reader. The embedded and the replicated log differ only in their {@link RetentionStorage}.
  */
 import { randomUuid } from '../../../base/index.ts'
+import { sleep, withProcessKeptAlive } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import { KeyedQueue } from '../../tasks/keyed-queue.ts'
 import type { LogEvent, LogIo } from '../options.ts'
-import type { HistoryOptions, ReaderStatus } from './contracts.ts'
+import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { SETTING_NAMES } from './table.ts'
 import type { Entry, ReaderPosition, RetentionTable, Settings } from './table.ts'
 
 /** While a reader of this name exists, no record and no snapshot is deleted. */
 export const DISPUTE = 'highwater.diverged'
 const READERS_MAX = 1_000
+const ERASE_WAIT_MS = 10_000
+const ERASE_POLL_MS = 250
 
 /** Its calls reject with LogError. */
 export interface RetentionStorage {
@@ -94,6 +97,68 @@ export class Retention {
       if (!isDisputed && offset > 0) await storage.trim(offset)
       return !isDisputed
     })
+  }
+
+  /**
+   * Waits until the readers have reached `offset`. Unless forced, rejects with BUSY if anything holds
+   * the changes below it.
+   */
+  async awaitErasable(
+    offset: number,
+    { force = false, waitMs = ERASE_WAIT_MS }: EraseOptions,
+    updateReaders?: () => Promise<void>,
+  ): Promise<void> {
+    const { label, io } = this.storage
+    if (typeof force !== 'boolean' || typeof waitMs !== 'number' || !(waitMs >= 0)) {
+      const message = `Cannot erase ${label}: force must be true or false, and waitMs a number from 0`
+      throw new LogError('INVALID', message)
+    }
+    const deadlineMs = io.clock.monotonicMs() + waitMs
+    for (;;) {
+      await updateReaders?.()
+      const { lasting, readers } = await this.#withTable(() => this.#holdsBelow(offset))
+      const isLate = io.clock.monotonicMs() >= deadlineMs
+      if (!force) this.#refuseErasure(isLate ? [...lasting, ...readers] : lasting)
+      if (readers.length === 0 || isLate) return
+      await withProcessKeptAlive(() => sleep(io.clock, ERASE_POLL_MS))
+    }
+  }
+
+  /** Deletes all records below `offset`. Unless forced, rejects with BUSY if anything holds them. */
+  trimForErasure(offset: number, { force }: EraseOptions): Promise<void> {
+    const { storage } = this
+    return this.#withTable(async () => {
+      const { lasting, readers } = await this.#holdsBelow(offset)
+      if (!force) this.#refuseErasure([...lasting, ...readers])
+      for (const reader of readers) {
+        const message = `${storage.label} is erased by force, although ${reader}`
+        storage.report({ level: 'error', event: 'log.reader.lost', message })
+      }
+      await storage.trim(offset)
+    })
+  }
+
+  async #holdsBelow(offset: number): Promise<{ lasting: string[]; readers: string[] }> {
+    const { storage } = this
+    const { settings, readers } = storage.table
+    const { start } = await storage.bounds()
+    const lasting = readers.has(DISPUTE) ? [`its copies have diverged (reader '${DISPUTE}')`] : []
+    if (start >= offset) return { lasting, readers: [] }
+    if (settings.keepChangesMs > 0) {
+      const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
+      const kept = timeMs <= 0 ? start : await storage.offsetAt(timeMs)
+      if (kept < offset) lasting.push(`keepChangesMs keeps the changes from offset ${kept} on`)
+    }
+    const behind = [...readers.values()].filter((it) => it.name !== DISPUTE && it.offset < offset)
+    const describe = (reader: ReaderPosition): string =>
+      `the reader '${reader.name}' has not passed offsets ${reader.offset} to ${offset - 1}`
+    return { lasting, readers: behind.map(describe) }
+  }
+
+  #refuseErasure(holds: readonly string[]): void {
+    if (holds.length === 0) return
+    const message = `Cannot erase ${this.storage.label}: ${holds.join('; ')}. With force: true, those changes are deleted too`
+    throw new LogError('BUSY', message)
   }
 
   /** Stops all trimming, after two copies of a state machine have differed. */

@@ -1,7 +1,7 @@
 /** The public API of a state machine that is persisted in an embedded log. */
 import type { Log } from '../contracts.ts'
 import type { Bytes } from '../encoding.ts'
-import type { HistoryOptions, MachineHistory } from '../history/contracts.ts'
+import type { EraseOptions, HistoryOptions, MachineHistory } from '../history/contracts.ts'
 import type { OpenLogOptions } from '../options.ts'
 
 /** Turns a value into bytes and back. Text is stored as UTF-8. */
@@ -200,6 +200,14 @@ export interface StateMachine<State extends object, Change, Result = void, Store
    * Rejects with LogError; nothing is lost then.
    */
   snapshot(): Promise<void>
+  /**
+   * Leaves only the present state on disk. It stores and verifies a snapshot twice, deletes all
+   * earlier changes and snapshots, and removes them from every file. Commits go on meanwhile.
+   *
+   * Rejects with LogError BUSY if `keepChangesMs`, a named reader or a dispute holds those changes.
+   * After any failure the state is whole, and you can call it again. See docs/operations/erase.md.
+   */
+  erase(options?: EraseOptions): Promise<void>
   /**
    * Upgrades the log to the program's version, unless it has that already. Later commits wait for it.
    * Rejects as {@link commit} does, and with INVALID if `migrate` throws.

@@ -11,6 +11,7 @@ export type { Bytes, RecordInput, RecordParts } from '../encoding.ts'
 export type {
   ChangeReader,
   ChangesOptions,
+  EraseOptions,
   FollowOptions,
   MachineHistory,
   OpenReaderOptions,

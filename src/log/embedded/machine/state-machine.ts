@@ -11,7 +11,7 @@ import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { COMMIT_OPTIONS } from '../call-options.ts'
-import type { ChangesOptions, OpenReaderOptions } from '../history/contracts.ts'
+import type { ChangesOptions, EraseOptions, OpenReaderOptions } from '../history/contracts.ts'
 import { History } from '../history/history.ts'
 import { countFailedSnapshot } from '../instruments.ts'
 import type { OpenedLog } from '../log.ts'
@@ -31,6 +31,7 @@ import type { EncodedChange } from './rules.ts'
 import { removeStop, writeStop } from './stop-file.ts'
 
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { force: true }
+const ERASE_OPTIONS: OptionNames<EraseOptions> = { force: true, waitMs: true }
 const NO_OPTIONS = {}
 const REPLAY_READ = { maxBytes: 64 * 1024 }
 
@@ -136,6 +137,18 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   async snapshot(): Promise<void> {
     this.#checkOpen('take a snapshot of')
     await this.#snapshotTask.request()
+  }
+
+  async erase(options: EraseOptions = {}): Promise<void> {
+    this.#checkOptions('erase', options, ERASE_OPTIONS)
+    this.#checkOpen('erase')
+    await this.#snapshotTask.request()
+    const { definition, lastSnapshot } = this.#applied
+    await this.log.retention.awaitErasable(lastSnapshot.offset, options)
+    await this.log.eraseAfter(async (snapshots) => {
+      definition.decodeSnapshot((await snapshots.copyLatest()).data)
+      await this.log.retention.trimForErasure(lastSnapshot.offset, options)
+    })
   }
 
   async upgrade(options: UpgradeOptions = {}): Promise<void> {

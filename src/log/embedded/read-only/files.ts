@@ -23,12 +23,14 @@ import {
   offsetFileName,
   offsetOfFileName,
   RECOVERY_POINT_CHECKPOINT_FILE,
+  SWAP_SUFFIX,
 } from '../../names.ts'
 import { EMBEDDED_TOPIC } from '../internals.ts'
 import type { StateAt } from '../options.ts'
-import { decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
+import { COPY_SUFFIX, decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
 
 const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
+const SEEK_BYTES = 1024 * 1024
 
 /**
  * The offset and file position at which a batch begins, or at which the next batch will be
@@ -118,6 +120,10 @@ export class ReadOnlyLogFiles {
     const last = headers.at(-1)
     const read = { from: cursor, buffer, headers }
     if (last !== undefined) return { ...read, next: cursorAfter(read, last) }
+    // An erasure has replaced the segment with one that begins later.
+    const first = this.#segmentBaseOffsets()[0] ?? 0
+    if (segment < first)
+      return this.#readAfterSeek(cursorAtSegmentStart(first), offset, maxBytes, offsetEnd)
     const nextSegmentBatches =
       offset > segment && (await this.read(cursorAtSegmentStart(offset), maxBytes, offsetEnd))
     // If the next segment is empty, keep the old cursor: its `previous` batch is needed to detect a
@@ -125,6 +131,22 @@ export class ReadOnlyLogFiles {
     return nextSegmentBatches && nextSegmentBatches.headers.length > 0
       ? nextSegmentBatches
       : { ...read, next: cursor }
+  }
+
+  /** As {@link read}, but first passes the batches below `offset`. */
+  async #readAfterSeek(
+    from: BatchCursor,
+    offset: number,
+    maxBytes: number,
+    offsetEnd: number,
+  ): Promise<BatchesRead | null> {
+    let cursor = from
+    while (cursor.offset < offset) {
+      const passed = await this.read(cursor, SEEK_BYTES, offset)
+      if (passed === null || passed.headers.length === 0) return null
+      cursor = passed.next
+    }
+    return this.read(cursor, maxBytes, Math.max(offsetEnd, cursor.offset + 1))
   }
 
   /** The offsets of the snapshot files, in descending order. */
@@ -138,8 +160,11 @@ export class ReadOnlyLogFiles {
    * it is corrupt or has just been removed.
    */
   readSnapshot(offset: number): StateAt | null {
-    const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
-    return bytes && decodeSnapshot(bytes, offset)
+    const read = (suffix: string): StateAt | null => {
+      const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, suffix)}`)
+      return bytes && decodeSnapshot(bytes, offset)
+    }
+    return read('') ?? read(COPY_SUFFIX)
   }
 
   /**
@@ -190,7 +215,10 @@ export class ReadOnlyLogFiles {
   /** In ascending order. */
   #segmentBaseOffsets(): number[] {
     const entries = this.#disk.list(`${this.#path}/${PARTITION_DIR}`)
-    const offsets = entries.map(({ name }) => offsetOfFileName(name, LOG_SUFFIX))
+    const offsets = entries.map(
+      ({ name }) =>
+        offsetOfFileName(name, LOG_SUFFIX) ?? offsetOfFileName(name, LOG_SUFFIX + SWAP_SUFFIX),
+    )
     return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
   }
 
@@ -206,7 +234,9 @@ export class ReadOnlyLogFiles {
   /** The read is short at the end of the segment, and empty if the segment does not exist. */
   async #readSegment(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
-    const file = nullIfMissing(() => this.#disk.open(path, 'read'))
+    const open = (suffix: string) => nullIfMissing(() => this.#disk.open(path + suffix, 'read'))
+    // An erasure may rename its new segment between any two of these.
+    const file = open('') ?? open(SWAP_SUFFIX) ?? open('')
     if (file === null) return Buffer.alloc(0)
     try {
       const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))

@@ -35,6 +35,7 @@ const WRITE_METHODS = [
   'appendAll',
   'commit',
   'commitAll',
+  'erase',
   'flush',
   'retain',
   'roll',

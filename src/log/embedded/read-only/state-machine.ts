@@ -46,7 +46,14 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
         return end
       },
     })
-    disableWriteMethods(this, ['commit', 'snapshot', 'upgrade', 'openReader', 'removeReader'])
+    disableWriteMethods(this, [
+      'commit',
+      'snapshot',
+      'erase',
+      'upgrade',
+      'openReader',
+      'removeReader',
+    ])
   }
 
   get state(): object {

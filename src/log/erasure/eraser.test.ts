@@ -1,0 +1,178 @@
+import { expect, test } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { byDepth } from '../../../test/harness/depth.ts'
+import { filesWith, hasMark, MARK } from '../../../test/harness/traces.ts'
+import {
+  batchFrom,
+  lastSequenceOf,
+  readBatchHeader,
+  readRecords,
+  verifyBatch,
+} from '../../records/index.ts'
+import { inTransaction, keyed, Rig, withRig } from '../compaction/cleaned-log.fixture.ts'
+import { marker } from '../logs.fixture.ts'
+import { scrub } from '../maintenance.ts'
+
+const HOUR_MS = 3_600_000
+const PLAIN = { cleanupCompact: false, cleanupDelete: true, retentionMs: -1, segmentBytes: 65_536 }
+const PRODUCER = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+const KEPT = '32:c=1 33:d=1 34:marker 35:e=1'
+
+function traces(rig: Rig): string[] {
+  return filesWith(rig.machine.process('search').io.disk, '/data')
+    .map((it) => it.slice(-7))
+    .sort()
+}
+
+function erase({ log, manager }: Rig): Promise<void> {
+  return manager.eraser.erase([
+    { topic: 't', partition: 0, log, start: log.logStart, end: log.logEnd },
+  ])
+}
+
+/** The log then starts inside a compressed batch, and inside an aborted transaction. */
+async function fillAndTrim(rig: Rig): Promise<void> {
+  const batches = [
+    ...Array.from({ length: 29 }, () => keyed(`a=${MARK}`)),
+    keyed('a=1', PRODUCER),
+    inTransaction(`a=${MARK}`, 1),
+    keyed(`b=${MARK} c=1`, { codec: 'gzip' }),
+    inTransaction('d=1', 1, 1),
+    marker(1, false).buffer,
+    keyed('e=1'),
+  ]
+  for (const batch of batches) {
+    rig.append([batch], 0)
+    await rig.log.flush()
+  }
+  rig.log.highWatermark = rig.log.logEnd
+  await rig.log.deleteRecordsBefore(32)
+  expect(traces(rig)).toEqual(['000.log', 'journal'])
+}
+
+async function startRig(world: World, config = {}): Promise<Rig> {
+  const rig = new Rig(world, 'a', { ...PLAIN, ...config })
+  rig.settings = { ...rig.settings, journalBytes: 128 * 1024 }
+  rig.tune({ backoffMs: HOUR_MS / 4 })
+  await rig.start()
+  return rig
+}
+
+async function expectErased(rig: Rig): Promise<void> {
+  const { log } = rig
+  log.highWatermark = log.logEnd
+  expect([traces(rig), rig.leftovers(), await rig.text()]).toEqual([[], [], KEPT])
+  expect([await scrub(log, async () => {}), log.damage, log.compactionUpperBound]).toEqual([
+    [],
+    [],
+    0,
+  ])
+  const options = { maxBytes: 9999, offsetEndMax: 36, minOneBatch: true, abortedTransactions: true }
+  expect(await log.read(32, options)).toMatchObject({ abortedTransactions: [{ producerId: 1 }] })
+}
+
+test.each(['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const)(
+  'the rest of a batch keeps its records and sequence numbers (%s)',
+  (codec) => {
+    const text = Array.from({ length: 200 }, (_, index) => `${index}=${index ? 'x' : MARK}`)
+    const options = { ...PRODUCER, baseSequence: 2 ** 31 - 9, baseOffset: 10, codec }
+    const batch = keyed(text.join(' '), options)
+    const header = readBatchHeader(batch, 0)
+    for (const count of [1, 9, 70, 199]) {
+      const rest = batchFrom(batch, header, 10 + count)
+      const restHeader = readBatchHeader(rest, 0)
+      expect([hasMark(batch), hasMark(rest), verifyBatch(rest, 0, rest.length)]).toEqual([
+        true,
+        false,
+        null,
+      ])
+      expect(readRecords(rest, restHeader)).toEqual(readRecords(batch, header).slice(count))
+      expect(lastSequenceOf(restHeader)).toBe(lastSequenceOf(header))
+    }
+  },
+)
+
+test('deleted records leave a quiet log and the journal within a day', () => {
+  const world = new World({ seed: 1 })
+  const run = async (): Promise<void> => {
+    const rig = await startRig(world)
+    await rig.sleep(HOUR_MS / 4)
+    await fillAndTrim(rig)
+    await rig.sleep(24.1 * HOUR_MS)
+    await expectErased(rig)
+  }
+  return world.settle(run(), { forMs: 25 * HOUR_MS })
+})
+
+test('max.compaction.lag.ms also reaches the active segment of a quiet log', () => {
+  const world = new World({ seed: 1 })
+  const run = async (): Promise<void> => {
+    const rig = await startRig(world, { cleanupCompact: true, maxCompactionLagMs: 1000 })
+    rig.append([keyed(`a=${MARK} b=1 a=`)], 0)
+    rig.log.highWatermark = 3
+    await rig.sleep(HOUR_MS / 3)
+    expect([traces(rig), await rig.text()]).toEqual([[], '1:b=1 2:a='])
+  }
+  return world.settle(run(), { forMs: HOUR_MS })
+})
+
+test.each([
+  { kind: 'kill', when: 'midway' },
+  { kind: 'powerCut', when: 'after' },
+] as const)('an erasure survives a $kind at each of its disk calls', async (effect) => {
+  const crashAt = async (world: World, nth: number): Promise<boolean> => {
+    const rig = await startRig(world)
+    await fillAndTrim(rig)
+    const disarm = rig.machine.volume.inject({ nth, effect })
+    await Promise.race([erase(rig).catch(() => {}), rig.sleep(2000)])
+    disarm()
+    const hasCrashed = !rig.isUp
+    if (hasCrashed) {
+      await rig.start()
+      expect([rig.log.logStart, rig.log.logEnd, rig.log.damage]).toEqual([32, 36, []])
+      rig.log.highWatermark = 36
+      await erase(rig)
+    }
+    rig.machine.powerCut()
+    await rig.start()
+    await expectErased(rig)
+    expect(rig.log.knowsNextSequence(PRODUCER.producerId)).toBe(true)
+    return hasCrashed
+  }
+  let nth = 1
+  for (; nth < 400; nth += byDepth(17, 1, 1)) {
+    const world = new World({ seed: nth })
+    if (!(await world.settle(crashAt(world, nth)))) break
+  }
+  expect([nth > 50, nth < 400]).toEqual([true, true])
+})
+
+test(
+  'an erasure compacts now, but not into an open transaction',
+  withRig({ minCleanableDirtyRatio: 1 }, async (rig) => {
+    rig.append([keyed(`a=${MARK}`), inTransaction('b=1', 1), keyed('a=')], 0)
+    rig.log.highWatermark = 3
+    await expect(erase(rig)).rejects.toThrow('an open transaction')
+    rig.append([marker(1, true).buffer], 0)
+    rig.log.highWatermark = 4
+    await erase(rig)
+    expect([traces(rig), await rig.text()]).toEqual([[], '1:b=1 2:a= 3:marker'])
+  }),
+)
+
+test(
+  'an erasure refuses uncommitted records, damage and a stray copy',
+  withRig(PLAIN, async (rig) => {
+    rig.append([keyed(`a=${MARK} b=1`), keyed('c=1')], 0)
+    rig.log.highWatermark = 2
+    await rig.log.deleteRecordsBefore(1)
+    await expect(erase(rig)).rejects.toThrow('not committed yet')
+    rig.log.highWatermark = 3
+    rig.machine.volume.flipBit(`${rig.log.dir}/00000000000000000000.log`, 70, 0)
+    await expect(erase(rig)).rejects.toMatchObject({ code: 'CORRUPT' })
+    await rig.log.deleteRecordsBefore(2)
+    rig.machine.process('operator').io.disk.makeDirectory(`/data/t-0.${'a'.repeat(32)}-stray`)
+    await expect(erase(rig)).rejects.toThrow('highwater log strays')
+    expect([rig.leftovers(), await rig.text()]).toEqual([[], '2:c=1'])
+  }),
+)

@@ -1,0 +1,143 @@
+/**
+ * Removes the records below a log's start from its files. Whole segments are deleted as soon as the
+ * start passes them. The segment that holds the start is replaced here by a copy that begins there.
+ */
+import { present } from '../../base/index.ts'
+import {
+  batchFrom,
+  offsetEndOf,
+  RecordsError,
+  verifyBatch,
+  wholeBatches,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { CleanedSegment } from '../compaction/cleaned-segment.ts'
+import type { CleanerIoLimits } from '../compaction/reader.ts'
+import { SegmentRewrite } from '../compaction/rewrite.ts'
+import { LogError } from '../errors.ts'
+import { flushFully } from '../flush/log-flush.ts'
+import { activeSegment, checkUsable, mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { DELETED_SUFFIX } from '../names.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { Segment } from '../segments/segment.ts'
+
+const READ_BYTES = 1024 * 1024
+
+/**
+ * Resolves when no segment has a record below `offset`. Rejects with LogError; after BUSY and
+ * CLOSED, a later call may succeed.
+ */
+export async function eraseBelow(
+  log: PartitionLog,
+  offset: number,
+  throttle: CleanerIoLimits['throttle'],
+): Promise<void> {
+  const { state, logStart } = log
+  if (state.compaction.isSuspended) throw busy(state, 'it is moving to another log dir')
+  if (firstSegment(state).baseOffset >= offset) return
+  if (logStart < offset) throw busy(state, `it still starts at offset ${logStart}`)
+  rollPast(log, logStart)
+  await log.whenUnpaused(flushWithProducers)
+  // Recovery relies on the checkpoint of this start.
+  await log.deleteRecordsBefore(logStart)
+  const segment = firstSegment(state)
+  if (segment.baseOffset >= offset) return
+  const offsetEnd = offsetEndOfSegment(state, segment)
+  const stableEnd = Math.min(log.highWatermark, state.offsets.recoveryPoint)
+  if (segment === activeSegment(state) || offsetEnd > stableEnd)
+    throw busy(state, 'its first segment has records that are not committed yet')
+  const copy = async (rewrite: SegmentRewrite): Promise<void> => {
+    await copyBatches(log, await rewrite.addSegment(logStart), offsetEnd)
+    await rewrite.replace([segment])
+  }
+  await log.whenUnpaused(() =>
+    state.env.health.withErrorHandling(() =>
+      SegmentRewrite.run(state, { throttle, leavesNoGaps: true }, copy),
+    ),
+  )
+}
+
+/** Begins a new segment if the active one begins below `offset`. Throws LogError. */
+export function rollPast(log: PartitionLog, offset: number): void {
+  const { state } = log
+  if (activeSegment(state).baseOffset >= offset) return
+  if (log.isTruncationIncomplete || !state.lock.isAvailable('shared'))
+    throw busy(state, 'it is being truncated')
+  log.roll()
+}
+
+/** Durably removes the files that wait for `file.delete.delay.ms`. Rejects with LogError. */
+export function removeDeletedFiles(log: LogState): Promise<void> {
+  const { disk, health, writer } = log.env
+  const remove = async (): Promise<void> => {
+    checkUsable(log)
+    await writer.whenQueueDrained()
+    for (const { name } of disk.list(log.path)) {
+      const isDeleted = name.endsWith(DELETED_SUFFIX) && /^\d{20}\./.test(name)
+      if (isDeleted) await disk.removeAsync(`${log.path}/${name}`)
+    }
+    await health.awaitOrTakeOffline(writer.syncDirectory(log.path))
+  }
+  return log.lock.run('removeSegments', () => health.withErrorHandling(remove))
+}
+
+export function busy({ name }: Pick<LogState, 'name'>, reason: string): LogError {
+  return new LogError('BUSY', `Cannot erase ${name} now: ${reason}`)
+}
+
+/** The producers of the erased batches live on in a snapshot. A crash may have torn that of the roll. */
+function flushWithProducers(log: LogState): Promise<void> {
+  const { env, snapshots, flushState } = log
+  return env.health.withErrorHandling(() => {
+    if (flushState.isTruncationIncomplete) throw busy(log, 'it is being truncated')
+    const newestValid = snapshots.read(Infinity, env.clock.monotonicMs())
+    if ((newestValid?.offset ?? -1) < activeSegment(log).baseOffset) {
+      snapshots.write(log.offsets.logEnd, log.producers)
+      log.directorySync.markDirty()
+    }
+    return flushFully(log)
+  })
+}
+
+function firstSegment(log: LogState): Segment {
+  return present(log.segments[0], 'a log has at least one segment')
+}
+
+async function copyBatches(
+  log: PartitionLog,
+  output: CleanedSegment,
+  offsetEnd: number,
+): Promise<void> {
+  const { state } = log
+  const options = { maxBytes: READ_BYTES, offsetEndMax: offsetEnd, minOneBatch: true }
+  for (let offset = output.baseOffset; offset < offsetEnd;) {
+    const damaged = (problem: string): LogError =>
+      new LogError('CORRUPT', `Cannot erase ${state.name}: offset ${offset} is damaged: ${problem}`)
+    const result = await log.read(offset, options)
+    if (result.kind === 'outOfRange') throw busy(state, 'its start has moved')
+    if (result.kind === 'corrupt') throw damaged(result.message)
+    if (result.buffer.length === 0 && mayHaveGapsIn(state)) return
+    if (result.buffer.length === 0) throw damaged('it is missing')
+    for (const header of wholeBatches(result.buffer)) {
+      const problem = addBatch(output, result.buffer, header)
+      if (problem !== null) throw damaged(problem)
+      offset = offsetEndOf(header)
+    }
+    await output.write()
+  }
+}
+
+/** Returns the problem of a damaged batch, which a new CRC would hide. */
+function addBatch(output: CleanedSegment, buffer: Buffer, header: BatchHeader): string | null {
+  const problem = verifyBatch(buffer, header.position, buffer.length)
+  if (problem !== null) return problem.message
+  try {
+    if (header.baseOffset >= output.baseOffset) output.add(buffer, header)
+    else output.add(batchFrom(buffer, header, output.baseOffset))
+    return null
+  } catch (error) {
+    if (error instanceof RecordsError) return error.message
+    throw error
+  }
+}

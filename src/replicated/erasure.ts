@@ -1,0 +1,65 @@
+/** `erase` of a replicated log and of its state machine. The README says why it loses nothing. */
+import { eraseTopics, groupOffsets } from '../client/admin/index.ts'
+import { KafkaError, nullOnError } from '../client/index.ts'
+import { LogError } from '../log/embedded/machine/index.ts'
+import type { EraseOptions } from '../log/embedded/machine/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+import { asLogError } from './errors.ts'
+import type { DueSnapshot } from './snapshotter.ts'
+import type { Store } from './storage/store.ts'
+
+/** A copy that has not read a change by then loads a snapshot, and cannot tell that change's result. */
+const CATCH_UP_MS = 1_000
+const ROUNDS_MAX = 3
+const QUEUE_READER_PREFIX = 'queue:'
+
+/** Deletes all changes and snapshots before a new snapshot, and erases them. Rejects with LogError. */
+export async function eraseMachine(
+  store: Store,
+  takeSnapshot: () => Promise<DueSnapshot>,
+  options: EraseOptions,
+): Promise<void> {
+  const { records, retention, snapshots, fingerprints } = store
+  let snapshot = await takeSnapshot()
+  const { offset } = snapshot
+  await retention.awaitErasable(offset, options, () => advanceQueues(store))
+  for (let round = 1; round <= ROUNDS_MAX; round++) {
+    await records.client.sleep(CATCH_UP_MS)
+    if (round > 1) snapshot = await takeSnapshot()
+    const { fingerprint } = snapshot
+    const isReplaced = await snapshots.replaceEarlier(snapshot, async () => {
+      if (fingerprint !== null) await fingerprints.write(fingerprint)
+      await retention.trimForErasure(offset, options)
+    })
+    if (isReplaced && !(await snapshots.mayHaveStateBefore(offset))) return eraseFiles(store)
+  }
+  const message = `Cannot erase '${records.topic.name}' now: other copies keep storing snapshots`
+  throw new LogError('BUSY', message)
+}
+
+/** Removes what the log's topics have deleted from the brokers' disks. Rejects with LogError. */
+export async function eraseFiles({ records: { client, topic } }: Store): Promise<void> {
+  try {
+    await eraseTopics(client.patient, [topic.name, `${topic.name}.meta`])
+  } catch (cause) {
+    const error = asLogError(cause, `erase '${topic.name}'`)
+    const errorCode = cause instanceof KafkaError ? cause.errorCode : 0
+    // FAILED would say that the log is no longer usable.
+    const isRefused =
+      errorCode === errorCodes.UNSUPPORTED_VERSION || errorCode === errorCodes.POLICY_VIOLATION
+    throw isRefused ? new LogError('UNSUITABLE', error.message, cause) : error
+  }
+}
+
+/** A job queue stores its position only after minutes, so ask its group, if this user may. */
+async function advanceQueues({ records, retention }: Store): Promise<void> {
+  for (const reader of Array.from(retention.storage.table.readers.values())) {
+    if (!reader.name.startsWith(QUEUE_READER_PREFIX)) continue
+    const group = { group: reader.name.slice(QUEUE_READER_PREFIX.length), kind: 'share' } as const
+    const offsets = await nullOnError(groupOffsets(records.client, group), () => {})
+    const done = offsets?.find((it) => it.topic === records.topic.name && it.partition === 0)
+    const offset = records.base + (done?.offset ?? 0)
+    const { end } = await retention.storage.bounds()
+    if (offset > reader.offset && offset <= end) await retention.advance({ ...reader, offset })
+  }
+}

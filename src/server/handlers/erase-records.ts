@@ -1,0 +1,39 @@
+/** EraseRecords, a private API of Highwater: removes deleted records from this broker's disks now. */
+import { partitionName } from '../../base/index.ts'
+import { LogError } from '../../log/index.ts'
+import type { Erasure } from '../../log/index.ts'
+import { EraseRecordsApi } from '../../protocol/extensions/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { authorizeEachTopic, topicAuthorizerFor } from '../authorization.ts'
+import { defineHandler } from '../handler.ts'
+import { isInternalTopic } from '../topic-names.ts'
+
+export const eraseRecords = defineHandler(EraseRecordsApi, {
+  authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'DELETE')),
+  async handle(broker, { topics }, { authorizeTopic }) {
+    const erasures = new Map<string, Erasure>()
+    try {
+      for (const { name: topic, partitions } of topics) {
+        const errorCode =
+          authorizeTopic?.(topic) || (isInternalTopic(topic) && errorCodes.INVALID_TOPIC_EXCEPTION)
+        if (errorCode) return { errorCode }
+        const image = broker.image().topics.byName(topic)
+        for (const { partitionIndex: partition, start, end } of partitions) {
+          if (image?.partitions[partition] === undefined)
+            return { errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION }
+          const name = partitionName(topic, partition)
+          if (erasures.has(name)) return { errorCode: errorCodes.INVALID_REQUEST }
+          const log = (await broker.logs.get(topic, partition)?.open()) ?? null
+          erasures.set(name, { topic, partition, log, start, end })
+        }
+      }
+      if (erasures.size > 0) await broker.logs.eraser.erase([...erasures.values()])
+      return { errorCode: errorCodes.NONE }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      const mayPass = ['BUSY', 'CLOSED', 'TOO_MANY_FILES'].includes(error.code)
+      const errorCode = mayPass ? errorCodes.REPLICA_NOT_AVAILABLE : errorCodes.POLICY_VIOLATION
+      return { errorCode, errorMessage: error.message }
+    }
+  },
+})
