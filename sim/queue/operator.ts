@@ -4,6 +4,7 @@ import { isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { JobQueue, QueueError, SharedState } from '../../src/queue/index.ts'
 import { Violation } from '../violation.ts'
+import { erases, isRefusedByFault } from '../erasing.ts'
 import { SCHEDULE } from './due-times.ts'
 import { lettersOf } from './inspector.ts'
 import type { Ledger } from './ledger.ts'
@@ -40,6 +41,7 @@ export class Operator {
       isOld && this.#repeat(8_000, () => this.#upgrade()),
       ownIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
+      erases(this.#scene.world) && this.#repeat(2_000, () => this.#erase()),
       pauses && this.#repeat(3_000, () => this.#pause()),
       timing !== null && this.#repeat(1_000, () => this.#changeSchedule()),
     ])
@@ -159,6 +161,16 @@ export class Operator {
     if (!(await this.#anyProgram()?.call((queue) => queue.upgrade().then(() => true)))) return
     this.#ledger.rowsSinceMs = Math.min(this.#ledger.rowsSinceMs, this.#scene.world.nowMs)
     this.#scene.count('upgrades')
+  }
+
+  async #erase(): Promise<void> {
+    const onError = (error: unknown): void => {
+      if (isRefusedByFault(error)) return
+      if (!(error instanceof QueueError && error.code === 'CLOSED')) throw error
+    }
+    await this.#anyProgram()?.call((queue) =>
+      queue.erase({ force: true }).then(() => this.#scene.count('erasures'), onError),
+    )
   }
 
   async #get(): Promise<void> {

@@ -9,7 +9,7 @@ import { AppendAtEndRequest } from '../../src/protocol/extensions/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
-import { erases } from '../erasing.ts'
+import { erases, isRefusedByFault } from '../erasing.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import { SlowReader } from '../slow-reader.ts'
@@ -227,6 +227,7 @@ export class Program {
     if (code === 'FENCED' || code === 'OUTDATED') copy.shallClose = true
     if (this.#releases.explains(copy.release, message)) return
     if (['UNAVAILABLE', 'ABORTED', 'CONFLICT', 'SNAPSHOT_FAILED'].includes(code)) return
+    if (isRefusedByFault(error)) return
     if (code === 'BUSY' && message.startsWith('Cannot erase')) return
     if (code === 'OUT_OF_RANGE' && mayBeStored) return
     if (code === 'FENCED' && this.#profile.log.mode === 'exclusive') return

@@ -56,7 +56,7 @@ export interface Block {
   readonly crc: number
 }
 
-/** A block of whole record batches, byte for byte as in the log. */
+/** A block of whole record batches, byte for byte as in the log, but for deleted records. */
 export interface Extent extends Block {
   /** The base offset of the first batch. */
   readonly offset: number

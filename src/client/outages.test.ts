@@ -86,6 +86,8 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
   await log.commitAll(['0', '1'])
   const erased = await world.openList(client(), 'erased')
   await erased.commit('item')
+  const erasedQueue = await world.openQueue(client(), 'erased-jobs')
+  await erasedQueue.add('job', { id: 'id' })
 
   const takeover = world.sleep(afterMs).then(async () => {
     world.node(1).kill()
@@ -98,6 +100,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     get: queue.get('known'),
     history: queue.history(String(dead[0])),
     idle: other.idle(),
+    erase: erasedQueue.erase(),
     upgrade: released.upgrade().then(() => released.get('id')),
     runSchedule: queue.runSchedule('kept'),
     work: new Promise((resolve) => other.work(resolve)),

@@ -98,6 +98,13 @@ export interface Queue<T = unknown> {
    */
   upgrade(): Promise<void>
   /**
+   * Removes finished and cancelled jobs, deleted dead letters and removed schedules from the disks of
+   * all brokers. Waiting jobs are copied forward for that, while workers go on. It waits for the jobs
+   * that run, so a handler of this queue must not await it. Rejects with `REFUSED` if the queue has
+   * a history. After any failure you can call it again. See docs/operations/erase.md.
+   */
+  erase(options?: EraseOptions): Promise<void>
+  /**
    * Lists the jobs that wait for a worker (`waiting`), oldest first, or those that are not due yet
    * (`delayed`). The `waiting` list can include jobs that workers have just received.
    */
@@ -308,4 +315,11 @@ export interface DeadLetter<T = unknown> {
   readonly attempts: number
   /** When the job became a dead letter, in milliseconds since 1970. */
   readonly timestampMs: number
+}
+
+export interface EraseOptions {
+  /** Also deletes the whole history that `keepHistoryMs` has kept. */
+  readonly force?: boolean | undefined
+  /** How long to wait for a job that runs. Then it rejects with `UNAVAILABLE`. Default 30 s. */
+  readonly waitMs?: number | undefined
 }

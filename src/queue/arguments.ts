@@ -8,6 +8,7 @@ import type { Rule, Rules } from '../client/options/index.ts'
 import type {
   AddOptions,
   CloseOptions,
+  EraseOptions,
   IdleOptions,
   QueueOptions,
   Timing,
@@ -74,6 +75,11 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
     expected: 'an AbortSignal',
     isValid: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
   },
+}
+
+export const ERASE_OPTIONS: Rules<EraseOptions> = {
+  force: ofType('boolean'),
+  waitMs: integerBetween(0, YEAR_MS),
 }
 
 export const IDLE_OPTIONS: Rules<IdleOptions> = {

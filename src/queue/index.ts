@@ -1,3 +1,4 @@
+export { eraseQueue } from './admin/erase.ts'
 export { QueueAdmin } from './admin/queue-admin.ts'
 export type { QueueStatus, ScheduleEntry } from './admin/queue-admin.ts'
 export {
@@ -30,4 +31,4 @@ export type { StoredDeadLetter } from './storage/dead-letters.ts'
 export { JobStore } from './storage/job-store.ts'
 export { layoutOf, findQueueNames, topicsOf } from './storage/layout.ts'
 export type { QueueLayout } from './storage/layout.ts'
-export { setUpQueue } from './storage/setup.ts'
+export { readSizeLimits, setUpQueue } from './storage/setup.ts'

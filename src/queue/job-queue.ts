@@ -3,6 +3,7 @@ import { present, randomUuid } from '../base/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { sleep, unlessAborted, within } from '../io/index.ts'
+import { eraseQueue } from './admin/erase.ts'
 import { isIdle } from './admin/idle.ts'
 import { QueueAdmin } from './admin/queue-admin.ts'
 import { removeUnderLock } from './admin/remove-dead-letters.ts'
@@ -11,6 +12,7 @@ import type {
   CloseOptions,
   Codec,
   DeadLetter,
+  EraseOptions,
   Handler,
   HistoryEntry,
   IdleOptions,
@@ -28,6 +30,7 @@ import {
   checkArgument,
   checkOptions,
   closeOptionsOf,
+  ERASE_OPTIONS,
   IDLE_OPTIONS,
   invalidArgumentError,
   JOB_ID,
@@ -280,6 +283,15 @@ export class JobQueue<T> implements Queue<T> {
 
   upgrade(): Promise<void> {
     return this.#call('upgrade', () => this.#admin.upgrade())
+  }
+
+  erase(options: EraseOptions = {}): Promise<void> {
+    return this.#call('erase', (action) => {
+      checkOptions(action, options, ERASE_OPTIONS)
+      const [store, shared, queue] = [this.#store, this.#sharedState, this.#options]
+      const isClosing = (): boolean => this.#isClosing
+      return eraseQueue({ store, shared, queue, report: queue.report, isClosing }, options)
+    })
   }
 
   async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {

@@ -84,6 +84,8 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue run-schedule @ more': OF_QUEUE,
   'queue remove-schedule @ more': OF_QUEUE,
   'queue cancel @ first': OF_QUEUE,
+  'topic erase @': HARMLESS,
+  'queue erase @ --force': OF_QUEUE,
   'queue retry @ --all': OF_QUEUE,
   'queue delete-dead @ --all': OF_QUEUE,
   'log delete @': { on: allBut('shop'), refused: TOPICS },

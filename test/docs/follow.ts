@@ -38,7 +38,11 @@ export function testPages(pages: readonly string[]): void {
 }
 
 /** Stops at the first step that fails, because the later ones build on it. */
-async function follow(page: string, steps: readonly RunStep[]): Promise<void> {
+export async function follow(
+  page: string,
+  steps: readonly RunStep[],
+  afterStep?: (step: RunStep, folder: string) => void,
+): Promise<void> {
   const place = await placeFor(page)
   if (page === 'docs/guides/opentelemetry.md') await linkOpenTelemetry(place.folder)
   const network = await PrivateNetwork.create()
@@ -48,6 +52,7 @@ async function follow(page: string, steps: readonly RunStep[]): Promise<void> {
       await reader.take({ ...step, code: await asTyped(step.code) }).catch((cause: unknown) => {
         throw new Error(`Cannot follow ${page}:${step.line}: ${summaryOf(step)}`, { cause })
       })
+      afterStep?.(step, place.folder)
     }
   } finally {
     await reader.leave()

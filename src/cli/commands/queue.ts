@@ -4,6 +4,7 @@ import * as create from './queue/create.ts'
 import * as dead from './queue/dead.ts'
 import * as deleteDead from './queue/delete-dead.ts'
 import * as deleteQueue from './queue/delete.ts'
+import * as erase from './queue/erase.ts'
 import * as job from './queue/job.ts'
 import * as jobs from './queue/jobs.ts'
 import * as list from './queue/list.ts'
@@ -27,6 +28,7 @@ export function register(program: Command): void {
     dead,
     retry,
     deleteDead,
+    erase,
     upgrade,
     deleteQueue,
   ]

@@ -171,7 +171,11 @@ test(
     rig.machine.volume.flipBit(`${rig.log.dir}/00000000000000000000.log`, 70, 0)
     await expect(erase(rig)).rejects.toMatchObject({ code: 'CORRUPT' })
     await rig.log.deleteRecordsBefore(2)
-    rig.machine.process('operator').io.disk.makeDirectory(`/data/t-0.${'a'.repeat(32)}-stray`)
+    const { disk } = rig.machine.process('operator').io
+    const stray = `/data/t-0.${'a'.repeat(32)}-stray`
+    disk.makeDirectory(stray)
+    await erase(rig)
+    disk.writeFile(`${stray}/00000000000000000000.log`, keyed('a=1'))
     await expect(erase(rig)).rejects.toThrow('highwater log strays')
     expect([rig.leftovers(), await rig.text()]).toEqual([[], '2:c=1'])
   }),

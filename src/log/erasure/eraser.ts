@@ -4,14 +4,14 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { TimeSlice } from '../../io/index.ts'
+import { DiskError, TimeSlice } from '../../io/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import type { Cleaner } from '../compaction/cleaner.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { flushFully } from '../flush/log-flush.ts'
-import { parseSuffixedDirName } from '../names.ts'
+import { LOG_SUFFIX, parseSuffixedDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { Throttler } from '../tasks/throttler.ts'
 import { busy, eraseBelow, removeDeletedFiles, rollPast } from './first-segment.ts'
@@ -172,12 +172,26 @@ function checkNoOtherCopies(dir: LogDir, partitions: ReadonlySet<string>): void 
   for (const { name: dirName } of dir.disk.list(dir.path)) {
     const suffixed = parseSuffixedDirName(dirName)
     const name = suffixed === null ? dirName : partitionName(suffixed)
-    if (!partitions.has(name)) continue
-    if (suffixed?.suffix === 'stray' || dir.hasStray(dirName)) {
+    if (!partitions.has(name) || (suffixed === null && !dir.hasStray(dirName))) continue
+    if (suffixed === null || suffixed.suffix === 'stray') {
+      // A power cut right after the creation of a partition leaves an empty one.
+      if (!hasRecords(dir, dirName)) continue
       const message = `Cannot erase ${name}: the directory ${dirName} may have a copy of its records. See 'highwater log strays'`
       throw new LogError('INVALID', message)
     }
-    if (suffixed?.suffix === 'future') throw busy({ name }, 'it is moving to another log dir')
-    if (suffixed !== null) throw busy({ name }, `${dirName} waits for file.delete.delay.ms`)
+    if (suffixed.suffix === 'future') throw busy({ name }, 'it is moving to another log dir')
+    throw busy({ name }, `${dirName} waits for file.delete.delay.ms`)
+  }
+}
+
+function hasRecords({ disk, path }: LogDir, dirName: string): boolean {
+  const sizeOf = (name: string): number => disk.stat(`${path}/${dirName}/${name}`)?.sizeBytes ?? 0
+  try {
+    const entries = disk.list(`${path}/${dirName}`)
+    return entries.some(({ name }) => name.includes(LOG_SUFFIX) && sizeOf(name) > 0)
+  } catch (error) {
+    // A stray that cannot be read must not take the log dir offline.
+    if (error instanceof DiskError) return true
+    throw error
   }
 }

@@ -62,6 +62,7 @@ export class AdmissionGate {
   readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
   readonly #admissionBatcher: Batcher<TakenJob, Verdict[] | null>
+  readonly #acquisitionBatcher: Batcher<null, unknown>
   /** The worker's current share group member for each topic. */
   readonly #members = new Map<string, Membership>()
   /**
@@ -93,6 +94,7 @@ export class AdmissionGate {
     this.#onPausedOrResumed = onPausedOrResumed
     this.#retries = new RetryTracker(context, `read the shared state of queue '${layout.name}'`)
     this.#wakeup = new Wakeup(client.io.clock)
+    this.#acquisitionBatcher = new Batcher(client.io.clock, () => this.#enrol([]))
     this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
       // The `take` command requests permission to start the jobs, and returns a verdict for each.
@@ -154,6 +156,16 @@ export class AdmissionGate {
     const needsCheck =
       job.claim !== null || this.#sharedState.current?.asksForAll || this.#mustRefresh(position)
     return needsCheck ? this.#checkWithRetries(job, position) : 'run'
+  }
+
+  /**
+   * For a job that is copied without a verdict. Another worker may start the copy at once, so `cancel`
+   * must no longer take this record for waiting. Throws QueueError and the client's errors.
+   */
+  async recordAcquired(position: DeliveryPosition): Promise<void> {
+    this.#recordDelivery(position)
+    if (this.#mustRefresh(position)) await this.#refreshFromAllBrokers()
+    if (this.#sharedState.current?.asksForAll) await this.#acquisitionBatcher.add(null).outcome
   }
 
   /** Updates the job's row, if it has one. Throws QueueError and the client's errors. */
@@ -311,7 +323,10 @@ export class AdmissionGate {
   /** Commits the `enrol` command, which records that these members follow the state. */
   async #registerMembers(): Promise<void> {
     const members = this.#unregisteredMemberIds()
-    if (members.length === 0) return
+    if (members.length > 0) await this.#enrol(members)
+  }
+
+  async #enrol(members: readonly string[]): Promise<void> {
     await this.#sharedState.commitIfMachineOpen('enrol', {
       members,
       asksForAll: this.#sharedState.current?.asksForAll ?? false,

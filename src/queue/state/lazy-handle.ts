@@ -8,7 +8,9 @@ export function toQueueErrorCode({ code }: LogError): QueueError['code'] {
   // Both error types have these codes: access is denied (NOT_ALLOWED), or the topic's configuration
   // or the broker's version is incompatible (UNSUITABLE).
   if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
-  return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
+  return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED', 'BUSY', 'SNAPSHOT_FAILED'].includes(code)
+    ? 'UNAVAILABLE'
+    : 'REFUSED'
 }
 
 export interface Closable {

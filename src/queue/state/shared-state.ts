@@ -42,6 +42,9 @@ import { beginsWithRows, findWorkers } from './versions.ts'
 /** A `Change` is a command of the state machine. */
 type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
 
+/** For delay levels, named by topic id and index: the jobs below this offset must leave now. */
+type EarlyMoves = Readonly<Record<string, number>>
+
 /** A call that takes this long may be waiting for a topic that has been deleted. */
 const DELETION_CHECK_MS = 1_000
 /** How long a close waits for a snapshot that is being stored. */
@@ -61,6 +64,8 @@ export class SharedState {
   readonly layout: QueueLayout
   /** Called when the state has changed, or was loaded or unloaded. Listeners must not throw. */
   readonly listeners = new Set<() => void>()
+  /** The last request of an erasure, which is no part of the state. */
+  earlyMoves: EarlyMoves = {}
   readonly #topicFinder: TopicExistenceChecker
   readonly #machine: LazyHandle<StateMachine>
   readonly #log: LazyHandle<ReplicatedLog>
@@ -105,7 +110,9 @@ export class SharedState {
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
       if (event === 'log.machine.stopped') return
-      onSnapshotError?.(new QueueError(code === 'UNAVAILABLE' ? code : 'REFUSED', message))
+      // A close gives up on a snapshot that an outage has held up.
+      const isOutage = code === 'UNAVAILABLE' || code === 'CLOSED'
+      onSnapshotError?.(new QueueError(isOutage ? 'UNAVAILABLE' : 'REFUSED', message))
     }
     this.#machine = new LazyHandle(
       client,
@@ -256,6 +263,17 @@ export class SharedState {
     await this.commitIfMachineOpen('claim', { jobs: [], summary })
   }
 
+  /** It travels in an empty claim, which every version of the state accepts. Throws QueueError. */
+  async requestEarlyMoves(earlyMoves: EarlyMoves): Promise<void> {
+    const fields = { jobs: [], earlyMoves }
+    await this.commitIfMachineOpen('claim', fields)
+  }
+
+  /** Leaves only the present state on disk. No user can settle a dispute here. Throws QueueError. */
+  erase(): Promise<void> {
+    return this.#use(this.#machine, (machine) => machine.erase({ force: true }))
+  }
+
   /** As {@link refresh}, but it creates the state if there is none. */
   async load(): Promise<void> {
     await this.#useWithRetry(this.#machine, (machine) => machine.sync())
@@ -388,7 +406,12 @@ export class SharedState {
     const ends = (this.#ends = { changed: 0, summarized: 0 })
     const noting =
       <State>(apply: (state: State, change: never, offset: number) => unknown) =>
-      (state: State, change: QueueCommand & { summary?: StoredSummary }, offset: number) => {
+      (
+        state: State,
+        change: QueueCommand & { summary?: StoredSummary; earlyMoves?: EarlyMoves },
+        offset: number,
+      ) => {
+        this.earlyMoves = change.earlyMoves ?? this.earlyMoves
         if (change.summary === undefined) ends.changed = offset + 1
         else ends.summarized = Math.max(ends.summarized, change.summary.at)
         return apply(state, change as never, offset)

@@ -33,6 +33,8 @@ import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { nextCopyOf } from '../state/erasure.ts'
+import type { SharedState } from '../state/shared-state.ts'
 import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../storage/delay-levels.ts'
 import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
@@ -52,6 +54,7 @@ const CLOCK_CHECK_MS = 5_000
 const REBALANCE_TIMEOUT_MS = 2_000
 
 interface MoverContext extends WorkerContext {
+  readonly shared: SharedState
   /** Called with the jobs that have reached the main topic. */
   readonly onDue: (jobs: readonly JobRecord[]) => void
 }
@@ -144,7 +147,7 @@ class DelayMover {
    * moved jobs are committed by then.
    */
   async run(): Promise<void> {
-    const { stopping } = this.#context
+    const { stopping, shared } = this.#context
     const levels = await this.#findLevels()
     // Only one worker needs to delete the queue's consumed records: the owner of partition 0.
     const ownsFirstPartition = levels.some(({ partition }) => partition === 0)
@@ -152,6 +155,12 @@ class DelayMover {
     // `changedSignal` is aborted when a rebalance changes the assignment, or the membership fails.
     const signals = [stopping, this.#assignment.changedSignal]
     for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
+    let { earlyMoves } = shared
+    const onStateChange = (): void => {
+      if (earlyMoves !== shared.earlyMoves) this.#wakeup.wake()
+      earlyMoves = shared.earlyMoves
+    }
+    shared.listeners.add(onStateChange)
     try {
       while (!this.#mustStop) {
         await this.#move(levels)
@@ -164,6 +173,7 @@ class DelayMover {
       }
     } finally {
       for (const signal of signals) signal.removeEventListener('abort', this.#wakeup.wake)
+      shared.listeners.delete(onStateChange)
       trimmer?.stop()
     }
     if (stopping.aborted) await this.#deleteMoved(levels)
@@ -178,10 +188,15 @@ class DelayMover {
     return hasJumped || this.#assignment.changedSignal.aborted || this.#context.stopping.aborted
   }
 
+  /** An erasure makes jobs leave early. They enter the level for the rest of their delay. */
+  #exitTimeMs(level: DelayLevel, job = level.bufferedJobs[0]): number {
+    if (job === undefined) return Infinity
+    const earlyEnd = this.#context.shared.earlyMoves[partitionName(level.topicId, level.partition)]
+    return job.offset < (earlyEnd ?? 0) ? -Infinity : job.exitTimeMs
+  }
+
   #msUntilNextMove(levels: readonly DelayLevel[]): number {
-    const nextMs = Math.min(
-      ...levels.map(({ bufferedJobs }) => bufferedJobs[0]?.exitTimeMs ?? Infinity),
-    )
+    const nextMs = Math.min(...levels.map((level) => this.#exitTimeMs(level)))
     return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
   }
 
@@ -274,14 +289,14 @@ class DelayMover {
     const { store } = this.#context
     const { client, layout } = store
     const nowMs = client.io.clock.wallMs()
-    const moving = levels.filter(
-      ({ bufferedJobs }) => (bufferedJobs[0]?.exitTimeMs ?? Infinity) <= nowMs,
-    )
+    const moving = levels.filter((level) => this.#exitTimeMs(level) <= nowMs)
     if (moving.length === 0) return
     const commits: Commit[] = []
     const due: JobRecord[] = []
     const writes = moving.flatMap((level) => {
-      const firstStayingIndex = level.bufferedJobs.findIndex((it) => it.exitTimeMs > nowMs)
+      const firstStayingIndex = level.bufferedJobs.findIndex(
+        (it) => this.#exitTimeMs(level, it) > nowMs,
+      )
       const count = firstStayingIndex < 0 ? level.bufferedJobs.length : firstStayingIndex
       const leaving = level.bufferedJobs.slice(0, count)
       level.bufferedJobs = level.bufferedJobs.slice(count)
@@ -291,7 +306,7 @@ class DelayMover {
         .filter(({ job }) => !isClockProbe(job))
         .map(({ job }) => {
           if (job.dueMs <= client.io.clock.wallMs()) due.push({ ...job, dueMs: 0 })
-          return store.requeue(job)
+          return store.requeue(nextCopyOf(this.#context.shared.current, job))
         })
     })
     await Promise.all(writes)

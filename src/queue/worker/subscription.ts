@@ -11,6 +11,7 @@ import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { MEMBER_ID_PREFIX } from '../state/versions.ts'
+import type { CopiedRanges } from './copied-ranges.ts'
 import { reportDeletedRecords } from './deleted-records.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
@@ -30,6 +31,8 @@ interface SubscriptionCallbacks extends Pick<
    */
   readonly onFailure: () => void
   readonly onMemberCreated: (topic: string, member: Membership) => void
+  /** Replaces the assignment. */
+  readonly copies?: CopiedRanges | undefined
 }
 
 export class Subscription {
@@ -67,6 +70,7 @@ export class Subscription {
       warn: () => {},
     }
     this.#member = new Membership(client, 'share', options)
+    if (callbacks.copies !== undefined) callbacks.copies.onChange = this.#wakeup.wake
     callbacks.onMemberCreated(topic, this.#member)
   }
 
@@ -102,7 +106,9 @@ export class Subscription {
       report(new QueueError('UNAVAILABLE', message))
     })
     while (!changedSignal.aborted && !stopping.aborted) {
-      await this.#routeToLeaders(partitions).catch(this.#recordFailure)
+      // A member gets its first partition only when the group can be fetched from.
+      const copied = partitions.length > 0 ? this.#callbacks.copies?.partitions : undefined
+      await this.#routeToLeaders(copied ?? partitions).catch(this.#recordFailure)
       await this.#wakeup.sleep()
       if (this.#failure === null || stopping.aborted) continue
       await sleepUnlessAborted(clock, this.#retries.onFailure(this.#failure), stopping)

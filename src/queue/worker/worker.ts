@@ -15,6 +15,7 @@ import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { observeAttempt } from '../instruments.ts'
+import { nextCopyOf } from '../state/erasure.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import { LostJobs, originalOf } from '../state/lost-jobs.ts'
 import type { JobEvent } from '../state/row-machine.ts'
@@ -30,6 +31,7 @@ import type { SetupOptions } from '../storage/setup.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
+import type { CopiedRanges } from './copied-ranges.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
 import { findDeletedRecords } from './deleted-records.ts'
 import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
@@ -59,6 +61,8 @@ export interface WorkerOptions<T> {
   readonly timeoutMs: number
   readonly rateLimit: RateLimit | undefined
   readonly history: JobHistory | null
+  /** For an erasure: the worker runs no job, and copies these forward. */
+  readonly copies?: CopiedRanges
 }
 
 const RETRY_BACKOFF_MS_MAX = 3_600_000
@@ -148,10 +152,12 @@ export class Worker<T> {
       onBlockedByLongJob: this.#onBlockedByLongJob,
       onFailure: this.#writeCheck.recheck,
       onMemberCreated: this.#gate.addMember,
+      copies: options.copies,
     }
     const { topic: externalTopic, now } = options.queue
     const hasCustomClock = now !== undefined
-    const topics = externalTopic === undefined ? [layout.name] : [layout.name, externalTopic]
+    const topics =
+      externalTopic === undefined || options.copies ? [layout.name] : [layout.name, externalTopic]
     this.#loopsStopped = Promise.all([
       ...topics.map((topic) =>
         runWithRestarts(context, `fetch jobs from topic '${topic}'`, async () => {
@@ -161,11 +167,12 @@ export class Worker<T> {
         }),
       ),
       runWithRestarts(context, `move the delayed jobs of queue '${layout.name}'`, () =>
-        moveDelayedJobs({ ...context, onDue: this.#onDue }, hasCustomClock),
+        moveDelayedJobs({ ...context, shared, onDue: this.#onDue }, hasCustomClock),
       ),
-      runWithRestarts(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
-        new Scheduler(context, shared, hasCustomClock).run(),
-      ),
+      options.copies ??
+        runWithRestarts(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
+          new Scheduler(context, shared, hasCustomClock).run(),
+        ),
       this.#gate.run(),
       runWithRestarts(context, `update the shared state of queue '${layout.name}'`, () =>
         keepUp(context, shared),
@@ -287,7 +294,9 @@ export class Worker<T> {
       else this.#startTask(next, isPoisonSuspect(next), () => this.#runJob(next))
     }
     const mustPauseFetching =
-      this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
+      this.#waiting.length > 0 ||
+      this.#exclusiveCount > 0 ||
+      (this.#gate.isPaused && !this.#options.copies)
     this.#slots.setFetchingEnabled(
       !stopping.aborted && !mustPauseFetching && this.#writeCheck.isWritable,
     )
@@ -335,6 +344,7 @@ export class Worker<T> {
 
   async #runJob(task: DeliveredJob): Promise<void> {
     const { job, delivery } = task
+    if (this.#options.copies) return this.#copyForward(task, this.#options.copies)
     let verdict = this.#gate.admit(job, delivery)
     if (typeof verdict !== 'string') {
       this.#admittingCount += 1
@@ -384,7 +394,7 @@ export class Worker<T> {
     const { job } = task
     try {
       const original = job.claim && originalOf(this.#shared.loaded, job)
-      if (original === null) return
+      if (original === null || job.value === null) return
       for (const it of this.#claimedTasks) {
         const isOriginal = it.job.id === job.id && it.job.claim?.token === original.claim.token
         if (isOriginal && !it.delivery.isLockLost) return
@@ -397,6 +407,13 @@ export class Worker<T> {
       ...job,
       dueMs: this.#options.clock.wallMs() + DUPLICATE_RECHECK_MS,
     })
+  }
+
+  async #copyForward(task: DeliveredJob, copies: CopiedRanges): Promise<void> {
+    const { job, delivery } = task
+    copies.reach(delivery.partition.partition, delivery.record.offset + 1)
+    await this.#writeCheck.write(delivery, () => this.#gate.recordAcquired(delivery))
+    await this.#requeue(task, job)
   }
 
   #useRateLimitPermit(delivery: Delivery): void {
@@ -519,6 +536,7 @@ export class Worker<T> {
   /** The row changes first, because another worker may start the copy at once. */
   async #requeue({ delivery }: DeliveredJob, job: JobRecord): Promise<boolean> {
     await this.#record({ job, delivery }, 'released')
+    job = nextCopyOf(this.#shared.current, job)
     return this.#writeCheck.write(delivery, () => this.#context.store.requeue(job))
   }
 }

@@ -1,0 +1,138 @@
+/** The simulator's profile `queue` also calls `erase` under faults. */
+import { expect, test } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
+import { filesWith, MARK } from '../../test/harness/traces.ts'
+import { ReplicatedMachine } from '../replicated/index.ts'
+import { LIST } from '../replicated/log-world.fixture.ts'
+import type { Queue } from './api.ts'
+import { FinalError } from './errors.ts'
+import { failureOf, inWorld, lettersOf } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
+
+const DELAY_MS = 100_000
+const KEPT = ['delayed 1', 'delayed 2', 'waiting 1', 'waiting 2']
+
+/** The topics that have the mark. */
+function traces(world: QueueWorld): string[] {
+  const files = filesWith(world.node(1).io.disk, '/data').filter((it) => !it.endsWith('journal'))
+  return [...new Set(files.map((it) => it.replace(/^\/data\/|-\d+\/.*/g, '')))].sort()
+}
+
+/** Cancelled jobs with and without a row, and a duplicate, lie between jobs that must stay. */
+async function fill(queue: Queue<string>): Promise<void> {
+  for (const [list, delayMs] of [
+    ['waiting', 0],
+    ['delayed', DELAY_MS],
+  ] as const) {
+    const ids = await Promise.all([
+      queue.add(`${list} 1`, { delayMs }),
+      queue.add(MARK, { delayMs }),
+      queue.add(MARK, { delayMs, id: list }),
+      queue.add(MARK, { delayMs, id: list }),
+      queue.add(`${list} 2`, { delayMs, id: `kept ${list}` }),
+    ])
+    for (const id of ids.slice(1, 3)) expect(await queue.cancel(id)).toBe(true)
+  }
+}
+
+test.for(['no', 'a paused', 'a running'])(
+  'with %s worker, other jobs run once and on time',
+  { tags: 'ci' },
+  (worker) =>
+    inWorld(async (world) => {
+      const queue = await world.open<string>('q', { partitions: 3 })
+      const other = await world.open<string>('q')
+      const runs: Array<{ value: string; atMs: number }> = []
+      const work = () =>
+        other.work(({ value }) => void runs.push({ value, atMs: world.world.nowMs }))
+      await queue.schedule('report', { everyMs: 86_400_000 }, MARK)
+      await queue.removeSchedule('report')
+      const addedMs = world.world.nowMs
+      await fill(queue)
+      if (worker === 'a paused') await queue.pause()
+      expect(traces(world)).toEqual(['q', 'q.delayed', 'q.queue-state'])
+      if (worker !== 'no') work()
+      await world.sleep(3000)
+      const erasing = queue.erase().then(() => true)
+      const added: string[] = []
+      do await queue.add(added[added.push(`new ${added.length}`) - 1] ?? '')
+      while (!(await Promise.race([erasing, world.sleep(100)])))
+      expect(filesWith(world.node(1).io.disk, '/data')).toEqual([])
+      await world.sleep(1000)
+      const waiting = worker === 'a running' ? 0 : 2 + added.length
+      expect(await (await world.open('q')).counts()).toEqual({ waiting, delayed: 2, dead: 0 })
+      if (worker === 'no') work()
+      await queue.resume()
+      await world.sleep(DELAY_MS)
+      expect(runs.map(({ value }) => value).sort()).toEqual([...KEPT, ...added].sort())
+      for (const { atMs } of runs.slice(-2))
+        expect(atMs - addedMs - DELAY_MS - 2500).toBeCloseTo(0, -3.7)
+      expect([await queue.counts(), world.reports]).toEqual([
+        { waiting: 0, delayed: 0, dead: 0 },
+        [],
+      ])
+    })(),
+)
+
+test('a program that is killed while it copies jobs loses none', { tags: 'ci' }, async () => {
+  for (let afterMs = 0; afterMs < 30; afterMs += byDepth(10, 10, 1)) {
+    await inWorld(async (world) => {
+      const queue = await world.open<string>('q')
+      await fill(queue)
+      const { client, kill } = world.program()
+      const logs = [...world.node(1).running.logs.opened()].filter(({ topic }) => topic === 'q')
+      const ends = (): string => logs.map(({ logEnd }) => logEnd).join()
+      const before = ends()
+      void failureOf((await world.open('q', {}, client)).erase())
+      while (ends() === before) await world.sleep(1)
+      await world.sleep(afterMs)
+      kill()
+      await queue.erase()
+      expect(traces(world)).toEqual([])
+      const runs = new Set<string>()
+      queue.work(({ value }) => void runs.add(value))
+      await world.sleep(DELAY_MS + 1000)
+      expect([[...runs].sort(), await lettersOf(queue)]).toEqual([KEPT, []])
+    })()
+  }
+})
+
+test(
+  'it refuses a history unless forced, and waits for a job that runs',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q', { keepHistoryMs: 3_600_000, partitions: 1 })
+    const long = Promise.withResolvers<void>()
+    queue.work(
+      ({ value }) => (value === 'long' ? long.promise : Promise.reject(new FinalError(value))),
+      { concurrency: 3 },
+    )
+    const ids = await Promise.all(['long', 'kept', MARK].map((value) => queue.add(value)))
+    await world.until(() => world.reports.length === 2)
+    await queue.deleteDeadLetters(ids.slice(2))
+    expect(await failureOf(queue.erase())).toMatchObject({ code: 'REFUSED' })
+    await expect(queue.erase({ force: true, waitMs: 1000 })).rejects.toThrow('offset 0 of q-0')
+    expect(traces(world)).toEqual(['dlq.q', 'q', 'q.queue-state.history'])
+    long.resolve()
+    await queue.erase({ force: true })
+    expect([traces(world), await lettersOf(queue)]).toMatchObject([[], [{ value: 'kept' }]])
+  }),
+)
+
+test(
+  'a state machine erases only what its queue has run',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const machine = await ReplicatedMachine.open(world.client(), 'log', LIST)
+    const queue = await world.open<string>('q', { topic: 'log' })
+    await machine.commit('a')
+    await expect(machine.erase({ waitMs: 0 })).rejects.toThrow("the reader 'queue:q'")
+    const runs: string[] = []
+    queue.work(({ value }) => void runs.push(value))
+    await world.sleep(7000)
+    await machine.commit('b')
+    await machine.erase()
+    await machine.commit('c')
+    await queue.idle()
+    expect([runs, machine.log.start, world.reports]).toEqual([['a', 'b', 'c'], 2, []])
+  }),
+)

@@ -1,0 +1,16 @@
+/** What the workers and `erase` (admin/erase.ts) must agree on. */
+import type { JobRecord } from '../storage/job-record.ts'
+import { originalOf } from './lost-jobs.ts'
+import type { QueueState } from './machine.ts'
+import { isDiscarded } from './rows.ts'
+
+/** True if the record has content that no handler will get. A duplicate may yet replace its original. */
+export function isErasable(state: Readonly<QueueState> | null, job: JobRecord): boolean {
+  const hasContent = job.value !== null || job.key !== null || job.headers.length > 0
+  return hasContent && state !== null && isDiscarded(state, job) && originalOf(state, job) === null
+}
+
+/** The next copy of a job. A cancelled one travels on without content, so its row and the counts stay right. */
+export function nextCopyOf(state: Readonly<QueueState> | null, job: JobRecord): JobRecord {
+  return isErasable(state, job) ? { ...job, key: null, value: null, headers: [] } : job
+}
