@@ -32,7 +32,7 @@ const recordOf = (value: string | Buffer, partition = 0) => ({
 })
 
 /** Classes, and the one method that is not public. */
-const NO_CALL = /^(constructor|reportFailure)$|Error$/
+const NO_CALL = /^(constructor|reportFailure|loadFilteredSnapshot)$|Error$/
 const HOURLY = { everyMs: 3_600_000 }
 const HISTORY = { keepHistoryMs: 3_600_000 }
 const LIST_2 = { ...LIST, version: 2, previous: LIST, autoUpgrade: false }

@@ -85,6 +85,7 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue remove-schedule @ more': OF_QUEUE,
   'queue cancel @ first': OF_QUEUE,
   'topic erase @': HARMLESS,
+  'config set topic @ cleanup.policy=delete': { on: [HISTORY], done: [HISTORY] },
   'queue erase @ --force': OF_QUEUE,
   'queue retry @ --all': OF_QUEUE,
   'queue delete-dead @ --all': OF_QUEUE,

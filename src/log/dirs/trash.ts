@@ -46,6 +46,12 @@ export class Trash {
     await this.#removing
   }
 
+  /** Removes the matching paths without further delay. */
+  async removeNow(matches: (path: string) => boolean): Promise<void> {
+    for (const item of this.#pendingRemovals.filter(({ paths }) => paths.some(matches)))
+      await this.#remove({ ...item, paths: item.paths.filter(matches) })
+  }
+
   /** Stops removing files. The next startup removes those that are left. */
   close(): void {
     this.#timer?.cancel()

@@ -99,7 +99,12 @@ export class Eraser {
     const names = new Set(erasures.map((it) => partitionName(it)))
     for (const dir of this.#deps.dirs) {
       dir.health.throwIfFailed()
+      await dir.trash.removeNow((path) => {
+        const deleted = parseSuffixedDirName(path.slice(dir.path.length + 1))
+        return deleted !== null && names.has(partitionName(deleted))
+      })
       await dir.health.withErrorHandling(async () => checkNoOtherCopies(dir, names))
+      await dir.health.awaitOrTakeOffline(dir.syncLogDirEntries())
       await dir.journal?.erase()
     }
   }
@@ -180,7 +185,7 @@ function checkNoOtherCopies(dir: LogDir, partitions: ReadonlySet<string>): void 
       throw new LogError('INVALID', message)
     }
     if (suffixed.suffix === 'future') throw busy({ name }, 'it is moving to another log dir')
-    throw busy({ name }, `${dirName} waits for file.delete.delay.ms`)
+    throw busy({ name }, `${dirName} is still being removed`)
   }
 }
 
