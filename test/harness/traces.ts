@@ -32,6 +32,8 @@ export function hasMark(bytes: Buffer, mark = MARK): boolean {
   const isIn = (text: Buffer): boolean => [mark, ...inBase64].some((form) => text.includes(form))
   for (let at = bytes.indexOf(2, MAGIC_POSITION); at >= 0; at = bytes.indexOf(2, at + 1)) {
     const position = at - MAGIC_POSITION
+    // Offsets are small. Random bytes, as in a log dir's reserve, would each cost a long checksum.
+    if (bytes.readUInt32BE(position) !== 0) continue
     if (verifyBatch(bytes, position, bytes.length) !== null) continue
     const header = readBatchHeader(bytes, position)
     const body = bytes.subarray(position + BATCH_HEADER_SIZE, position + header.sizeBytes)
