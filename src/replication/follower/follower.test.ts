@@ -116,6 +116,21 @@ test('a follower whose log starts inside a batch accepts a response that ends in
   expect(log.logEnd).toBe(LOG_END)
 })
 
+test.each([1, 5, 11])(
+  'a new replica that starts inside a batch, at %i, reports no loss',
+  async (start) => {
+    const follower = await makeFollower()
+    await follower.replica.log.truncateFully(start)
+    follower.replica.resetHighWatermark()
+    const log = vi.spyOn(io.telemetry, 'log')
+    take(follower, recordsFrom(start), start)
+    await follower.pendingLogOperation
+    expect(log.mock.calls).toMatchObject([
+      ['info', 'log.truncated', expect.any(String), { records: 0, bytes: 0 }],
+    ])
+  },
+)
+
 test('a follower accepts the offset gaps of a compacted log', async () => {
   const follower = await makeFollower()
   for (const index of [1, 3]) expect(take(follower, batches[index]?.buffer as Buffer)).toBe('ok')

@@ -457,18 +457,21 @@ export class Follower {
   /** Pauses fetching while `truncate` runs, and logs `message` when it has succeeded. */
   #runTruncation(message: string, offset: number, truncate: () => Promise<void>): void {
     const { replica } = this
-    const { logEnd, sizeBytes } = replica.log
+    const { logStart, logEnd, sizeBytes } = replica.log
     const { highWatermark } = replica
     this.#pauseUntil(
       truncate().then(() => {
         replica.resetHighWatermark()
-        this.#telemetry.log(offset < highWatermark ? 'warn' : 'info', 'log.truncated', message, {
+        // A new replica only moves its empty log to the leader's start.
+        const hasCut = logStart < logEnd || replica.log.logEnd < logEnd
+        const level = hasCut && offset < highWatermark ? 'warn' : 'info'
+        this.#telemetry.log(level, 'log.truncated', message, {
           partition: replica.name,
           leader: this.leaderId,
           epoch: this.leaderEpoch,
           offset,
-          records: logEnd - offset,
-          bytes: sizeBytes - replica.log.sizeBytes,
+          records: hasCut ? logEnd - offset : 0,
+          bytes: hasCut ? sizeBytes - replica.log.sizeBytes : 0,
           highWatermark,
         })
       }),
