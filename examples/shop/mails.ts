@@ -30,8 +30,10 @@ export async function queueMails(
           order.result === 'accepted' && add('survey', order.email, surveyMs),
         ])
       }
-      if (stored.change.type === 'forget')
-        for (const id of stored.change.ids) await mails.cancel(`survey-${id}`)
+      for (const id of stored.change.type === 'forget' ? stored.change.ids : []) {
+        await mails.cancel(`${orders.state.orders[id]?.result}-${id}`)
+        await mails.cancel(`survey-${id}`)
+      }
       reader.ack(stored.offset)
     }
   } finally {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { openQueue } from 'highwater/queue'
+import type { Queue } from 'highwater/queue'
 import { queueMails } from './mails.ts'
 import type { Mail } from './mails.ts'
 import { currentOrders, openOrders } from './orders.ts'
@@ -53,7 +54,7 @@ export async function addShop(app: FastifyInstance, options: ShopOptions): Promi
     await Promise.all([mails.close(), orders.close()])
     sales.close()
   })
-  addRoutes(app, orders, sales)
+  addRoutes(app, orders, sales, mails)
 }
 
 const EMAIL = { type: 'string', format: 'email', maxLength: 254 }
@@ -69,7 +70,7 @@ function withBody(properties: object) {
   return { schema: { body: { type: 'object', properties, required, additionalProperties: false } } }
 }
 
-function addRoutes(app: FastifyInstance, orders: Orders, sales: Sales): void {
+function addRoutes(app: FastifyInstance, orders: Orders, sales: Sales, mails: Queue<Mail>): void {
   const allOrders = async () => Object.values(await currentOrders(orders))
 
   // The buyer chooses the id, and after any failure sends the same request again.
@@ -97,6 +98,12 @@ function addRoutes(app: FastifyInstance, orders: Orders, sales: Sales): void {
       return { ids }
     },
   )
+  // Removes what is forgotten from the disks. The first call waits until its mails are cancelled.
+  app.post('/admin/erase', async () => {
+    await orders.erase({ waitMs: 60_000 })
+    await mails.erase({ waitMs: 60_000 })
+    return { isErased: true }
+  })
 }
 
 /** Starts a task again when it fails. A broker's restart can cause that, so only a series is a warning. */

@@ -43,6 +43,7 @@ const events = {
   'restore-one': { run: (world) => restore(world, [1]), from: [1, 3], to: 1, isAccident: true },
   'restore-three': { run: (world) => restore(world, ALL), from: [3], isAccident: true },
   'restore-topics': { run: restoreTopics, from: [1, 3], isAccident: true },
+  erase: { run: erase, from: [0, 1, 3] },
 } satisfies Record<string, LifeEvent>
 
 export type EventName = keyof typeof events
@@ -170,6 +171,23 @@ async function secure({ site }: World): Promise<void> {
   site.secured.shop = true
   await site.deploy()
   await restartAll(5)
+}
+
+/** docs/operations/erase.md: the first buyer of all, who has just ordered again. */
+async function erase({ site, buyers }: World): Promise<void> {
+  const order = buyers.confirmed.get('order-0')?.order
+  assert(order?.email)
+  const { email } = order
+  const disks = ['data-shop', ...site.machines.map((id) => `node-${id}`)].join(' ')
+  // A file may vanish during the search, which is an error for grep.
+  const search = (): Promise<string> => site.shell(`grep -rlsF ${email} ${disks} || true`)
+  await site.ask('/orders', { id: 'again', email, item: 'tea', quantity: 1 })
+  await until('the address in a job', async () => assert.match(await search(), /mails\.delayed/))
+  assert.deepEqual(await site.ask('/admin/forget', { email }), { ids: ['order-0', 'again'] })
+  order.email = null
+  await site.ask('/admin/erase', {})
+  assert.equal(await search(), '')
+  await site.deploy()
 }
 
 interface Point {
