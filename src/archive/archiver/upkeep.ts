@@ -1,8 +1,8 @@
 /**
  * Keeps a log's copy small: merges small extents, moves extents out of packs that are mostly unused,
  * refreshes a compacted log, and rids the first extent of deleted records. All of them copy a range
- * anew from the source. If compaction has
- * changed a range in the middle of a log, the first two take its bytes from the archive instead.
+ * anew from the source. If compaction has changed a range in the middle of a log, the first two take
+ * its bytes from the archive instead.
  */
 import { present, retryDelayMs } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'

@@ -148,6 +148,21 @@ test.each([
 })
 
 test(
+  'an erasure gives up if the log starts again meanwhile',
+  withRig(PLAIN, async (rig) => {
+    rig.segment('a=1 b=1')
+    await rig.log.deleteRecordsBefore(1)
+    const erasing = erase(rig).catch(String)
+    await rig.log.truncateFully(0)
+    rig.segment('c=1 d=1')
+    expect([await erasing, await rig.text()]).toEqual([
+      expect.stringContaining('truncated'),
+      '0:c=1 1:d=1',
+    ])
+  }),
+)
+
+test(
   'an erasure compacts now, but not into an open transaction',
   withRig({ minCleanableDirtyRatio: 1 }, async (rig) => {
     rig.append([keyed(`a=${MARK}`), inTransaction('b=1', 1), keyed('a=')], 0)

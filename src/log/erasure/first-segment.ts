@@ -16,7 +16,13 @@ import type { CleanerIoLimits } from '../compaction/reader.ts'
 import { SegmentRewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
 import { flushFully } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
+import {
+  activeSegment,
+  captureLogVersion,
+  checkUsable,
+  mayHaveGapsIn,
+  offsetEndOfSegment,
+} from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { DELETED_SUFFIX } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -37,10 +43,14 @@ export async function eraseBelow(
   if (state.compaction.isSuspended) throw busy(state, 'it is moving to another log dir')
   if (firstSegment(state).baseOffset >= offset) return
   if (logStart < offset) throw busy(state, `it still starts at offset ${logStart}`)
+  const isUnchanged = captureLogVersion(state)
   rollPast(log, logStart)
   await log.whenUnpaused(flushWithProducers)
+  // A truncation may have lowered the start, and then those offsets hold other records.
+  if (!isUnchanged()) throw busy(state, 'it was truncated or closed')
   // Recovery relies on the checkpoint of this start.
   await log.deleteRecordsBefore(logStart)
+  if (!isUnchanged()) throw busy(state, 'it was truncated or closed')
   const segment = firstSegment(state)
   if (segment.baseOffset >= offset) return
   const offsetEnd = offsetEndOfSegment(state, segment)

@@ -1,7 +1,7 @@
 /**
  * DeleteRecords (21): advances the log start offset on the leader, and waits until all live
  * replicas have done the same (KIP-107). Disk space is reclaimed when whole segments lie below that
- * offset.
+ * offset, and the rest by `log/erasure/`.
  */
 import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
