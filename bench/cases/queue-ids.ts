@@ -1,4 +1,5 @@
 /** What it costs to ask for a job, and to start a worker, among many delayed jobs with own ids. */
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HighwaterNode } from '../../test/harness/highwater.ts'
 import { Child, freePorts, projectRoot, runOk } from '../../test/harness/processes.ts'
@@ -6,6 +7,8 @@ import { residentBytesOf } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import type { Table } from '../lib/table.ts'
 
+/** Sources would add the compiler to the console's memory. */
+const BUILT_MAIN = join(projectRoot, 'dist', 'cli', 'main.js')
 const PATIENCE_MS = 600_000
 /** A worker that has replayed the log waits for another's snapshot before it stores its own. */
 const SNAPSHOT_WAIT_MS = 30_000
@@ -80,7 +83,7 @@ async function listInConsole({ child }: HighwaterNode, port: number) {
 export async function queueIdsCase(table: Table, { waitingJobs }: BenchOptions): Promise<void> {
   const [port = 0] = await freePorts(1)
   const node = await HighwaterNode.create({ settings: { 'http.listener': `127.0.0.1:${port}` } })
-  await node.start()
+  await node.start(BUILT_MAIN)
   let added = 0
   for (const jobs of [100, 10, 1].map((part) => Math.ceil(waitingJobs / part))) {
     if (jobs < 100) continue
@@ -107,7 +110,7 @@ export async function queueIdsCase(table: Table, { waitingJobs }: BenchOptions):
     const next = JSON.parse((await run('next')).stdout) as Record<string, number>
     // A new process, whose console has not run yet.
     await node.stop()
-    await node.start()
+    await node.start(BUILT_MAIN)
     table.row({
       jobs,
       ...counted,
