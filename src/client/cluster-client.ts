@@ -37,6 +37,9 @@ export interface ClientIo extends Pick<Io, 'clock' | 'network' | 'entropy'> {
   readonly fetchJson: FetchJson
 }
 
+/** The coordinators whose topic a user may not describe. It asks once, because a broker logs each denial. */
+const deniedLookups = new WeakMap<ConnectionPool, readonly string[]>()
+
 /** Repeats a part of `coordinatorTopics`, so that a producer or consumer need not load `metadata`. */
 const COORDINATORS = {
   group: { name: '__consumer_offsets', keyType: 0 },
@@ -222,7 +225,11 @@ export class ClusterClient {
    * then create the internal topic, and fix its partitions and replicas, which a mere look must not.
    */
   async lacksCoordinatorTopicFor(kind: keyof typeof COORDINATORS): Promise<boolean> {
+    const denied = deniedLookups.get(this.pool) ?? []
+    if (denied.includes(kind)) return false
     const { topics } = await this.metadata([COORDINATORS[kind].name])
+    if (topics[0]?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED)
+      deniedLookups.set(this.pool, [...denied, kind])
     return topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   }
 

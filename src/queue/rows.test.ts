@@ -164,6 +164,18 @@ it(
   }),
 )
 
+it(
+  'a program asks only once for an internal topic that it may not see',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const client = world.client('alice')
+    await client.lacksCoordinatorTopicFor('group')
+    const lookups = vi.spyOn(client.patient, 'metadata')
+    expect(await client.patient.lacksCoordinatorTopicFor('group')).toBe(false)
+    expect(lookups).not.toHaveBeenCalled()
+  }),
+)
+
 for (const kind of ['old', 'upgraded', 'new']) {
   it(
     `a worker recreates a queue in the format that it had: ${kind}`,
