@@ -27,7 +27,7 @@ export async function whatWaits(
   ]
   for (const [name, { start, end }] of await endsOf(client, topics)) {
     const offset = offsets.find((it) => partitionName(it) === name)?.offset ?? start
-    if (offset < end) return `${name} is done up to ${offset} of ${end}`
+    if (Math.max(offset, start) < end) return `${name} is done up to ${offset} of ${end}`
   }
   return null
 }

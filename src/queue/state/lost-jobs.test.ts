@@ -33,9 +33,27 @@ it(
     await world.sleep(10_000)
     await deleteAllRecords(world.client(), 'q')
     program.kill()
+    const [client, layout] = [world.client(), layoutOf('q')]
+    const claim = newIdClaim(client.io.entropy, 'found', client.io.clock.wallMs())
+    const erased = { ...newJob('found', null), claim }
+    await new JobStore(client, layout, await readSizeLimits(client, layout)).add(erased)
     for (const id of ['runs', 'found']) await queue.add(id, { id })
     await world.sleep(10_000)
     expect(ran).toEqual(['first', 'runs', 'found'])
+  }),
+)
+
+it(
+  'deleted jobs are not counted',
+  inWorld(async (world) => {
+    const [queue, worker] = [await world.open('q'), await world.open('q')]
+    await queue.add('', { delayMs: 100 })
+    worker.work(() => {})
+    await queue.idle({ delayed: true })
+    await worker.close()
+    for (const delayMs of [0, 100]) await queue.add('', { delayMs })
+    await deleteAllRecords(world.client(), 'q')
+    expect(await queue.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })
   }),
 )
 

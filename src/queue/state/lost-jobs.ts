@@ -10,7 +10,7 @@ import type { JobStore } from '../storage/job-store.ts'
 import { Batcher } from './batcher.ts'
 import { DeadLetterLock } from './dead-letter-lock.ts'
 import * as version1 from './machine.ts'
-import type { JobRef, QueueState } from './machine.ts'
+import type { QueueState } from './machine.ts'
 import type { Row } from './row-table.ts'
 import { hasRows, holderOf, isOpen, isRetriedLetter, rowOfJob } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
@@ -38,8 +38,10 @@ export function unfinishedHolderOf(state: Readonly<QueueState>, key: string): Ho
 }
 
 /** The unfinished job of which this one is a duplicate, or null. */
-export function originalOf(state: Readonly<QueueState>, job: JobRef): Holder | null {
-  const { id, claim } = job
+export function originalOf(state: Readonly<QueueState>, job: JobRecord): Holder | null {
+  const { id, claim, value } = job
+  // An erasure has left nothing to run.
+  if (value === null) return null
   const holder = claim && unfinishedHolderOf(state, claim.key)
   if (claim === null || holder === null || holder.claim.token === claim.token) return null
   const found = hasRows(state) ? rowOfJob(state, job) : null

@@ -48,7 +48,11 @@ export async function countBacklog(
   layout: QueueLayout,
   state: JobState,
 ): Promise<number> {
-  return unreadRecords(await backlogLag(client, layout, state))
+  // A lag includes the records that were deleted unread.
+  const counts = (await backlogLag(client, layout, state)).map((it) =>
+    Math.min(unreadRecords([it]), Math.max(0, (it.end ?? 0) - (it.start ?? 0))),
+  )
+  return counts.reduce((sum, count) => sum + count, 0)
 }
 
 /** The lag in each partition that the jobs' group reads. Throws if a log end offset is unknown. */
