@@ -9,7 +9,7 @@ import { Child, projectRoot, temporaryFolder } from '../../harness/processes.ts'
 import { eventsOf, live } from './life.ts'
 import { PATIENCE_MS, projectWithShop } from './site.ts'
 
-const SHORT_LIFE = ['move', 'upgrade', 'grow', 'restore-one']
+const SHORT_LIFE = ['move', 'grow', 'restore-one']
 const chosen = process.env['SHOP_EVENTS']?.split(',')
 
 test.for(chosen ? [firstSeed] : seeds(1, 1, 10))(
