@@ -28,7 +28,7 @@ const POLL_MS = 500
 const ROUNDS_MAX = 3
 const COPIES_AT_ONCE = 200
 
-export interface ErasureContext {
+interface ErasureContext {
   readonly store: JobStore
   readonly shared: SharedState
   readonly queue: WorkerOptions<unknown>['queue']
