@@ -35,6 +35,14 @@ const UNSYNCED_BYTES_MAX = 32 * 1024 * 1024
 /** The cleaner leaves this much disk space free for appends, or `segment.bytes` if that is less. */
 const FREE_BYTES_MIN = 64 * 1024 * 1024
 
+/** The free disk space that new segments may take. Throws DiskError. */
+export function roomForRewrite({ env, config }: LogState): number {
+  return Math.max(
+    0,
+    env.disk.space(env.path).freeBytes - Math.min(FREE_BYTES_MIN, config.segmentBytes),
+  )
+}
+
 export class CleanedSegment {
   readonly baseOffset: number
   /** The names of the files written so far, without the `.cleaned` suffix. */
@@ -99,12 +107,12 @@ export class CleanedSegment {
 
   /** Writes the batches that were added. */
   async write(): Promise<void> {
-    const { env, config } = this.#log
+    const { env } = this.#log
     const sizeBytes = this.sizeBytes - this.#writtenBytes
     if (sizeBytes === 0) return
     await this.#throttle(sizeBytes)
-    const { freeBytes } = env.disk.space(env.path)
-    if (freeBytes < sizeBytes + Math.min(FREE_BYTES_MIN, config.segmentBytes)) {
+    if (sizeBytes > roomForRewrite(this.#log)) {
+      const { freeBytes } = env.disk.space(env.path)
       const message = `${env.path} has no room for the cleaned segment: ${freeBytes} bytes are free`
       throw new LogError('NO_SPACE', message)
     }

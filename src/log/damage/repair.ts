@@ -10,7 +10,7 @@ import { checkAndReindex } from './check-segment.ts'
 import { activeSegment, mayHaveGapsIn, captureLogVersion } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchRangeIfSameSize, replaceLogFromReplica } from './recopy.ts'
-import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
+import { validateReplacement, REPAIR_FETCH_BYTES, withoutErasedRecords } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -36,7 +36,7 @@ export type RepairOutcome =
 export async function repairDamage(
   log: LogState,
   requestedDamage: LogDamage,
-  fetch: FetchBatches,
+  fetchFromReplica: FetchBatches,
 ): Promise<RepairOutcome> {
   const segment = log.segments.find((candidate) => candidate.log.path === requestedDamage.file)
   // Look up the current range: a truncation may have shortened it since the caller saw it.
@@ -44,6 +44,7 @@ export async function repairDamage(
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.offsets.logStart) {
     return { kind: 'obsolete' }
   }
+  const fetch = withoutErasedRecords(fetchFromReplica, log.segments[0]?.baseOffset ?? 0)
   const repair = new Repair(log, segment, damage)
   let problem: string | null = null
   if (!mayHaveGapsIn(log)) problem = await repair.overwriteRange(fetch)

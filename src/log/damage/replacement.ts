@@ -1,7 +1,14 @@
 /**
  * Decides whether batches fetched from another replica may replace a corrupt range of a segment.
  */
-import { BatchWalker, readBatchHeader } from '../../records/index.ts'
+import {
+  batchFrom,
+  BatchWalker,
+  offsetEndOf,
+  readBatchHeader,
+  RecordsError,
+  verifyBatch,
+} from '../../records/index.ts'
 
 /** A repair fetches this much at a time. */
 export const REPAIR_FETCH_BYTES = 1024 * 1024
@@ -14,6 +21,29 @@ export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer 
 /** Why the fetch returned no batches. */
 export interface FetchFailure {
   readonly problem: string
+}
+
+/**
+ * An erasure shortens the batch that holds the log start, on each replica at another time. So this
+ * shortens a fetched batch that begins below `firstOffset`, the base offset of the first segment.
+ */
+export function withoutErasedRecords(fetch: FetchBatches, firstOffset: number): FetchBatches {
+  const shorten = (bytes: Buffer | FetchFailure): Buffer | FetchFailure => {
+    // A new CRC would hide damage.
+    if ('problem' in bytes || verifyBatch(bytes, 0, bytes.length) !== null) return bytes
+    const header = readBatchHeader(bytes, 0)
+    if (header.baseOffset >= firstOffset || offsetEndOf(header) <= firstOffset) return bytes
+    try {
+      return Buffer.concat([
+        batchFrom(bytes, header, firstOffset),
+        bytes.subarray(header.sizeBytes),
+      ])
+    } catch (error) {
+      if (error instanceof RecordsError) return { problem: error.message }
+      throw error
+    }
+  }
+  return firstOffset === 0 ? fetch : (offset, maxBytes) => fetch(offset, maxBytes).then(shorten)
 }
 
 export interface RangeToReplace {

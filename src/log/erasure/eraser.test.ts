@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { filesWith, hasMark, MARK } from '../../../test/harness/traces.ts'
+import { present } from '../../base/index.ts'
 import {
   batchFrom,
   lastSequenceOf,
@@ -12,6 +13,7 @@ import {
 import { inTransaction, keyed, Rig, withRig } from '../compaction/cleaned-log.fixture.ts'
 import { marker } from '../logs.fixture.ts'
 import { scrub } from '../maintenance.ts'
+import { eraseBelow } from './first-segment.ts'
 
 const HOUR_MS = 3_600_000
 const PLAIN = { cleanupCompact: false, cleanupDelete: true, retentionMs: -1, segmentBytes: 65_536 }
@@ -194,4 +196,74 @@ test(
     await expect(erase(rig)).rejects.toThrow('highwater log strays')
     expect([rig.leftovers(), await rig.text()]).toEqual([[], '2:c=1'])
   }),
+)
+
+test.each([
+  { codec: 'uncompressed', config: PLAIN },
+  { codec: 'gzip', config: PLAIN },
+  { codec: 'gzip', config: {} },
+] as const)(
+  'a replica that has not erased yet repairs a shortened batch (%#)',
+  ({ codec, config }) =>
+    withRig(config, async (rig) => {
+      const whole = keyed(`a=${MARK} b=1`, { codec })
+      rig.segment(whole, 'c=1')
+      await rig.log.deleteRecordsBefore(1)
+      await erase(rig)
+      rig.machine.volume.flipBit(`${rig.log.dir}/00000000000000000001.log`, 65, 0)
+      await scrub(rig.log, async () => {})
+      const damage = present(rig.log.damage[0], 'the scrub finds the damage')
+      // A changed timestamp still decodes, and must not get a new CRC.
+      const spoilt = Buffer.from(whole).fill(9, 34, 35)
+      await rig.log.repair(damage, async () => spoilt).catch(String)
+      expect(rig.log.damage).toHaveLength(1)
+      expect(await rig.log.repair(damage, async () => whole)).toMatchObject({ problem: null })
+      expect([rig.log.damage, traces(rig), await rig.text()]).toEqual([[], [], '1:b=1 2:c=1'])
+    })(),
+)
+
+test(
+  'the retry of a shortened batch is a duplicate after a restart, and on a new replica',
+  withRig(PLAIN, async (rig) => {
+    rig.segment(keyed('a=1 b=1', PRODUCER), keyed('c=1', { ...PRODUCER, baseSequence: 2 }))
+    await rig.log.deleteRecordsBefore(1)
+    await erase(rig)
+    const other = new Rig(rig.machine.world, 'b', PLAIN)
+    await other.start()
+    await other.log.truncateFully(1)
+    await other.follow(rig)
+    await rig.start()
+    for (const { log } of [rig, other]) {
+      const results = ['a=1 b=1', 'a=1 b=1 c=1'].map((text) => {
+        const buffer = keyed(text, PRODUCER)
+        return log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
+      })
+      expect(results).toMatchObject([
+        { kind: 'duplicate', baseOffset: 0, lastOffset: 1 },
+        { kind: 'refused' },
+      ])
+    }
+  }),
+)
+
+test.each(['NO_SPACE', 'CORRUPT'])('an erasure that must end with %s copies nothing', (code) =>
+  withRig({ ...PLAIN, segmentBytes: 2_000_000 }, async (rig) => {
+    const {
+      log,
+      machine: { volume },
+    } = rig
+    rig.segment('a=1', ...Array.from({ length: 3 }, () => `b=${'x'.repeat(600_000)}`), 'c=1')
+    await log.deleteRecordsBefore(1)
+    if (code === 'NO_SPACE') volume.capacityBytes = volume.usedBytes + 3_000_000
+    else volume.flipBit(`${log.dir}/00000000000000000000.log`, 1_700_000, 0)
+    await scrub(log, async () => {})
+    let copiedBytes = 0
+    const count = async (sizeBytes: number): Promise<void> => void (copiedBytes += sizeBytes)
+    await expect(eraseBelow(log, 1, count)).rejects.toMatchObject({ code })
+    expect(copiedBytes).toBe(0)
+    // Only the part that stays must fit, and be sound.
+    await log.deleteRecordsBefore(4)
+    await eraseBelow(log, 4, count)
+    expect([copiedBytes, await rig.text()]).toEqual([keyed('c=1').length, '4:c=1'])
+  })(),
 )

@@ -11,9 +11,11 @@ import {
   wholeBatches,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
+import { roomForRewrite } from '../compaction/cleaned-segment.ts'
 import type { CleanedSegment } from '../compaction/cleaned-segment.ts'
 import type { CleanerIoLimits } from '../compaction/reader.ts'
 import { SegmentRewrite } from '../compaction/rewrite.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 import { LogError } from '../errors.ts'
 import { flushFully } from '../flush/log-flush.ts'
 import {
@@ -26,6 +28,7 @@ import {
 import type { LogState } from '../log-state.ts'
 import { DELETED_SUFFIX } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
+import { positionOfOffset } from '../producers/producer-replay.ts'
 import type { Segment } from '../segments/segment.ts'
 
 const READ_BYTES = 1024 * 1024
@@ -57,7 +60,11 @@ export async function eraseBelow(
   const stableEnd = Math.min(log.highWatermark, state.offsets.recoveryPoint)
   if (segment === activeSegment(state) || offsetEnd > stableEnd)
     throw busy(state, 'its first segment has records that are not committed yet')
+  // Each retention check tries again, so a copy that cannot succeed must not begin.
+  const damage = segment.damage.find((it) => it.offsetEnd > Math.max(it.offset, logStart))
+  if (damage !== undefined) throw damaged(state, damage.offset, damage.problem)
   const copy = async (rewrite: SegmentRewrite): Promise<void> => {
+    if (segment.sizeBytes > roomForRewrite(state)) await checkRoomForRest(state, segment, logStart)
     await copyBatches(log, await rewrite.addSegment(logStart), offsetEnd)
     await rewrite.replace([segment])
   }
@@ -110,6 +117,18 @@ function flushWithProducers(log: LogState): Promise<void> {
   })
 }
 
+async function checkRoomForRest(log: LogState, segment: Segment, offset: number): Promise<void> {
+  const sizeBytes =
+    segment.sizeBytes - (await runReadsAsync(positionOfOffset(log, segment, offset)))
+  if (sizeBytes <= roomForRewrite(log)) return
+  const message = `Cannot erase ${log.name}: ${log.env.path} has no room for a copy of ${sizeBytes} bytes`
+  throw new LogError('NO_SPACE', message)
+}
+
+function damaged({ name }: LogState, offset: number, problem: string): LogError {
+  return new LogError('CORRUPT', `Cannot erase ${name}: offset ${offset} is damaged: ${problem}`)
+}
+
 function firstSegment(log: LogState): Segment {
   return present(log.segments[0], 'a log has at least one segment')
 }
@@ -122,16 +141,14 @@ async function copyBatches(
   const { state } = log
   const options = { maxBytes: READ_BYTES, offsetEndMax: offsetEnd, minOneBatch: true }
   for (let offset = output.baseOffset; offset < offsetEnd;) {
-    const damaged = (problem: string): LogError =>
-      new LogError('CORRUPT', `Cannot erase ${state.name}: offset ${offset} is damaged: ${problem}`)
     const result = await log.read(offset, options)
     if (result.kind === 'outOfRange') throw busy(state, 'its start has moved')
-    if (result.kind === 'corrupt') throw damaged(result.message)
+    if (result.kind === 'corrupt') throw damaged(state, offset, result.message)
     if (result.buffer.length === 0 && mayHaveGapsIn(state)) return
-    if (result.buffer.length === 0) throw damaged('it is missing')
+    if (result.buffer.length === 0) throw damaged(state, offset, 'it is missing')
     for (const header of wholeBatches(result.buffer)) {
       const problem = addBatch(output, result.buffer, header)
-      if (problem !== null) throw damaged(problem)
+      if (problem !== null) throw damaged(state, offset, problem)
       offset = offsetEndOf(header)
     }
     await output.write()

@@ -86,12 +86,22 @@ export function lastOffset(entry: ProducerEntry): number {
 /**
  * Finds the retained batch with the same epoch and sequence numbers. If there is one, the new batch
  * is a retry.
+ *
+ * @param firstOffset where the first segment begins. An erasure may have shortened the batch there.
  */
-export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchMetadata | null {
+export function findDuplicate(
+  entry: ProducerEntry,
+  header: BatchHeader,
+  firstOffset: number,
+): BatchMetadata | null {
   if (header.producerEpoch !== entry.epoch) return null
   const last = lastSequenceOf(header)
   for (const batch of entry.batches) {
     if (batch.lastSequence === last && firstSequenceOf(batch) === header.baseSequence) return batch
+    if (batch.lastSequence !== last || batch.lastOffset - batch.offsetDelta > firstOffset) continue
+    const offsetDelta = header.lastOffsetDelta
+    if (batch.offsetDelta < offsetDelta && offsetDelta <= batch.lastOffset)
+      return { ...batch, offsetDelta }
   }
   return null
 }

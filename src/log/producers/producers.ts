@@ -137,9 +137,9 @@ export class ProducerStateManager {
   }
 
   /** If the batch is a retry of one of its producer's last batches, returns the original. */
-  findDuplicate(header: BatchHeader): BatchMetadata | null {
+  findDuplicate(header: BatchHeader, firstOffset: number): BatchMetadata | null {
     const entry = this.#entries.get(header.producerId)
-    return entry === undefined ? null : findDuplicate(entry, header)
+    return entry === undefined ? null : findDuplicate(entry, header, firstOffset)
   }
 
   /**

@@ -85,7 +85,8 @@ function checkProducer(
   origin: 'client' | 'coordinator',
 ): DuplicateAppend | RefusedAppend | null {
   const { header, buffer } = batch
-  const duplicate = origin === 'client' ? log.producers.findDuplicate(header) : null
+  const firstOffset = log.segments[0]?.baseOffset ?? 0
+  const duplicate = origin === 'client' ? log.producers.findDuplicate(header, firstOffset) : null
   if (duplicate === null) {
     const refusal = log.producers.check(header, buffer, origin)
     return origin === 'client' ? (checkEvictedProducer(log, header, refusal) ?? refusal) : refusal
