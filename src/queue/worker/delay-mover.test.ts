@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { alterConfigs } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
-import { ADMIN_PORT, QueueWorld } from '../queue-world.fixture.ts'
+import { ADMIN_PORT, inWorld, QueueWorld } from '../queue-world.fixture.ts'
 
 it('a mover that outlives a loss of records hides none of the jobs that get their offsets', () => {
   const world = new QueueWorld()
@@ -37,3 +37,28 @@ it('a mover that outlives a loss of records hides none of the jobs that get thei
     expect([...done].sort()).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g'])
   })
 })
+
+it.each([1.01, 1.04])(
+  'a clock at %d times the speed errs once, not at each level',
+  { tags: 'ci' },
+  (rate) =>
+    inWorld(async (world) => {
+      const driftPpm = Math.round((rate - 1) * 1e6)
+      const { io } = world.world.machine('drifting', { driftPpm }).process('worker')
+      const address = { host: 'm1', port: ADMIN_PORT }
+      const client = new ClusterClient({ ...world.clientIo, ...io }, [address], 30_000, 'worker')
+      const [queue, worker] = [
+        await world.open<number>('q'),
+        await world.open<number>('q', {}, client),
+      ]
+      const [{ clock }, delayMs, errorsMs] = [world.clientIo, 1_870, [] as number[]]
+      worker.work(({ value: dueMs }) => errorsMs.push(clock.wallMs() - dueMs))
+      await world.sleep(10_000)
+      for (let count = 1; count <= 5; count++) {
+        await queue.add(clock.wallMs() + delayMs, { delayMs })
+        await world.until(() => errorsMs.length === count)
+      }
+      expect(Math.min(...errorsMs)).toBeGreaterThan((1 - rate) * delayMs)
+      expect(Math.max(...errorsMs)).toBeLessThan(500)
+    })(),
+)

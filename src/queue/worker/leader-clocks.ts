@@ -15,17 +15,25 @@ import { CLOCK_PROBE, encodeJob } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
 /** How long a measured skew is cached: a leader's clock may jump. It is refreshed on demand. */
-const SKEW_TTL_MS = 10_000
+const SKEW_TTL_MS = { min: 125, max: 10_000 }
+/** How far the clocks may drift from a cached skew. Each delay level adds this error to a job. */
+const DRIFT_MS_MAX = 5
 /** A slower response makes the measurement too imprecise, so the probe is repeated once. */
 const SLOW_RESPONSE_MS = 250
 /** A larger shift of the wall clock against the monotonic clock counts as a clock jump. */
 const JUMP_MS = 100
 
+interface CachedSkew {
+  readonly aheadMs: number | null
+  readonly measuredAtMs: number
+  readonly ttlMs: number
+}
+
 export class LeaderClocks {
   readonly #store: JobStore
   readonly #initialMonotonicOriginMs: number
   /** By leader id: how far its clock is ahead, and when that was measured. */
-  readonly #cachedSkews = new Map<number, { aheadMs: number | null; measuredAtMs: number }>()
+  readonly #cachedSkews = new Map<number, CachedSkew>()
 
   constructor(store: JobStore) {
     this.#store = store
@@ -49,10 +57,12 @@ export class LeaderClocks {
     const { client } = this.#store
     const startMs = client.nowMs()
     const cached = this.#cachedSkews.get(leaderId)
-    if (cached !== undefined && startMs - cached.measuredAtMs < SKEW_TTL_MS) return cached.aheadMs
+    if (cached !== undefined && startMs - cached.measuredAtMs < cached.ttlMs) return cached.aheadMs
     let aheadMs = await this.#probe(leaderId)
     if (client.nowMs() - startMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
-    this.#cachedSkews.set(leaderId, { aheadMs, measuredAtMs: client.nowMs() })
+    const measuredAtMs = client.nowMs()
+    const ttlMs = ttlMsOf(aheadMs, measuredAtMs, cached)
+    this.#cachedSkews.set(leaderId, { aheadMs, measuredAtMs, ttlMs })
     return aheadMs
   }
 
@@ -77,4 +87,16 @@ export class LeaderClocks {
     const { clock } = this.#store.client.io
     return clock.wallMs() - clock.monotonicMs()
   }
+}
+
+/** How long a new measurement holds, if the clocks drift as they have since the previous one. */
+function ttlMsOf(aheadMs: number | null, nowMs: number, previous: CachedSkew | undefined): number {
+  const { min, max } = SKEW_TTL_MS
+  if (aheadMs === null) return max
+  if (previous === undefined || previous.aheadMs === null) return min
+  // Rounding may hide a millisecond.
+  const driftMs = Math.max(1, Math.abs(aheadMs - previous.aheadMs))
+  const holdsMs = ((nowMs - previous.measuredAtMs) * DRIFT_MS_MAX) / driftMs
+  // It grows in steps, because varying response times can make two measurements agree by chance.
+  return Math.max(min, Math.min(holdsMs, 2 * previous.ttlMs, max))
 }
