@@ -1,6 +1,8 @@
 /** @module-tag ci */
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { FetchLoop } from '../../client/consumer/index.ts'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import { ReplicatedMachine } from '../../replicated/index.ts'
 import { inWorld } from '../queue-world.fixture.ts'
 import { deleteAllRecords, expectLostJobsToReturn } from '../rows-suite.fixture.ts'
 import { newIdClaim, newJob } from '../storage/job-record.ts'
@@ -72,6 +74,28 @@ it(
     expect([await queue.get('gone'), ran]).toEqual([null, ['scheduled']])
     await world.sleep(20_000)
     expect([ran, world.reports]).toEqual([['scheduled', 'again'], []])
+  }),
+)
+
+it(
+  'without conditional commits, a job runs that is added while its lost original is being forgotten',
+  inWorld(async (world) => {
+    const earlier = await world.open('q', {}, world.program(-2 * DAY_MS).client)
+    await earlier.add('lost', { id: 'a' })
+    await deleteAllRecords(world.client(), 'q')
+    const [queue, adder, ran] = [await world.open('q'), await world.open('q'), [] as unknown[]]
+    const realCommit = Reflect.get(ReplicatedMachine.prototype, 'commit')
+    const commits = vi.spyOn(ReplicatedMachine.prototype, 'commit')
+    onTestFinished(() => commits.mockRestore())
+    commits.mockImplementation(async function (this: unknown, change, options) {
+      if ((change as { type: string }).type !== 'forgetOverdue' || options?.ifEnd === undefined)
+        return Reflect.apply(realCommit, this, [change, options])
+      await adder.add('again', { id: 'a', delayMs: 5_000 })
+      throw new LogError('UNSUITABLE', 'Apache Kafka has no conditional commit')
+    })
+    queue.work(({ value }) => ran.push(value))
+    await world.sleep(90_000)
+    expect([ran, world.reports]).toEqual([['again'], []])
   }),
 )
 

@@ -30,7 +30,7 @@ import type {
   JobEvent,
   QueueCommand,
 } from './row-machine.ts'
-import { hasRows, rowOfJob } from './rows.ts'
+import { hasRows, isOpen, rowOfJob } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
 import { encodeInParts, ROW_SNAPSHOT_FORMAT, SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { readSummary, summarize, SUMMARY_OFFSET_MIN } from './summary.ts'
@@ -312,7 +312,11 @@ export class SharedState {
     })
   }
 
-  /** As {@link commitToRows}. On Highwater it does nothing if another change comes after the call. */
+  /**
+   * As {@link commitToRows}, but does nothing if another change comes after the call: a duplicate
+   * needs the row of its lost job to replace it. Apache Kafka has no conditional commit, so there it
+   * does nothing while an unfinished job with an own id is overdue.
+   */
   async forgetOverdue(nowMs: number): Promise<void> {
     const [change, ifEnd] = [
       { type: 'forgetOverdue', nowMs } as const,
@@ -322,7 +326,11 @@ export class SharedState {
     await this.#use(this.#machine, (machine) =>
       machine.commit(change, { ifEnd }).catch((error: unknown) => {
         if (!isLogError(error) || !['CONFLICT', 'UNSUITABLE'].includes(error.code)) throw error
-        return error.code === 'UNSUITABLE' && machine.commit(change)
+        if (error.code === 'CONFLICT') return false
+        const mayHideJob = this.currentRows.rows.some(
+          (row) => row.isOwn && isOpen(row) && version2.isOverdue(row, nowMs),
+        )
+        return !mayHideJob && machine.commit(change)
       }),
     )
   }
