@@ -79,7 +79,7 @@ function Summary(detail: LogDetail & { cause: string | null | undefined }) {
     >
       <p class="mono">{cause ? `${stop.code}: ${cause}` : stop.code}</p>
       <p>
-        It stopped at <Time ms={stop.atMs} />. This clears when an instance runs again.
+        It stopped at <Time ms={stop.atMs} />. This clears when an instance gets past this offset.
       </p>
       <p>
         <strong>Remedy:</strong>{' '}

@@ -21,12 +21,14 @@ export function Overview() {
   const findings = useLive('findings', {})
   const exposure = useLive('exposure', { search: '', limit: 1, disks: null })
   const nodes = useLive('nodes', {})
+  const stopped = useLive('stoppedLogs', {})
+  const hasStoppedLog = Boolean(stopped.value?.rows.length)
   return (
     <>
       <Loaded live={findings} title="Overview">
-        {(value) => <Headline {...value} exposure={exposure.value} />}
+        {(value) => <Headline {...value} exposure={exposure.value} hasStoppedLog={hasStoppedLog} />}
       </Loaded>
-      <StoppedLogs />
+      <StoppedLogs {...stopped} />
       <StalledGroups />
       <p>
         New here? <a href={href('walk')}>Follow one record</a> from the producer to the disk, or see{' '}
@@ -58,8 +60,17 @@ function Headline({
   findings: [worst],
   downNodes,
   exposure,
-}: Findings & { exposure: Exposure | undefined }) {
+  hasStoppedLog,
+}: Findings & { exposure: Exposure | undefined; hasStoppedLog: boolean }) {
   const sentence = exposureSentence(exposure)
+  if (hasStoppedLog && downNodes.length === 0 && worst?.severity !== 'critical') {
+    return (
+      <Lead title="A state machine has stopped." tone="bad">
+        <p>{sentence}</p>
+        <FlushButton />
+      </Lead>
+    )
+  }
   if (worst === undefined || worst.severity === 'note') {
     return (
       <Lead title={`All nodes are up. ${sentence}`}>

@@ -1,11 +1,10 @@
 /** The replicated logs whose state machines have stopped, and how many were not looked at. */
 import { Mark, Unknown } from '../parts/text.tsx'
 import { count, number } from '../state/format.ts'
-import { useLive } from '../state/live.ts'
+import type { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
 
-export function StoppedLogs() {
-  const { value, error } = useLive('stoppedLogs', {})
+export function StoppedLogs({ value, error }: ReturnType<typeof useLive<'stoppedLogs'>>) {
   if (error) return <Unknown reasons={[`The replicated logs are not checked: ${error}`]} />
   if (value === undefined) return null
   return (

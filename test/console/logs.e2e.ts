@@ -28,6 +28,7 @@ test('a stopped state machine is found from the overview, with its cause and cha
   await shop.close()
 
   await admin.go('overview')
+  await admin.sees('A state machine has stopped.')
   // The doctor's answer also goes to visitors who may see no messages.
   await admin.use('Check groups and records too')
   await admin.sees('with FAILED: see the page Logs')
