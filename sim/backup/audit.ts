@@ -4,8 +4,10 @@
  *
  * - Each point passes `checks.ts`.
  * - A log that keeps its records has all that were acknowledged before its `currentAtMs`.
+ * - Every log has those from before the time that a restore reports as `completeUntilMs`.
  * - No gap is hidden: each record that has expired is in some point, or in a gap of some point.
  */
+import { completeUntilMsOf } from '../../src/archive/index.ts'
 import type { ArchivedLog, ArchiveReader, Block, Point } from '../../src/archive/index.ts'
 import { decodeMetadataFile } from '../../src/backup/metadata-file.ts'
 import { METADATA_FILE } from '../../src/backup/names.ts'
@@ -61,7 +63,10 @@ export class Audit {
       }
       // Other logs may be copied anew from their start, which moves that time past the reading.
       const currentMs = point.isExact && log.topic === INPUTS ? archived.currentAtMs : -Infinity
-      const surelyMs = Math.max(moment.surelyMs, currentMs - profile.skewMs)
+      const surelyMs = Math.max(
+        moment.surelyMs,
+        Math.max(currentMs, completeUntilMsOf(point) ?? -Infinity) - profile.skewMs,
+      )
       const content = { ...archived, records: await this.#recordsOf(archived) }
       checkLog({ ...moment, surelyMs }, log, content)
       if (log.topic !== EVENTS || !point.isExact) continue

@@ -7,7 +7,7 @@ export type { ArchiveIdentity } from './format/identity.ts'
 export { ReadRetries, WAIT_MS_DEFAULT } from './folder.ts'
 export { clauseOf, sourceIdOf } from './format/lines.ts'
 export type { ForkCause } from './format/lines.ts'
-export { sizeOf } from './point.ts'
+export { completeUntilMsOf, sizeOf } from './point.ts'
 export type {
   ArchivedLog,
   Block,

@@ -96,3 +96,16 @@ export function holesOf({ gaps, logs }: Pick<Point, 'gaps' | 'logs'>): Gap[] {
     return !log.extents.some((it) => it.offset < gap.offsetEnd && gap.offset < it.offsetEnd)
   })
 }
+
+/**
+ * The point has what was acknowledged before this time, apart from its gaps; null if that is not
+ * known. It lies before `timeMs`, because the archiver reads the ends of the logs one after another.
+ */
+export function completeUntilMsOf({ isExact, timeMs, logs }: Point): number | null {
+  let latestMs = 0
+  for (const { currentAtMs } of logs.values()) {
+    // A later time is that of a copy, which began after the reading. `timeMs` is rounded up.
+    if (currentAtMs < timeMs - 1) latestMs = Math.max(latestMs, currentAtMs)
+  }
+  return isExact && latestMs > 0 ? latestMs : null
+}

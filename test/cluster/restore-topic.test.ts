@@ -333,7 +333,7 @@ describe('the point', () => {
       new RegExp(`a new topic has its name.* --as NEW_NAME.* --point ${last.id}$`),
     )
     const { sequel } = await scene.restore({ as: 'orders-before' })
-    expect(sequel).toEqual({ kind: 'deleted', nextMs: without.timeMs })
+    expect(sequel).toEqual({ kind: 'deleted', nextMs: without.timeMs, isNextExact: true })
     expect(scene.bytesOn(1, 'orders-before-0')).toEqual(old)
 
     await deleteTopics(scene.client, [{ topicId }])

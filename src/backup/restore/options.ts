@@ -47,7 +47,12 @@ export interface RestoreOptions extends VoterFlags, DamageOptions {
 
 export interface RestoreReport {
   readonly archiveId: string
-  readonly point: { readonly id: string; readonly timeMs: number; readonly isExact: boolean }
+  readonly point: {
+    readonly id: string
+    readonly timeMs: number
+    readonly isExact: boolean
+    readonly completeUntilMs: number | null
+  }
   /** The new cluster's. */
   readonly clusterId: string
   readonly brokers: ReadonlyArray<Required<NewBroker>>

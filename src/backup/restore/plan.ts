@@ -1,6 +1,6 @@
 /** Decides everything about a restore, and refuses what must be refused, before anything is written. */
 import { dirname } from 'node:path'
-import { ArchiveError, sizeOf, withStandIns } from '../../archive/index.ts'
+import { ArchiveError, completeUntilMsOf, sizeOf, withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
 import { formatSize, partitionName, present, randomUuid } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
@@ -99,7 +99,12 @@ export async function planRestore(
   )
   const report: RestoreReport = {
     archiveId,
-    point: { id: point.id, timeMs: point.timeMs, isExact: point.isExact },
+    point: {
+      id: point.id,
+      timeMs: point.timeMs,
+      isExact: point.isExact,
+      completeUntilMs: completeUntilMsOf(point),
+    },
     clusterId,
     brokers: layout.brokers,
     topicCount: image.topics.size,

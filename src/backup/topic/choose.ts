@@ -113,7 +113,11 @@ export async function findNamesake(
 /** What became of the topic after the point, as far as the backup tells. */
 export type Sequel =
   | { readonly kind: 'unknown' }
-  | { readonly kind: 'deleted' | 'continued'; readonly nextMs: number }
+  | {
+      readonly kind: 'deleted' | 'continued'
+      readonly nextMs: number
+      readonly isNextExact: boolean
+    }
 
 export async function sequelOf(
   reader: ArchiveReader,
@@ -126,7 +130,7 @@ export async function sequelOf(
   const loaded = await reader.load(next.id).catch(nullIfDamaged)
   if (loaded === null) return { kind: 'unknown' }
   const goesOn = topicIdIn(loaded, topic) === topicIdIn(point, topic)
-  return { kind: goesOn ? 'continued' : 'deleted', nextMs: next.timeMs }
+  return { kind: goesOn ? 'continued' : 'deleted', nextMs: next.timeMs, isNextExact: next.isExact }
 }
 
 /** Damage to another point must not stop the restore of a whole one. */

@@ -192,6 +192,8 @@ async function erase({ site, buyers }: World): Promise<void> {
 
 interface Point {
   readonly timeMs: number
+  /** Only a restore reports it. */
+  readonly completeUntilMs: number
 }
 
 /** Waits for a point with all that the last check has seen, and returns the archive's id. */
@@ -242,5 +244,6 @@ async function restoreTopics(world: World): Promise<void> {
 async function reopen({ site, buyers }: World, point: Point): Promise<void> {
   const closedMs = Date.now()
   await site.deploy()
-  await buyers.forgive(point.timeMs, closedMs)
+  assert(point.completeUntilMs > point.timeMs - 30_000, 'The restore says what it may have lost')
+  await buyers.forgive(point.completeUntilMs, closedMs)
 }

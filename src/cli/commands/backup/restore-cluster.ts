@@ -149,6 +149,8 @@ function printPlan(
   const age = formatAgo(Math.max(Date.now() - point.timeMs, 0))
   const asked = time === undefined ? '' : `, the newest up to ${isoTime(time)}`
   printText(`Point ${point.id} of ${isoTime(point.timeMs)} (${age} ago)${asked}`)
+  if (point.completeUntilMs !== null)
+    printText(`Records acknowledged from ${isoTime(point.completeUntilMs)} on may be missing`)
   printText(
     `Cluster ${archiveId} becomes ${clusterId}: ${topicCount} topic(s) with ${partitionCount} partition(s), on broker(s) ${brokers.map(({ id }) => id).join()}`,
   )

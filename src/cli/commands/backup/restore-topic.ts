@@ -1,5 +1,5 @@
 /** `backup restore --topic`, `--log` and `--queue`: what it tells the user. */
-import { ArchiveError } from '../../../archive/index.ts'
+import { ArchiveError, completeUntilMsOf } from '../../../archive/index.ts'
 import { restoreTopics, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
@@ -111,6 +111,9 @@ function printStart(start: RestoreStart, showsPoint: boolean): void {
   )
   if (showsPoint)
     printText(`Records written after the point are not restored. ${sequelText(start)}`)
+  const completeUntilMs = completeUntilMsOf(point)
+  if (showsPoint && completeUntilMs !== null)
+    printText(`Records acknowledged from ${isoTime(completeUntilMs)} on may be missing`)
   if (start.isResumed) printText('Going on with an interrupted restore')
 }
 
@@ -119,7 +122,7 @@ function sequelText({ sequel, plan }: RestoreStart): string {
   const later = formatAgo(Math.max(sequel.nextMs - plan.point.timeMs, 0))
   return sequel.kind === 'deleted'
     ? `The topic was deleted at most ${later} after it.`
-    : `The next point, ${later} later, has the topic too.`
+    : `The next point, ${later} later, has the topic too${sequel.isNextExact ? '' : ', but is inexact'}.`
 }
 
 function printEnd(
@@ -146,7 +149,7 @@ function jsonOf({ name, plan, ...rest }: RestoredTopic): object {
   return {
     topic: name,
     archivedTopic: plan.mark.topic,
-    point: { id, timeMs, isExact },
+    point: { id, timeMs, isExact, completeUntilMs: completeUntilMsOf(plan.point) },
     partitions: plan.partitions.map(({ start, end }, partition) => ({ partition, start, end })),
     sizeBytes: plan.sizeBytes,
     ...rest,
