@@ -120,3 +120,19 @@ it(
     for await (const { id } of queue.jobs('delayed')) expect(id).not.toBe('r0')
   }),
 )
+
+it(
+  "a lost job's replacement waits for its delay, and not for its adder's clock",
+  inWorld(async (world) => {
+    const ahead = await world.open('q', {}, world.program(3_600_000).client)
+    await ahead.add('lost', { id: 'a', delayMs: 20_000 })
+    await deleteAllRecords(world.client(), 'q')
+    const [queue, ran] = [await world.open('q'), [] as unknown[]]
+    await queue.add('again', { id: 'a' })
+    queue.work(({ value }) => ran.push(value))
+    await world.sleep(15_000)
+    expect(ran).toEqual([])
+    await world.sleep(15_000)
+    expect(ran).toEqual(['again'])
+  }),
+)

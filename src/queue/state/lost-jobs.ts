@@ -128,8 +128,11 @@ export class LostJobs {
     assert(job.claim?.token !== claim.token, 'A job does not replace itself')
     // A duplicate of an earlier job with this id must not make the present one run early.
     const isEarlier = (job.claim?.fromMs ?? Infinity) < claim.fromMs
-    const copy = { ...job, claim, dueMs: Math.max(job.dueMs, isEarlier ? dueMs : 0) }
-    if (copy.dueMs <= this.#store.client.io.clock.wallMs()) copy.dueMs = 0
+    const nowMs = this.#store.client.io.clock.wallMs()
+    // The adder's clock may be ahead of ours. The job waits at most its whole delay again.
+    const waitMs = isEarlier ? dueMs - Math.max(nowMs, claim.fromMs) : 0
+    const copy = { ...job, claim, dueMs: Math.max(job.dueMs, nowMs + waitMs) }
+    if (copy.dueMs <= nowMs) copy.dueMs = 0
     await this.#shared.record(copy, 'released', delivery)
     await this.#store.requeue(copy)
   }
