@@ -24,7 +24,7 @@ import { Batcher } from './batcher.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
 import type { JobEvent, TakenJob } from './row-machine.ts'
-import { hasRows } from './rows.ts'
+import { hasRows, isDiscarded } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -215,8 +215,8 @@ export class AdmissionGate {
   }
 
   /**
-   * Checks the job against the shared state. Returns null if the state was unloaded meanwhile; the
-   * caller must then retry.
+   * Checks the job against the shared state. Returns null if the state was unloaded or the job was
+   * cancelled meanwhile; the caller must then retry.
    */
   async #check(job: JobRecord, position: DeliveryPosition): Promise<Verdict | null> {
     const mustLoadState = job.claim !== null && this.#sharedState.current === null
@@ -232,7 +232,12 @@ export class AdmissionGate {
       attempts: job.attempts,
       delivery: job.claim === null ? 0 : checksumOf(position),
     })
-    return (await outcome)?.[index] ?? null
+    const verdict = (await outcome)?.[index] ?? null
+    // After a crash a job may have two copies. While this answer was on its way, `cancel` may have
+    // found the other one waiting.
+    const { current } = this.#sharedState
+    const isCancelled = job.claim === null && current !== null && isDiscarded(current, job)
+    return verdict === 'run' && isCancelled ? null : verdict
   }
 
   #refreshIntervalMs(): number {

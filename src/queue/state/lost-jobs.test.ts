@@ -136,3 +136,27 @@ it(
     expect(ran).toEqual(['again'])
   }),
 )
+
+it(
+  'a copy does not start if its job is cancelled while its permission is on the way',
+  inWorld(async (world) => {
+    const [queue, client, layout] = [await world.open('q'), world.client(), layoutOf('q')]
+    await queue.pause()
+    await queue.resume()
+    const [id, ran] = [await queue.add('copy'), [] as unknown[]]
+    const store = new JobStore(client, layout, await readSizeLimits(client, layout))
+    await store.add(newJob(id, Buffer.from('"copy"'), client.io.clock.wallMs() + DAY_MS))
+    const realCommit = Reflect.get(ReplicatedMachine.prototype, 'commit')
+    const commits = vi.spyOn(ReplicatedMachine.prototype, 'commit')
+    onTestFinished(() => commits.mockRestore())
+    let isCancelled: boolean | undefined
+    commits.mockImplementation(async function (this: unknown, change, options) {
+      const result = await Reflect.apply(realCommit, this, [change, options])
+      if ((change as { type: string }).type === 'take') isCancelled ??= await queue.cancel(id)
+      return result
+    })
+    queue.work(({ value }) => ran.push(value))
+    await world.sleep(20_000)
+    expect([isCancelled, ran]).toEqual([true, []])
+  }),
+)
