@@ -4,10 +4,11 @@
  * the rules of any worker, and so an interruption loses nothing.
  */
 import { partitionName } from '../../base/index.ts'
-import { deletesRecords, eraseTopics, planTrim, trim } from '../../client/admin/index.ts'
+import { deletesRecords, eraseTopics, trim } from '../../client/admin/index.ts'
 import type { Cut } from '../../client/admin/index.ts'
 import { checkError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { within } from '../../io/index.ts'
 import type { EraseOptions } from '../api.ts'
 import { QueueError } from '../errors.ts'
@@ -74,7 +75,12 @@ class QueueErasure {
   async #planHistory(): Promise<Cut[]> {
     const { layout } = this.#context.store
     if (!(await new JobHistory(this.#client, layout).exists())) return []
-    const cuts = await planTrim(this.#client, layout.history, null, { kind: 'end' })
+    const partitions = await partitionsOf(this.#client, [layout.history], null)
+    const ends = await listStartAndEndOffsets(this.#client, partitions)
+    const cuts = partitions.map((it) => {
+      const { start = 0, end = 0 } = ends.get(partitionName(it)) ?? {}
+      return { ...it, start, end, newStart: end }
+    })
     if (this.#options.force === true || !cuts.some(deletesRecords)) return cuts
     const reason = `its history holds the ids, results and errors of jobs. With force, the whole history is deleted`
     throw this.#error('REFUSED', reason)

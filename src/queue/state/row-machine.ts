@@ -37,7 +37,7 @@ export type JobEvent = SeenJob & {
 /** Far longer than any `add` takes, and than clocks differ. */
 const ABANDONED_MS = 3 * 3_600_000
 
-const { COMMANDS: COMMANDS_1 } = version1
+const COMMANDS_1 = version1.COMMANDS
 
 const COMMANDS = {
   ...COMMANDS_1,

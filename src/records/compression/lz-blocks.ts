@@ -48,8 +48,14 @@ export const blockDecoders = kept((): BlockDecoders | null => {
   }
 })
 
-const { add, and, doWhile, eq, ge, gt, leaveWith, lt, or, set, shiftLeft, shiftRight, sub } = wasm
-const { load8, load16, load32, loadVectorAt, store8, storeVectorAt, when, VECTOR_BYTES } = wasm
+// Destructuring would make the bundler build the namespace, with a helper file that each program loads.
+const [add, and, doWhile, or, sub] = [wasm.add, wasm.and, wasm.doWhile, wasm.or, wasm.sub]
+const [eq, ge, gt, lt] = [wasm.eq, wasm.ge, wasm.gt, wasm.lt]
+const [leaveWith, set, when] = [wasm.leaveWith, wasm.set, wasm.when]
+const [shiftLeft, shiftRight] = [wasm.shiftLeft, wasm.shiftRight]
+const [load8, load16, load32, store8] = [wasm.load8, wasm.load16, wasm.load32, wasm.store8]
+const [loadVectorAt, storeVectorAt] = [wasm.loadVectorAt, wasm.storeVectorAt]
+const VECTOR_BYTES = wasm.VECTOR_BYTES
 type Code = wasm.Code
 
 const PARAMETERS = ['input', 'inputEnd', 'outputStart', 'outputEnd'] as const

@@ -1,8 +1,9 @@
-import dns from 'node:dns/promises'
+import { lookup, lookupService } from 'node:dns/promises'
 import { hostname } from 'node:os'
 import { networkError } from '../errors.ts'
 
-type NameService = Pick<typeof dns, 'lookup' | 'lookupService'>
+const dns = { lookup, lookupService }
+type NameService = typeof dns
 
 /**
  * The name under which others find this machine: the reverse lookup of its address, or the address
