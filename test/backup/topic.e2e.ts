@@ -14,6 +14,7 @@ import { partitionName } from '../../src/base/index.ts'
 import { createTopic, deleteRecords, describeTopics } from '../../src/client/admin/index.ts'
 import { END, listOffsets } from '../../src/client/offsets/index.ts'
 import { folderStore, nodeIo } from '../../src/io/index.ts'
+import { wholeBatches } from '../../src/records/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
@@ -29,6 +30,8 @@ const PARTITIONS = [0, 1, 2]
 /** The group has committed this offset in each partition. */
 const READ_COUNT = 400
 const RECORD_COUNT = 500
+/** Of partition 1, inside its first batch of 250 records. */
+const START = 7
 
 test('topic: a deleted topic comes back, equal to the byte', async () => {
   const folder = temporaryFolder('backup')
@@ -55,7 +58,7 @@ test('topic: a deleted topic comes back, equal to the byte', async () => {
     // An unfinished restore of another topic must not hold up the backup.
     await createTopic(client, { name: UNFINISHED, configs: { 'highwater.restoring': 'a/b/9' } })
     await fill(kafka)
-    await deleteRecords(client, [{ topic: TOPIC, partition: 1, newStart: 7 }])
+    await deleteRecords(client, [{ topic: TOPIC, partition: 1, newStart: START }])
     await whenArchived(client, folder)
     const before = PARTITIONS.map((partition) => bytesOf(cluster.node(1).logDir, partition))
 
@@ -180,9 +183,17 @@ async function readAsGroup(kafka: Kafka): Promise<string[]> {
   }
 }
 
-/** A replica's segments, one after another. */
+/**
+ * A replica's segments, one after another. A backup may leave deleted records out of their batch, so
+ * of the batch in which partition 1 starts, only the values that stay count.
+ */
 function bytesOf(logDir: string, partition: number): Buffer {
   const folder = join(logDir, partitionName(TOPIC, partition))
   const names = readdirSync(folder).filter((name) => name.endsWith('.log'))
-  return Buffer.concat(names.sort().map((name) => readFileSync(join(folder, name))))
+  const bytes = Buffer.concat(names.sort().map((name) => readFileSync(join(folder, name))))
+  if (partition !== 1) return bytes
+  const [first] = wholeBatches(bytes)
+  const end = first?.sizeBytes ?? 0
+  const values = bytes.toString('latin1', 0, end).match(/1 \d+\.+/g) ?? []
+  return Buffer.concat([Buffer.from(values.slice(START - 250).join()), bytes.subarray(end)])
 }

@@ -110,7 +110,7 @@ if (!testsApache && foreignBootstrap === undefined) {
     let descriptors: string[] = []
     beforeAll(async () => {
       const steps = NAMES.flatMap(stepsOf)
-      descriptors = await compile(steps)
+      descriptors = await compile(Object.keys(CLIENTS).flatMap(stepsOf))
       const client = new TestClient(bootstrap)
       try {
         for (const { topic } of steps) await client.createTopic(topic)
