@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import { newJob } from '../storage/job-record.ts'
+import type { JobRecord } from '../storage/job-record.ts'
+import { nextCopyOf } from './erasure.ts'
+import { claim, COMMANDS, decideVerdict, initialState } from './machine.ts'
+import type { QueueState } from './machine.ts'
+import { DAY_MS } from './rows.ts'
+
+function jobOf(token: number, fromMs: number): JobRecord {
+  const job = newJob('a', Buffer.from(`value ${token}`))
+  return { ...job, claim: { key: 'a', token, fromMs, untilMs: fromMs + DAY_MS } }
+}
+
+function cancel(state: QueueState, job: JobRecord): void {
+  COMMANDS.beginCancel(state, { jobs: [job], nowMs: 0 })
+  COMMANDS.endCancel(state, { jobs: [job], duplicates: [], isWaiting: true })
+}
+
+it("a job keeps its value at a worker that has not yet seen its predecessor's cancellation", () => {
+  const [state, first, second] = [initialState(), jobOf(1, 1000), jobOf(2, 2000)]
+  claim(state, first)
+  const copy = nextCopyOf(state, second)
+  cancel(state, first)
+  expect([decideVerdict(state, copy, 3000), copy.value]).toEqual(['run', second.value])
+})
+
+it('in the old format, a duplicate loses its value only once its original has started', () => {
+  const [state, first, second] = [initialState(), jobOf(1, 1000), jobOf(2, 2000)]
+  COMMANDS.claim(state, { jobs: [first, second] })
+  expect(nextCopyOf(state, second)).toBe(second)
+  decideVerdict(state, first, 3000)
+  expect(nextCopyOf(state, second).value).toBeNull()
+})
