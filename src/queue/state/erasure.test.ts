@@ -31,3 +31,11 @@ it('in the old format, a duplicate loses its value only once its original has st
   decideVerdict(state, first, 3000)
   expect(nextCopyOf(state, second).value).toBeNull()
 })
+
+it('in the old format, a cancelled job is erased although a slower clock has used its id again', () => {
+  const [state, first] = [initialState(), jobOf(1, 2000)]
+  claim(state, first)
+  cancel(state, first)
+  claim(state, jobOf(2, 1000))
+  expect(nextCopyOf(state, first).value).toBeNull()
+})

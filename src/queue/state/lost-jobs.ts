@@ -51,9 +51,11 @@ export function originalOf(state: Readonly<QueueState>, job: JobRecord): Holder 
     const letter = rowOfJob(state, { ...job, claim: holder.claim })
     if (letter !== null && !isOpen(letter.row)) return null
   }
-  // Version 1 does not tell a duplicate from a cancelled job, but that is older than the holder.
-  const isDiscarded = state.discards.has(version1.discardKey(job))
-  return isDiscarded && claim.fromMs >= holder.claim.fromMs ? holder : null
+  const discard = state.discards.get(version1.discardKey(job))
+  // In version 1, only the entry of a cancelled job has no expiry time.
+  if (discard === undefined || discard.forgetMs === null) return null
+  // Once dropped, it looks like a duplicate, but is older than the holder.
+  return claim.fromMs >= holder.claim.fromMs ? holder : null
 }
 
 export class LostJobs {
