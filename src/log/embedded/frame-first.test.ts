@@ -5,15 +5,17 @@ import { nextTurn, sleep } from '../../io/index.ts'
 import { World } from '../../world/index.ts'
 import { codeOf, values } from './embedded-logs.fixture.ts'
 import { openLog } from './index.ts'
+import { EMBEDDED_TOPIC } from './internals.ts'
 
+const SEGMENT = `/log/${EMBEDDED_TOPIC}-0/${'0'.repeat(20)}.log`
 const EARLY = Array.from({ length: 12 }, (_, n) => `early ${n}`)
 
 /** Opens a log, and commits until it uses its journal. */
-async function openBusy(seed: number) {
+async function openBusy(seed: number, journalBytes = 2 ** 20) {
   const world = new World({ seed })
   const machine = world.machine('a')
   const writer = machine.process('writer')
-  const log = await world.settle(openLog('/log', { io: writer.io, journalBytes: 2 ** 20 }))
+  const log = await world.settle(openLog('/log', { io: writer.io, journalBytes }))
   for (const value of EARLY) {
     await world.settle(log.commit(value))
     await world.settle(sleep(writer.io.clock, 100))
@@ -102,3 +104,46 @@ test.each(['powerCut', 'kill'] as const)(
     }
   },
 )
+
+test.for([
+  { writtenBytes: 0, isTruncated: false },
+  { writtenBytes: 30, isTruncated: false },
+  { writtenBytes: 0, isTruncated: true },
+])('a reader has the last commit of a killed writer: %o', async ({ writtenBytes, isTruncated }) => {
+  const { world, machine, writer, log } = await openBusy(1)
+  const { io } = machine.process('reader')
+  const sizeBefore = io.disk.readFile(SEGMENT).length
+  await world.settle(log.commit('last'))
+  writer.kill()
+  io.disk.writeFile(SEGMENT, io.disk.readFile(SEGMENT).subarray(0, sizeBefore + writtenBytes))
+
+  const reader = await world.settle(openLog('/log', { io, readOnly: true }))
+  const read = async () =>
+    (await Array.fromAsync(reader.iterate(0, { maxBytes: 100 }))).map((it) => String(it.value))
+  expect(await world.settle(read())).toEqual([...EARLY, 'last'])
+
+  const next = await world.settle(openLog('/log', { io: machine.process('next').io }))
+  if (isTruncated) await world.settle(next.truncateFrom(EARLY.length))
+  else await world.settle(next.commit('next'))
+  if (isTruncated) expect(await world.settle(codeOf(read))).toBe('OUT_OF_RANGE')
+  else expect(await world.settle(read())).toEqual([...EARLY, 'last', 'next'])
+})
+
+test('a reader that has opened beside a stalled writer follows it, all around the ring', async () => {
+  const { world, machine, log } = await openBusy(1, 2 ** 17)
+  const { io } = machine.process('reader')
+  const file = io.disk.open(SEGMENT, 'write')
+  for (let round = 0; round < 70; round++) {
+    const sizeBefore = file.size()
+    await world.settle(log.commit('stalled'))
+    const last = io.disk.readFile(SEGMENT).subarray(sizeBefore)
+    file.truncate(sizeBefore)
+    const reader = await world.settle(openLog('/log', { io, readOnly: true }))
+    await world.settle(file.writeAsync([last], sizeBefore))
+    // The first goes through the journal, and the second does not.
+    if (round % 3 > 0) await world.settle(log.commit('x'.repeat(round * 100)))
+    else await world.settle(log.commit('x'.repeat(2 ** 17)))
+    await world.settle(reader.sync())
+    expect(reader.end, `round ${round}`).toBe(log.end)
+  }
+})

@@ -234,6 +234,19 @@ export function filePositionOf(logicalPosition: number, ringBytes: number): numb
 }
 
 /**
+ * The file positions of the pages of which at least one changes when a frame follows `last`, or
+ * when the journal is replaced: the header page, the ring's first page, and the page after `last`.
+ */
+export function pagesOfNextChange(file: Buffer, header: JournalHeader, last: Frame): number[] {
+  const position = filePositionOf(last.logicalPosition, header.ringBytes)
+  return [0, PAGE_BYTES, position + frameBytesAt(file, position)]
+}
+
+function frameBytesAt(file: Buffer, position: number): number {
+  return frameBytes(file.readUInt32BE(position + SIZE_AT) - FRAME_HEADER_BYTES)
+}
+
+/**
  * All intact frames, sorted by logical position, including obsolete ones. Skips all other bytes.
  */
 export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Frame[] {
@@ -246,7 +259,7 @@ export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Fram
       continue
     }
     frames.push(frame)
-    position += frameBytes(file.readUInt32BE(position + SIZE_AT) - FRAME_HEADER_BYTES)
+    position += frameBytesAt(file, position)
   }
   return frames.sort((a, b) => a.logicalPosition - b.logicalPosition)
 }

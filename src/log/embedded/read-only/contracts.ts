@@ -35,7 +35,7 @@ export interface ReadOnlyMachineOptions<
  *
  * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment
  * is corrupt. After a power cut, commits may be only in the commit journal, the log's write-ahead
- * file: opening then rejects with BUSY until a writer has opened the log.
+ * file: opening can then reject with BUSY until a writer has opened the log.
  */
 export interface ReadOnlyLog extends AsyncDisposable {
   readonly path: string

@@ -4,7 +4,7 @@
  * and uses no index, because the writer buffers the newest index entries in memory.
  */
 import { DiskError } from '../../../io/index.ts'
-import type { Disk } from '../../../io/index.ts'
+import type { Disk, DiskFile } from '../../../io/index.ts'
 import {
   BATCH_HEADER_SIZE,
   offsetEndOf,
@@ -16,7 +16,14 @@ import type { BatchHeader } from '../../../records/index.ts'
 import { decodeOffsetCheckpoint } from '../../dirs/checkpoint-text.ts'
 import { LogError } from '../../errors.ts'
 import { journalPath } from '../../journal/file.ts'
-import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
+import {
+  decodeHeader,
+  PAGE_BYTES,
+  pagesOfNextChange,
+  planReplay,
+  readFrames,
+} from '../../journal/format.ts'
+import type { DataEntry } from '../../journal/format.ts'
 import {
   LOG_START_CHECKPOINT_FILE,
   LOG_SUFFIX,
@@ -56,10 +63,21 @@ export interface BatchesRead {
   readonly next: BatchCursor
 }
 
-/** Stateless reads of one log's segments, checkpoints and snapshots. Methods throw DiskError. */
+/**
+ * The journal's last write, if its segment ends too early. A commit writes the journal first, so a
+ * killed writer can leave that behind. After a power cut it may be an acknowledged commit.
+ */
+interface UnfinishedWrite extends DataEntry {
+  /** By file position. They show whether the journal is still the same. */
+  readonly journalPages: ReadonlyMap<number, Buffer>
+}
+
+/** Reads one log's segments, checkpoints and snapshots. Methods throw DiskError. */
 export class ReadOnlyLogFiles {
   readonly #disk: Disk
   readonly #path: string
+  /** Reads treat it as part of its segment, as the next writer will. */
+  #unfinishedWrite: UnfinishedWrite | null = null
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
@@ -170,7 +188,7 @@ export class ReadOnlyLogFiles {
   /**
    * The writer makes records durable in the journal (a write-ahead file) before it fsyncs their
    * segment. So after a power cut the segments may lack acknowledged records until a writer has
-   * replayed the journal. Rejects with LogError BUSY until then.
+   * replayed the journal. Rejects with LogError BUSY until then, unless only the last write is missing.
    */
   async checkRecovered(): Promise<void> {
     // A `.pending` snapshot is still being installed: the writer must truncate the log fully and
@@ -178,36 +196,53 @@ export class ReadOnlyLogFiles {
     const isInstallingSnapshot = this.#disk
       .list(this.#path)
       .some(({ name }) => name.endsWith('.pending'))
-    // A running writer may truncate between our reads of the journal and of the segment, so retry
-    // once on a mismatch.
-    if (
-      !isInstallingSnapshot &&
-      ((await this.#segmentsMatchJournal()) || (await this.#segmentsMatchJournal()))
-    )
-      return
+    if (!isInstallingSnapshot) {
+      // A running writer may truncate between our reads of the journal and of the segment, so retry
+      // once on a mismatch.
+      if ((await this.#compareWithJournal()) === 'equal') return
+      const outcome = await this.#compareWithJournal()
+      if (typeof outcome === 'object') this.#unfinishedWrite = outcome
+      if (outcome !== 'different') return
+    }
     const message = `Cannot read ${this.#path} yet: a writer must first complete crash recovery. Open it once without readOnly, or try again`
     throw new LogError('BUSY', message)
   }
 
   /**
-   * True if the segments hold every write that a replay of the journal would make. Skips segments
-   * that have been deleted. False if the journal has an unknown format version.
+   * Finds out whether the segments hold every write that a replay of the journal would make. Skips
+   * segments that have been deleted. A journal with an unknown format version is `different`.
    */
-  async #segmentsMatchJournal(): Promise<boolean> {
+  async #compareWithJournal(): Promise<'equal' | 'different' | UnfinishedWrite> {
     const journal = this.#readFileOrNull(journalPath(this.#path))
     const decoded = journal && decodeHeader(journal)
-    if (journal === null || decoded?.kind !== 'header') return decoded?.kind !== 'version'
-    const { writes } = planReplay(readFrames(journal, decoded.header))
-    const bySegment = Map.groupBy(
-      writes.get(PARTITION_DIR) ?? [],
-      (entry) => entry.segmentBaseOffset,
-    )
-    for (const [segment, entries] of bySegment) {
-      for (const { position, bytes } of entries) {
-        if (bytes.equals(await this.#readSegment(segment, position, bytes.length))) continue
-        if (this.#segmentBaseOffsets().includes(segment)) return false
-        break
+    if (journal === null || decoded?.kind !== 'header')
+      return decoded?.kind === 'version' ? 'different' : 'equal'
+    const frames = readFrames(journal, decoded.header)
+    const last = frames.at(-1)
+    const writes = planReplay(frames).writes.get(PARTITION_DIR) ?? []
+    for (const [segment, entries] of Map.groupBy(writes, (entry) => entry.segmentBaseOffset)) {
+      for (const entry of entries) {
+        const found = await this.#readSegment(segment, entry.position, entry.bytes.length)
+        if (found.equals(entry.bytes)) continue
+        if (!this.#segmentBaseOffsets().includes(segment)) break
+        const isCutShort = found.equals(entry.bytes.subarray(0, found.length))
+        if (!isCutShort || last?.entries.at(-1) !== entry) return 'different'
+        const pages = pagesOfNextChange(journal, decoded.header, last).map(
+          (at) => [at, Buffer.from(journal.subarray(at, at + PAGE_BYTES))] as const,
+        )
+        return { ...entry, bytes: Buffer.from(entry.bytes), journalPages: new Map(pages) }
       }
+    }
+    return 'equal'
+  }
+
+  /** Once the journal has changed, a writer has completed the write or has given it up. */
+  async #isStillUnfinished({ journalPages }: UnfinishedWrite): Promise<boolean> {
+    for (const [position, page] of journalPages) {
+      const file = nullIfMissing(() => this.#disk.open(journalPath(this.#path), 'read'))
+      if (page.equals(await readAndClose(file, position, PAGE_BYTES))) continue
+      this.#unfinishedWrite = null
+      return false
     }
     return true
   }
@@ -233,19 +268,35 @@ export class ReadOnlyLogFiles {
 
   /** The read is short at the end of the segment, and empty if the segment does not exist. */
   async #readSegment(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
+    const write = this.#unfinishedWrite
+    const isUnfinished =
+      write?.segmentBaseOffset === segment && (await this.#isStillUnfinished(write))
+    const found = await this.#readSegmentFile(segment, position, sizeBytes)
+    const foundEnd = position + found.length
+    if (!isUnfinished || foundEnd < write.position) return found
+    const rest = write.bytes.subarray(foundEnd - write.position)
+    return Buffer.concat([found, rest.subarray(0, sizeBytes - found.length)])
+  }
+
+  #readSegmentFile(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
     const open = (suffix: string) => nullIfMissing(() => this.#disk.open(path + suffix, 'read'))
     // An erasure may rename its new segment between any two of these.
-    const file = open('') ?? open(SWAP_SUFFIX) ?? open('')
-    if (file === null) return Buffer.alloc(0)
-    try {
-      const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
-      return buffer.length === 0
-        ? buffer
-        : buffer.subarray(0, await file.readAsync(buffer, position))
-    } finally {
-      file.close()
-    }
+    return readAndClose(open('') ?? open(SWAP_SUFFIX) ?? open(''), position, sizeBytes)
+  }
+}
+
+async function readAndClose(
+  file: DiskFile | null,
+  position: number,
+  sizeBytes: number,
+): Promise<Buffer> {
+  if (file === null) return Buffer.alloc(0)
+  try {
+    const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
+    return buffer.length === 0 ? buffer : buffer.subarray(0, await file.readAsync(buffer, position))
+  } finally {
+    file.close()
   }
 }
 
