@@ -169,8 +169,10 @@ export class ReadOnlyLogFiles {
 
   /** The offsets of the snapshot files, in descending order. */
   snapshotOffsets(): number[] {
-    const offsets = this.#disk.list(this.#path).map(({ name }) => snapshotOffsetOf(name))
-    return offsets.filter((offset) => offset !== null).sort((a, b) => b - a)
+    const names = this.#disk.list(this.#path).map(({ name }) => name.replace(COPY_SUFFIX, ''))
+    return [...new Set(names.map(snapshotOffsetOf))]
+      .filter((offset) => offset !== null)
+      .sort((a, b) => b - a)
   }
 
   /**

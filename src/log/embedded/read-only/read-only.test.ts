@@ -156,3 +156,13 @@ test('openLog and openStateMachine warn of each unknown option, and refuse a rea
     const wrong = { ...writer, readOnly: 'yes' as never }
     expect(await codeOf(() => openLog(PATH, wrong))).toBe('INVALID')
   }))
+
+test('a read-only log loads a snapshot of which only the second file is left', () =>
+  simulate(async ({ writer, reader }) => {
+    await using log = await openLog(PATH, writer)
+    await log.commit('a')
+    await log.saveSnapshot({ offset: 1, data: Buffer.from('state') })
+    const path = `${PATH}/snapshot-${'1'.padStart(20, '0')}`
+    writer.io.disk.rename(path, `${path}.copy`)
+    expect((await (await openLog(PATH, reader())).loadSnapshot())?.offset).toBe(1)
+  }))
