@@ -501,7 +501,7 @@ export class LogRegistry {
     this.#namesByDir.get(dir)?.add(name)
     // First remove checkpoint entries with offsets above 0. Without their directory they would look
     // like a lost partition.
-    if (dir.checkpoints.highestOffsetOf(name) > 0) await dir.checkpoints.remove(name)
+    if (dir.checkpoints.mayShowRecordsOf(name)) await dir.checkpoints.remove(name)
     const newName = await renamePartitionDir(dir, topicPartition, 'stray')
     this.#strays.delete(name)
     dir.removeStray(name)

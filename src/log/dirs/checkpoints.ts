@@ -146,6 +146,11 @@ export class Checkpoints {
     return Math.max(...kinds.map((kind) => this.offsetOf(name, kind) ?? 0))
   }
 
+  /** True if a file may have an offset above 0 for the partition, as after a failed {@link remove}. */
+  mayShowRecordsOf(name: string): boolean {
+    return this.highestOffsetOf(name) > 0 || this.#removed.has(name)
+  }
+
   /** Keeps the entries of a partition unchanged until its log is opened. */
   retainEntries(name: string): void {
     this.#logs.set(name, null)

@@ -84,6 +84,24 @@ test('a stray log is renamed and kept when another topic needs its name', async 
   expect(manager.dirs[0]?.strays).toEqual([])
 })
 
+test.for(['recovery-point', 'replication'])(
+  'a stray log keeps its name while a full disk keeps it in the %s checkpoint',
+  async (file) => {
+    const faulty = new FaultyDisk()
+    await reopenAsStranger({ disk: faulty.disk })
+    faulty.fault = (action, at) => (action === 'write' && at.includes(file) ? 'NO_SPACE' : null)
+    const rename = () => manager.renameConflictingStray('t', 0, freshUuid())
+    for (let attempt = 0; attempt < 3; attempt++) {
+      await expect(rename()).rejects.toMatchObject({ code: 'NO_SPACE' })
+      // After a crash, an entry without its directory would look like a lost partition.
+      expect(names()).toEqual(['t-0'])
+    }
+    faulty.fault = () => null
+    await rename()
+    expect(names()).toEqual([expect.stringMatching(STRAY)])
+  },
+)
+
 test('a stray log without a topic id is renamed at once, so that a new topic cannot inherit it', async () => {
   realDisk.removeFile(`${path}/t-0/partition.metadata`)
   await reopenAsStranger()
