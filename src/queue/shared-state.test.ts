@@ -7,12 +7,14 @@ import { KafkaError } from '../client/index.ts'
 import { partitionsOf } from '../client/offsets/index.ts'
 import { patternTypes } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import { ReplicatedLog } from '../replicated/index.ts'
 import { deleteQueue } from './admin/queues.ts'
 import type { Queue, Timing } from './api.ts'
 import { FinalError } from './errors.ts'
 import { failureOf, inWorld, lettersOf } from './queue-world.fixture.ts'
 import type { QueueWorld } from './queue-world.fixture.ts'
 import { SharedState } from './state/shared-state.ts'
+import { TopicExistenceChecker } from './state/topic-finder.ts'
 import { newJob } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
@@ -61,6 +63,24 @@ function crashAfter(method: 'add' | 'requeue', kill: () => void): Promise<void> 
 }
 
 describe('own ids', () => {
+  it(
+    'send no more requests to a slow cluster when many calls wait than when one does',
+    inWorld(async (world) => {
+      const queue = await world.open<string>('q')
+      const open = vi.spyOn(ReplicatedLog, 'open').mockImplementation(async (...args) => {
+        open.mockRestore()
+        await world.sleep(5_500)
+        return ReplicatedLog.open(...args)
+      })
+      const queries = vi.spyOn(TopicExistenceChecker.prototype, 'queryAllBrokers')
+      await Promise.all(Array.from({ length: 50 }, (_, at) => queue.add('', { id: String(at) })))
+      const { length } = queries.mock.calls
+      queries.mockRestore()
+      expect(length).toBeGreaterThanOrEqual(5)
+      expect(length).toBeLessThan(15)
+    }),
+  )
+
   it(
     'make one job from the calls of several programs, and the first call counts',
     { tags: 'ci' },

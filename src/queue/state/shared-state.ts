@@ -78,6 +78,7 @@ export class SharedState {
   /** That of the state's topic at the last refresh. */
   #topicId: Uuid | null = null
   #callCount = 0
+  #lastDeletionCheckMs = -Infinity
   /** The offset after the last change that is no summary, and the end of what summaries include. */
   #ends = { changed: 0, summarized: 0 }
   /** A small state is read for counting, which is faster than to wait for each summary. */
@@ -544,6 +545,15 @@ export class SharedState {
     }
   }
 
+  /** Slow calls share a check. One for each of thousands would keep a slow cluster from recovering. */
+  readonly #onSlowCall = (): void => {
+    const nowMs = this.client.io.clock.monotonicMs()
+    if (nowMs - this.#lastDeletionCheckMs < DELETION_CHECK_MS / 2) return
+    this.#lastDeletionCheckMs = nowMs
+    // If the check fails, the calls end by their own timeouts.
+    this.#dropIfDeleted().catch(() => {})
+  }
+
   /** Opens the handle if needed, runs `call` on it, and converts a LogError to a QueueError. */
   async #use<T extends Closable, R>(
     handle: LazyHandle<T>,
@@ -551,9 +561,7 @@ export class SharedState {
   ): Promise<R> {
     const action = `use the shared state of queue '${this.layout.name}'`
     if (this.#isClosed) throw new QueueError('UNAVAILABLE', `Cannot ${action}: it is closed`)
-    // If this check fails, the call ends by its own timeout.
-    const checkDeleted = (): void => void this.#dropIfDeleted().catch(() => {})
-    const timer = repeat(this.client.io.clock, DELETION_CHECK_MS, checkDeleted)
+    const timer = repeat(this.client.io.clock, DELETION_CHECK_MS, this.#onSlowCall)
     let opened = handle.value
     this.#callCount += 1
     try {
