@@ -11,8 +11,8 @@ export const offsetsReadLast: Exhibit = {
   patches: [
     {
       file: 'src/backup/source/bounds.ts',
-      find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, SCHEMAS_TOPIC]',
-      replace: '[SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',
+      find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC]',
+      replace: '[SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',
     },
   ],
 }

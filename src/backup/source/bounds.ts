@@ -18,8 +18,10 @@ import type { LedPartition } from './view.ts'
 const OTHERS = ''
 /** Nor this. It stands for the shared states of all job queues. */
 const QUEUE_STATES = '*'
+/** Nor this. It stands for partition 3 of each `NAME.meta`, where a replicated log has the data of its snapshots. */
+const CHUNKS = '**'
 /** A record may refer to records of later steps, which were committed before it. */
-const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, SCHEMAS_TOPIC]
+const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, QUEUE_STATES, OTHERS, CHUNKS, SCHEMAS_TOPIC]
 const HOLD_MS = 250
 const REASONS_MAX = 5
 
@@ -57,7 +59,7 @@ async function readEnds(
   holdMs: number,
 ): Promise<Ends> {
   const topics = new Set(partitions.map(({ topic }) => topic))
-  const steps = Map.groupBy(partitions, ({ topic }) => stepOf(topic, topics))
+  const steps = Map.groupBy(partitions, (one) => stepOf(one, topics))
   const transactions = steps.get(TRANSACTIONS_TOPIC) ?? []
   const ends = await reader.holdTransactions(transactions, holdMs)
   for (const step of STEPS) {
@@ -71,8 +73,9 @@ async function readEnds(
   return { ends, isStill }
 }
 
-function stepOf(topic: string, topics: ReadonlySet<string>): string {
+function stepOf({ topic, partition }: LedPartition, topics: ReadonlySet<string>): string {
   if (topic === TRANSACTIONS_TOPIC || STEPS.includes(topic)) return topic
+  if (partition === 3 && topic.endsWith('.meta')) return CHUNKS
   const queue = queueOfTopic(topic, (it) => topics.has(it))
   return queue !== null && topic === stateTopicOfQueue(queue) ? QUEUE_STATES : OTHERS
 }
