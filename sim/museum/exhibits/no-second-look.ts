@@ -7,7 +7,7 @@ export const noSecondLook: Exhibit = {
   profile: 'backup',
   needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
   complaint: /^(hanging|torn) transaction:/,
-  seeds: 30,
+  seeds: 100,
   patches: [
     {
       file: 'src/backup/source/bounds.ts',
