@@ -69,4 +69,6 @@ export interface TlsFailure {
   /** `certificate`: we refused the peer's certificate, or it had none. */
   readonly kind: 'plaintext' | 'certificate' | 'protocol'
   readonly reason: string
+  /** The peer closed the connection, and gave no reason. */
+  readonly isAbandoned?: boolean
 }

@@ -507,7 +507,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "Check that node's certificate, its names, and this node's trust store.",
   ],
   'tls.handshake.failed': [
-    "A client's TLS handshake failed.",
+    "A client's TLS handshake failed. At level info the client has only closed its connection, as a stopping process does. That is a warning if it happens again within a minute.",
     "Check the client's `security.protocol`, port, trusted CA and certificate.",
   ],
   'tls.reload.refused': [

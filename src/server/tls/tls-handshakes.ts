@@ -9,6 +9,8 @@ import { HandshakeRateLimiter } from './handshake-rate-limiter.ts'
 
 const HANDSHAKE_MS_MAX = 10_000
 const LOG_EVERY_MS = 60_000
+/** A process that stops abandons all its handshakes within this time. */
+const STOP_MS = 1_000
 /**
  * For rate limiting, a rejected renegotiation counts as this many handshakes, because it has cost
  * two expensive TLS 1.2 handshakes.
@@ -32,9 +34,8 @@ export interface TlsHandshakesOptions {
   onClosed(host: string): void
 }
 
-interface Failure {
+interface Failure extends Omit<TlsFailure, 'kind'> {
   readonly kind: TlsFailure['kind'] | 'timeout' | 'principal'
-  readonly reason: string
 }
 
 const TIMED_OUT: Failure = {
@@ -56,6 +57,8 @@ export class TlsHandshakes {
    * the rate limiter's queue.
    */
   readonly #pending = new Map<TlsPeer, () => void>()
+  /** The latest series of abandoned handshakes. A quiet minute ends it. */
+  readonly #abandoned = { firstMs: -Infinity, lastMs: -Infinity }
 
   constructor(options: TlsHandshakesOptions) {
     const { clock, telemetry } = options.io
@@ -128,11 +131,29 @@ export class TlsHandshakes {
     this.#pending.delete(peer)
   }
 
-  #report({ remoteHost: host, remotePort }: TlsPeer, { kind, reason }: Failure): void {
+  #report({ remoteHost: host, remotePort }: TlsPeer, failure: Failure): void {
+    const { kind, reason, isAbandoned } = failure
     const { name, protocol } = this.#options
     this.counts[kind] += 1
     const advice = kind === 'plaintext' ? `; it needs security.protocol=${protocol}` : ''
     const message = `TLS with ${host}:${remotePort} failed on listener ${name}: ${reason}${advice}`
-    this.#log.log('warn', 'tls.handshake.failed', message, { listener: name, host, kind }, host)
+    const isHarmless = isAbandoned === true && this.#extendAbandonedSeries() < STOP_MS
+    const key = isHarmless ? `abandoned ${host}` : host
+    this.#log.log(
+      isHarmless ? 'info' : 'warn',
+      'tls.handshake.failed',
+      message,
+      { listener: name, host, kind },
+      key,
+    )
+  }
+
+  /** Returns how long it has lasted. A client that rejects our certificate tries again. */
+  #extendAbandonedSeries(): number {
+    const series = this.#abandoned
+    const nowMs = this.#options.io.clock.monotonicMs()
+    if (nowMs - series.lastMs > LOG_EVERY_MS) series.firstMs = nowMs
+    series.lastMs = nowMs
+    return nowMs - series.firstMs
   }
 }

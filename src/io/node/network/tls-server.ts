@@ -30,6 +30,7 @@ const NO_CERTIFICATE: TlsFailure = {
 const CLOSED: TlsFailure = {
   kind: 'protocol',
   reason: 'the client closed the connection; perhaps it does not trust our certificate',
+  isAbandoned: true,
 }
 
 /** OpenSSL's verdicts on a certificate: what the log says, and what the client is told. */
