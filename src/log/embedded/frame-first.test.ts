@@ -118,8 +118,11 @@ test.for([
   io.disk.writeFile(SEGMENT, io.disk.readFile(SEGMENT).subarray(0, sizeBefore + writtenBytes))
 
   const reader = await world.settle(openLog('/log', { io, readOnly: true }))
-  const read = async () =>
-    (await Array.fromAsync(reader.iterate(0, { maxBytes: 100 }))).map((it) => String(it.value))
+  const read = async () => {
+    const found: string[] = []
+    for await (const { value } of reader.iterate(0, { maxBytes: 100 })) found.push(String(value))
+    return found
+  }
   expect(await world.settle(read())).toEqual([...EARLY, 'last'])
 
   const next = await world.settle(openLog('/log', { io: machine.process('next').io }))
