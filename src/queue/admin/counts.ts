@@ -2,6 +2,7 @@
  * Counts jobs. The topics also hold cancelled jobs, duplicates and clock probes. The shared state
  * knows how many of the first two, unless a crash has doubled or lost one. So a short list is read.
  */
+import { isUnreadable } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { QueueState } from '../state/machine.ts'
@@ -30,10 +31,10 @@ export async function countJobs(
   const counts = subtractDiscardedJobs(summary, records)
   const { entryCount = 0 } = summary ?? {}
   const hasState = entryCount > 0 && (entryCount < LARGE_STATE_ENTRIES || shared.current !== null)
-  try {
-    for (const list of ['waiting', 'delayed'] as const) {
-      const recordCount = records[list]
-      if (!recordCount) continue
+  for (const list of ['waiting', 'delayed'] as const) {
+    const recordCount = records[list]
+    if (!recordCount) continue
+    try {
       const current = hasState && recordCount <= RECORDS_MAX ? await shared.readPart() : null
       if (current === null && list === 'waiting') continue
       const { layout } = shared
@@ -42,10 +43,11 @@ export async function countJobs(
       const { probes, discards, isComplete } = await countOthers(client, read, current)
       const count = current !== null && isComplete ? recordCount - discards : (counts[list] ?? 0)
       counts[list] = Math.max(0, count - probes)
+    } catch (error) {
+      // Jobs that cannot be read can still be counted.
+      const isDenied = error instanceof KafkaError && error.code === 'TOPIC_AUTHORIZATION_FAILED'
+      if (!isDenied && !isUnreadable(error)) throw error
     }
-  } catch (error) {
-    // Who may not read the jobs can still count them.
-    if (!(error instanceof KafkaError) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
   }
   return counts
 }
