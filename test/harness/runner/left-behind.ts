@@ -11,7 +11,11 @@ const LOOKS_MAX = 50
 
 /** Gives them time to end by themselves. Returns the command lines of those that it had to kill. */
 export async function endLeftBehind(runFolder: string): Promise<string[]> {
-  for (let looks = 0; looks < LOOKS_MAX && find(runFolder).length > 0; looks++) await sleep(100)
+  for (let looks = 0; looks < LOOKS_MAX; looks++) {
+    // No further look: it could meet a brief command with which the last worker unmounts its disks.
+    if (find(runFolder).length === 0) return []
+    await sleep(100)
+  }
   return killLeftBehind(runFolder)
 }
 
