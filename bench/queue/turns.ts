@@ -10,6 +10,8 @@ const MANY = 100
 const PAUSE_MS = 5
 /** How long a worker waits or works before its memory is read. */
 const SETTLING_MS = 2_000
+/** V8 frees the garbage of a process's start within this time, as it does while a backlog is added. */
+const REST_MS = 35_000
 
 async function open(system: System, queue: 'mails' | 'urgent' | 'orders' = 'mails'): Promise<void> {
   const { server, folder, adder, worker } = system
@@ -105,7 +107,7 @@ export async function idleTurn({ server, worker }: System, forMs: number) {
 export async function memoryTurn(system: System, jobs: number) {
   const { server, adder, worker } = system
   await open(system)
-  await adder.call('fill', jobs + MANY)
+  await Promise.all([adder.call('fill', jobs + MANY), sleep(REST_MS)])
   await adder.call('tidy')
   await worker.call('work', MANY, SETTLING_MS / 2)
   await worker.call('untilStarted', MANY)
