@@ -19,6 +19,14 @@ export interface LoadOptions {
   readonly lossy?: boolean
 }
 
+/** Numbers of records. */
+interface Counts {
+  readonly verified: number
+  readonly acknowledged: number
+  /** Acknowledged only by the success of a later batch. */
+  readonly withoutOffset: number
+}
+
 export class Load {
   readonly #child: Child
   #read = 0
@@ -52,11 +60,15 @@ export class Load {
   }
 
   /** Asks for a check, and throws with what is wrong. */
-  async verify(command: 'verify' | 'finish'): Promise<{ verified: number; acknowledged: number }> {
+  async verify(command: 'verify' | 'finish'): Promise<Counts> {
     this.say(command)
-    const { verified, acknowledged, problems } = await this.answer()
+    const { verified, acknowledged, withoutOffset = 0, problems } = await this.answer()
     if (Array.isArray(problems) && problems.length > 0) throw new Error(problems.join('\n'))
-    return { verified: Number(verified), acknowledged: Number(acknowledged) }
+    return {
+      verified: Number(verified),
+      acknowledged: Number(acknowledged),
+      withoutOffset: Number(withoutOffset),
+    }
   }
 
   /** The brokers are dead: forgets what they have not answered. Resolves with where what they acknowledged ends, by partition. */

@@ -7,7 +7,7 @@ whether a record is missing, doubled, out of order or altered. Commands on stdin
 
     mark     the next acknowledgement is reported: {"acknowledgedAtMs"}
     state N  who leads partition N, and who is in sync: {"leader", "isr"}; -1 when there is no leader
-    verify   reads what is new and the last records before it: {"verified", "acknowledged", "problems"}
+    verify   reads what is new and the last records before it: {"verified", "acknowledged", "withoutOffset", "problems"}
     finish   stops producing, waits for everything, reads all partitions from their start: {"verified", ...}
     down     the broker is down: gives up what was not answered: {"ends"}, of what was acknowledged, by partition
     up JSON  it is back, and may have lost the end of each partition, but nothing below the offset that JSON has for the
@@ -56,7 +56,8 @@ class Load:
         self.topic = options.topic
         self.partitions = options.partitions
         self.produced = [0] * self.partitions
-        #: per partition: number -> offset, as the broker acknowledged it (-1: acknowledged as a duplicate)
+        #: per partition: number -> offset, as the broker acknowledged it. None: the record's batch got an error,
+        #: and a later one succeeded, so librdkafka knows that it is stored, but not where (its pull request 2081).
         self.acknowledged = [{} for _ in range(self.partitions)]
         #: per partition: the digest of each record, by its number
         self.digests = [[] for _ in range(self.partitions)]
@@ -239,7 +240,7 @@ class Check:
             # In order and without gaps or doubles, record n is at offset n.
             if number >= len(seen):
                 self.problem(f"partition {partition}: record {number}, acknowledged at {offset}, is missing")
-            elif offset not in (number, -1):
+            elif offset not in (number, None):
                 self.problem(f"partition {partition}: record {number} was acknowledged at offset {offset}")
         return high - start
 
@@ -363,7 +364,8 @@ def main():
             load.finish()
         verified, acknowledged = check.run(from_start=command == "finish")
         problems = check.problems + load.failures[:20]
-        say(verified=verified, acknowledged=acknowledged, problems=problems)
+        without_offset = sum(offset is None for offsets in load.snapshot() for offset in offsets.values())
+        say(verified=verified, acknowledged=acknowledged, withoutOffset=without_offset, problems=problems)
         if command == "finish":
             break
 
