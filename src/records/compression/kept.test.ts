@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { constants, zstdCompressSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
@@ -52,9 +53,11 @@ describe.each(codecs)('%s in kept memory', (codec) => {
     expect(memories.size).toBe(1)
   })
 
-  it('agrees with the library on any input and limit, whatever came before', () => {
+  it('agrees with the library on any input and limit, whatever came before', async () => {
     const prng = new Prng(firstSeed)
     for (let round = 0; round < byDepth(300, 1_000, 100_000); round++) {
+      // Node frees a decoder that has failed only after the running code has yielded.
+      if (round % 100 === 0) await nextTurn()
       const bytes = mixture(prng, prng.int(0, 2 ** prng.int(3, 11)))
       let input = compressed(codec, bytes, prng)
       const change = prng.int(0, 9)
