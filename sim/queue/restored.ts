@@ -51,7 +51,9 @@ export async function checkRestored(scene: Scene, ledger: Ledger, backup: Backup
   const client = scene.clientOn(process, undefined, undefined, plans)
   const losesJobs = !profile.queue.isOld && profile.seed % 3 === 0
   const { runs, known } = await addAgainAndDrain(scene, client, ledger.ownIds, losesJobs)
-  const dead = new Set((await lettersOf(client)).map(({ job }) => job.id))
+  const letters = await lettersOf(client)
+  for (const letter of letters) ledger.checkLetter(letter)
+  const dead = new Set(letters.map(({ job }) => job.id))
   const { settledIds, newIdCount } = readingOf(pointId)
   for (const own of ledger.ownIds) {
     const count = runs.get(own)?.size ?? 0
@@ -81,7 +83,10 @@ async function addAgainAndDrain(
   losesJobs: boolean,
 ): Promise<{ runs: Map<string, Set<number>>; known: Set<string> }> {
   const queue = await JobQueue.open<number>(client, LAYOUT.name, {
-    report: ({ code, message }) => scene.world.fail(new Violation('error', `${code}: ${message}`)),
+    report: ({ code, message }) => {
+      // The point may have a job in its last allowed delivery. The caller checks each dead letter.
+      if (code !== 'JOB_DEAD') scene.world.fail(new Violation('error', `${code}: ${message}`))
+    },
   })
   await queue.removeSchedule(SCHEDULE)
   await queue.resume()
