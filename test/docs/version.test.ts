@@ -11,7 +11,7 @@ const read = (path: string): string => readFileSync(join(projectRoot, path), 'ut
 test.for([
   ['package-lock.json', /(?<="name": "highwater",\s+"version": ")[^"]+/g],
   ['deploy/chart/Chart.yaml', /(?<=^(?:version|appVersion): ).+/gm],
-  ['CHANGELOG.md', /(?<=^## )\S+/m],
+  ['CHANGELOG.md', /(?<=^## )\d\S+/m],
   ['docs/start/install.md', /(?<=--version\n```\n\n```text\n).+/g],
 ] as const)('%s has the version of package.json', ([file, version]) => {
   expect([...new Set(read(file).match(version))]).toEqual([manifest.version])
