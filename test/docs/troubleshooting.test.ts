@@ -1,0 +1,26 @@
+/** Each way back that the manual shows is taken by a test. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+import { projectRoot } from '../harness/processes.ts'
+
+const read = (path: string): string => readFileSync(join(projectRoot, path), 'utf8')
+
+const rows = read('docs/operations/troubleshooting.md')
+  .split('\n')
+  .filter((line) => line.startsWith('| '))
+  .slice(1)
+
+function hasTest(file: string, title: string): boolean {
+  const titles = read(file).matchAll(/(?:\btest|\bit|\))\(\s*(['"`])(.+)\1,/g)
+  return titles.some((match) => match[2]?.startsWith(title))
+}
+
+test('each row of the troubleshooting table names tests that exist', () => {
+  const untested = rows.filter((row) => {
+    const named = [...row.matchAll(/<!-- (\S+): (.+?) -->/g)]
+    return named.length === 0 || named.some(([, file = '', title = '']) => !hasTest(file, title))
+  })
+  expect(untested).toEqual([])
+})
