@@ -53,7 +53,7 @@ import {
 } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import type { ChangeWaiters } from './reader.ts'
-import { optionCheckFor } from './warnings.ts'
+import { emitOrWarn, optionCheckFor } from './warnings.ts'
 import type { OptionCheck } from './warnings.ts'
 
 export interface LogParts {
@@ -522,7 +522,7 @@ export class OpenedLog implements Log {
       this.#changeWaiters.wake()
     }
     const message = `${this.path} ended at offset ${end}, and was emptied to install a snapshot at ${offset}`
-    this.#options.onEvent?.({ level: 'info', event: 'log.restarted', message })
+    emitOrWarn({ level: 'info', event: 'log.restarted', message }, this.#options.onEvent)
   }
 
   async #installSnapshot(offset: number, bytes: Buffer): Promise<void> {
@@ -586,7 +586,7 @@ export class OpenedLog implements Log {
       }
       countFailedSnapshot(this.path, error)
       const message = `Cannot take a snapshot of ${this.path}: ${String(error)}`
-      this.#options.onEvent?.({ level: 'error', event: 'log.snapshot.failed', message })
+      emitOrWarn({ level: 'error', event: 'log.snapshot.failed', message }, this.#options.onEvent)
     }
   }
 }

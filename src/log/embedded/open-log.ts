@@ -220,7 +220,7 @@ type Listener = OpenLogOptions['onEvent']
 /** Passes the storage engine's log messages to the listener. Has no metrics: see `Log.stats`. */
 function telemetryForListener(listener: Listener): Telemetry {
   return {
-    log: (level, event, message) => listener?.({ level, event, message }),
+    log: (level, event, message) => emitOrWarn({ level, event, message }, listener),
     metrics: { register: () => () => undefined, all: () => [] },
   }
 }

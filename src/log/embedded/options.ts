@@ -92,7 +92,7 @@ export interface OpenLogOptions {
    * previous snapshot covers are deleted (`truncate: 'toPrevious'`).
    */
   readonly snapshot?: SnapshotHook
-  /** Receives events for the operator. By default they are dropped. */
+  /** Receives events for the operator. Without it, errors and warnings go to `process.emitWarning`. */
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */
   readonly io?: ProgramIo

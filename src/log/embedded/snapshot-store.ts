@@ -18,6 +18,7 @@ import { LogError } from '../errors.ts'
 import { offsetFileName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { OpenLogOptions, StateAt } from './options.ts'
+import { emitOrWarn } from './warnings.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
@@ -90,7 +91,7 @@ export class SnapshotStore {
       const snapshot = this.#readSnapshot(offset)
       if (snapshot !== null) return snapshot
       const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
-      this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
+      emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
       const copy = this.#copiedOffsets.has(offset) && this.#readSnapshot(offset, COPY_SUFFIX)
       if (copy) return copy
     }

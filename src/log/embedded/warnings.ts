@@ -3,10 +3,11 @@ import type { LogEvent } from './options.ts'
 
 type Listener = ((event: LogEvent) => void) | undefined
 
-/** For an event that must not be dropped: without a listener it goes to `process.emitWarning`. */
+/** The way of every event. Without a listener, errors and warnings go to `process.emitWarning`. */
 export function emitOrWarn(event: LogEvent, listener: Listener): void {
-  if (listener === undefined) process.emitWarning(event.message, 'HighwaterWarning')
-  else listener(event)
+  if (listener) listener(event)
+  else if (event.level === 'warn' || event.level === 'error')
+    process.emitWarning(event.message, 'HighwaterWarning')
 }
 
 /** The names of options. The type checker keeps such a list complete. */

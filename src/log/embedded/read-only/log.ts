@@ -22,7 +22,7 @@ import {
   sizeOfRecord,
 } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
-import { optionCheckFor } from '../warnings.ts'
+import { emitOrWarn, optionCheckFor } from '../warnings.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { ReadOnlyLog } from './contracts.ts'
 import { cursorAfter, ReadOnlyLogFiles } from './files.ts'
@@ -168,7 +168,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
           if (state !== null) return state
           if (!files.snapshotOffsets().includes(offset)) continue
           const message = `Cannot use the snapshot of ${this.path} at offset ${offset}: it is damaged`
-          this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
+          emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
         }
         // Start over if the writer has added or removed snapshots in the meantime.
         if (files.snapshotOffsets().join() !== offsets.join()) continue
