@@ -5,8 +5,8 @@ import type { Acks, FailureKind, Ground, Guard, Survival } from './survival.ts'
 import {
   commonRack,
   effectiveMinIsr,
+  flushOfPartition,
   guardOf,
-  isFlushedBeforeAck,
   replicasInOneRack,
 } from './facts/topic-facts.ts'
 import type { PartitionFacts, Racks, TopicFacts } from './facts/topic-facts.ts'
@@ -188,22 +188,25 @@ function placementOf({ replicas }: PartitionFacts, racks: Racks): string {
 }
 
 function flushSettings(topic: TopicFacts, partition: PartitionFacts, racks: Racks): Setting[] {
-  const { flushBeforeAck, flushMessages } = topic
-  const isFlushed = isFlushedBeforeAck(topic, partition, racks)
-  const own =
-    flushBeforeAck === null
-      ? []
-      : [{ ...flushBeforeAck, value: resolved(flushBeforeAck.value, partition, racks) }]
-  return isFlushed ? own : [...own, flushMessages]
-}
-
-function resolved(value: string, partition: PartitionFacts, racks: Racks): string {
-  if (value !== 'auto') return value
-  if (partition.replicas.length <= 1) return 'auto, so true: one replica'
-  const rack = commonRack(partition, racks)
-  return rack === null
-    ? 'auto, so false: not all in one named rack'
-    : `auto, so true: all in ${rack}`
+  const { flushBeforeAck, flushMessages, flushPurpose } = topic
+  if (flushBeforeAck === null) return [flushMessages]
+  const { batches, reason } = flushOfPartition(topic, partition, racks)
+  const cause = flushPurpose?.cause
+  const shown: Record<typeof reason, Partial<Setting>> = {
+    setting: {},
+    flushMessages,
+    oneReplica: { value: 'auto, so true: one replica' },
+    oneRack: { value: `auto, so true: all in ${commonRack(partition, racks) ?? 'one rack'}` },
+    severalRacks: { value: 'auto, so false: not all in one named rack' },
+    jobQueue: { value: 'true', origin: `for the job queue ${cause}` },
+    shareGroups: { value: 'true', origin: `for share groups, because topic ${cause} sets it` },
+    transactions: { value: 'true', origin: `for transactions, because topic ${cause} flushes` },
+    transactionalOffsets: {
+      value: 'true only for transactions',
+      origin: `because topic ${cause} flushes`,
+    },
+  }
+  return [{ ...flushBeforeAck, ...shown[reason] }, ...(batches === 'all' ? [] : [flushMessages])]
 }
 
 function notesOn(topic: TopicFacts, racks: Racks, acks: Acks): string[] {

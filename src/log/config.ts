@@ -32,6 +32,8 @@ export interface LogConfig {
    * its value `auto` resolved to true or false.
    */
   readonly flushBeforeAck: boolean
+  /** Like {@link flushBeforeAck}, but only for the batches and markers of transactions. */
+  readonly flushTransactions: boolean
   /** `cleanup.policy` has `delete`: retention by time and size applies. */
   readonly cleanupDelete: boolean
   /** `cleanup.policy` has `compact`: offsets may have gaps, keys are compacted. */
@@ -69,6 +71,7 @@ export const LOG_CONFIG_DEFAULTS: LogConfig = {
   flushMessages: Infinity,
   flushMs: Infinity,
   flushBeforeAck: false,
+  flushTransactions: false,
   cleanupDelete: true,
   cleanupCompact: false,
   deleteRetentionMs: 24 * 60 * 60 * 1000,

@@ -61,10 +61,7 @@ test('after a power cut of all nodes, a job that is added again under its id run
     await sleep(client.io.clock, 3_000)
     expect(ran.sort()).toEqual(ids.toSorted())
     const [facts] = await gatherTopics(client, ['mails'])
-    expect(facts?.flushBeforeAck).toMatchObject({
-      value: 'true',
-      origin: expect.stringContaining('mails.queue-state'),
-    })
+    expect(facts?.flushPurpose).toEqual({ reason: 'jobQueue', cause: 'mails' })
   })
 })
 

@@ -9,7 +9,7 @@ import { LogError } from '../log/index.ts'
 import type { AppendOptions, PartitionLog } from '../log/index.ts'
 import { errorCodes, errorMessage } from '../protocol/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
-import { Follower } from './follower/follower.ts'
+import { flushKindOf, Follower } from './follower/follower.ts'
 import type { FollowerOptions } from './follower/follower.ts'
 import type { FollowerFetch } from './leader/follower-progress.ts'
 import { appendAsLeader } from './leader/append.ts'
@@ -256,8 +256,7 @@ export class Partition {
     const { leaderEpoch } = options
     if (leaderEpoch < this.#leaderEpoch) return
     const follower = leaderEpoch === this.#leaderEpoch ? this.#follower : null
-    if (follower?.isFailed === false && follower.flushBeforeAck === this.log.config.flushBeforeAck)
-      return
+    if (follower?.isFailed === false && follower.flushKind === flushKindOf(this.replica)) return
     this.#changeRole(leaderEpoch, () => {
       this.#follower = new Follower(this.replica, options)
       onFollower(this.#follower)

@@ -3,19 +3,14 @@
  * image (ReplicaManager in Apache Kafka). A leader change arrives in {@link Partitions.applyDelta},
  * and `#assignRole` starts the new role.
  */
-import { queueOfTopic, topicsOfQueue, ZERO_UUID } from '../base/index.ts'
+import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { TimeSlice, TimeSliceScheduler } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { Probation } from '../liveness/index.ts'
 import type { FailureDetector } from '../liveness/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
-import {
-  configResourceTypes,
-  COORDINATOR_TOPICS,
-  SHARE_STATE_TOPIC,
-  TRANSACTIONS_TOPIC,
-} from '../metadata/index.ts'
+import { configResourceTypes } from '../metadata/index.ts'
 import type {
   BrokerSettings,
   ConfigResource,
@@ -27,6 +22,7 @@ import type {
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
+import { flushDependents } from './flush-dependents.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
 import { FullDiskHandler } from './full-disk-driver.ts'
 import { checkPartition, checkRole } from './invariants.ts'
@@ -386,22 +382,9 @@ export class Partitions {
     for (const resource of delta.configs) {
       for (const topic of this.#affectedTopics(resource, delta.image)) this.#reconfigureTopic(topic)
     }
-    if (delta.configs.length > 0 || delta.topics.removed.length > 0)
-      this.#reconfigureCoordinatorTopics(delta.image)
+    for (const topic of flushDependents(delta)) this.#reconfigureTopic(topic)
     if (this.#stalePartitions.size === 0) this.#fetchers.shutdownIdleFetchers()
     else this.#metadataTaskQueue.do(() => this.#fetchers.shutdownIdleFetchers())
-  }
-
-  /**
-   * The effective configuration of the coordinators' internal topics may depend on other topics:
-   * see `metadata/configs/transaction-flush.ts`.
-   */
-  #reconfigureCoordinatorTopics({ topics }: MetadataImage): void {
-    if (!topics.byName(TRANSACTIONS_TOPIC) && !topics.byName(SHARE_STATE_TOPIC)) return
-    for (const name of COORDINATOR_TOPICS) {
-      const topic = topics.byName(name)
-      if (topic !== undefined) this.#reconfigureTopic(topic)
-    }
   }
 
   /** Fails the requests that wait for a log in a failed log dir. */
@@ -480,11 +463,8 @@ export class Partitions {
     if (type === configResourceTypes.BROKER) {
       return name === '' || name === String(this.#options.nodeId) ? topics : []
     }
-    if (type !== configResourceTypes.TOPIC) return []
-    // A job queue's topics flush together.
-    const queue = queueOfTopic(name, (it) => topics.byName(it) !== undefined)
-    const names = new Set([name, ...(queue === null ? [] : topicsOfQueue(queue))])
-    return [...names].flatMap((it) => topics.byName(it) ?? [])
+    const topic = type === configResourceTypes.TOPIC ? topics.byName(name) : undefined
+    return topic === undefined ? [] : [topic]
   }
 
   #reconfigureTopic(topic: TopicImage): void {

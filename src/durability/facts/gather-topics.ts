@@ -1,19 +1,12 @@
 /** Reads the replicas and the durability settings of topics, from any Kafka cluster. */
 import { queueOfTopic, slices } from '../../base/index.ts'
-import { describeTopics, topicSettings } from '../../client/admin/index.ts'
+import { describeTopics, listBrokers, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { TopicLayout } from '../../http/index.ts'
-import {
-  asksForFlush,
-  COORDINATOR_TOPICS,
-  flushedTopicOfQueue,
-  followsFlushedTopics,
-  SHARE_STATE_TOPIC,
-  TRANSACTIONS_TOPIC,
-} from '../../metadata/index.ts'
+import { COORDINATOR_TOPICS, flushPurposeOf, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
-import { QUEUE_TOPICS } from './topic-facts.ts'
+import { isFlushedBeforeAck, QUEUE_TOPICS } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -49,13 +42,13 @@ export async function gatherTopics(
   { skipsDenied = false } = {},
 ): Promise<TopicFacts[]> {
   const topics = await readTopics(client, names, skipsDenied)
-  if (names === null) return withDerivedFlush(topics, topics)
+  if (names === null) return withFlushPurposes(client, topics, topics)
   const dependsOnAll = topics.some(
     ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
   )
   const others = dependsOnAll ? null : await findTopicsOfSameQueues(client, topics)
   if (others?.length === 0) return topics
-  return withDerivedFlush(topics, await readTopics(client, others, true))
+  return withFlushPurposes(client, topics, await readTopics(client, others, true))
 }
 
 /** Asks nothing about a topic with retention, which no job queue has. */
@@ -78,7 +71,7 @@ export async function completeTopics(
 ): Promise<TopicFacts[]> {
   const sorted = all.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
   const topics = await withSettings(client, sorted, true)
-  return withDerivedFlush(topics, topics)
+  return withFlushPurposes(client, topics, topics)
 }
 
 /** The topics that decide about queues. None before the first queue, or if the caller may not see them. */
@@ -89,28 +82,36 @@ export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFac
 }
 
 /**
- * DescribeConfigs does not show that a topic flushes because another does, so this derives
+ * DescribeConfigs does not show that a topic flushes because of others, so this derives
  * it from `all` topics. Topics that the caller may not see can only make the result too cautious.
  */
-function withDerivedFlush(topics: readonly TopicFacts[], all: readonly TopicFacts[]): TopicFacts[] {
+async function withFlushPurposes(
+  client: ClusterClient,
+  topics: readonly TopicFacts[],
+  all: readonly TopicFacts[],
+): Promise<TopicFacts[]> {
   const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
+  const brokers = settings.has(TRANSACTIONS_TOPIC) ? await listBrokers(client) : []
+  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
   const facts: FlushFacts = {
     exists: (topic) => settings.has(topic),
     ownSettingOf: (topic) => {
       const setting = settings.get(topic)
-      return setting?.origin === 'topic' ? setting.value : undefined
+      return setting?.origin === 'topic' ? setting.value.trim().toLowerCase() : undefined
     },
+    findAskingTopic: () => all.find(({ topic }) => facts.ownSettingOf(topic) === 'true')?.topic,
+    findFlushingTopic: () =>
+      all
+        .filter(({ topic }) => !COORDINATOR_TOPICS.includes(topic))
+        .map(withPurpose)
+        .find((topic) => topic.partitions.some((it) => isFlushedBeforeAck(topic, it, racks)))
+        ?.topic,
   }
-  const cause = all.find(({ topic }) => asksForFlush(topic, facts))?.topic
-  return topics.map((it) => {
-    if (cause === undefined || it.flushBeforeAck === null) return it
-    const sibling = flushedTopicOfQueue(it.topic, facts)
-    if (sibling === undefined && !followsFlushedTopics(it.topic, facts)) return it
-    const isShared = it.topic === SHARE_STATE_TOPIC || !facts.exists(TRANSACTIONS_TOPIC)
-    const purpose = sibling ? 'its job queue' : isShared ? 'share groups' : 'transactions'
-    const origin = `for ${purpose}, because topic ${sibling ?? cause} sets it`
-    return { ...it, flushBeforeAck: { key: FLUSH_BEFORE_ACK, value: 'true', origin } }
-  })
+  function withPurpose(it: TopicFacts): TopicFacts {
+    const flushPurpose = it.flushBeforeAck === null ? null : flushPurposeOf(it.topic, facts)
+    return flushPurpose === null ? it : { ...it, flushPurpose }
+  }
+  return topics.map(withPurpose)
 }
 
 async function readTopics(

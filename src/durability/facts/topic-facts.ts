@@ -1,16 +1,16 @@
 /** The facts that decide a topic's durability, and values derived from them. Pure. */
 import type { Setting } from '../../client/admin/index.ts'
-import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
+import { flushOf, OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
+import type { Flush, FlushPartition, FlushPurpose } from '../../metadata/index.ts'
 import type { Acks, Guard } from '../survival.ts'
 
 /** Where share groups keep what they have done. */
 export const QUEUE_TOPICS: readonly string[] = [SHARE_STATE_TOPIC, OFFSETS_TOPIC]
 
-export interface PartitionFacts {
+export interface PartitionFacts extends FlushPartition {
   readonly partition: number
   /** -1: nobody leads. */
   readonly leader: number
-  readonly replicas: readonly number[]
   readonly inSync: readonly number[]
 }
 
@@ -24,6 +24,8 @@ export interface TopicFacts {
   readonly uncleanElection: Setting
   /** Null: the cluster has no such key, so it is not Highwater's. */
   readonly flushBeforeAck: Setting | null
+  /** What makes Highwater's brokers flush the topic, apart from its settings and replicas. */
+  readonly flushPurpose?: FlushPurpose
   readonly flushMessages: Setting
   readonly flushMs: Setting
   readonly cleanupPolicy: Setting
@@ -57,24 +59,30 @@ export function guardOf(
   // Only the replicas that are in sync now are sure to have every record and to be electable.
   const copies = Math.min(effectiveMinIsr(topic, partition), partition.inSync.length || 1)
   const isUncleanAllowed = topic.uncleanElection.value === 'true'
-  return { acks, replicas, copies, isUncleanAllowed, flushedBy: flushedBy(topic, partition, racks) }
+  const flushedBy = isFlushedBeforeAck(topic, partition, racks) ? 'all' : 'nobody'
+  return { acks, replicas, copies, isUncleanAllowed, flushedBy }
 }
 
-function flushedBy(topic: TopicFacts, partition: PartitionFacts, racks: Racks): Guard['flushedBy'] {
-  if (isFlushedBeforeAck(topic, partition, racks)) return 'all'
-  // Followers obey flush.messages too (log/flush/ackable-offset.ts; UnifiedLog.append in Apache Kafka).
-  return Number(topic.flushMessages.value) > 1 ? 'nobody' : 'all'
+/** What the brokers decide. Apache Kafka's obey only `flush.messages`, also as followers (UnifiedLog.append). */
+export function flushOfPartition(
+  topic: TopicFacts,
+  partition: PartitionFacts,
+  racks: Racks,
+): Flush {
+  const facts = {
+    flushBeforeAck: topic.flushBeforeAck?.value.trim().toLowerCase() ?? 'false',
+    flushMessages: Number(topic.flushMessages.value),
+    purpose: topic.flushPurpose ?? null,
+  }
+  return flushOf(facts, partition, (id) => racks.get(id) ?? null)
 }
 
-/** `flush.before.ack`, with `auto` resolved as the brokers resolve it. */
 export function isFlushedBeforeAck(
-  { flushBeforeAck }: TopicFacts,
+  topic: TopicFacts,
   partition: PartitionFacts,
   racks: Racks,
 ): boolean {
-  if (flushBeforeAck === null) return false
-  if (flushBeforeAck.value !== 'auto') return flushBeforeAck.value === 'true'
-  return partition.replicas.length <= 1 || commonRack(partition, racks) !== null
+  return flushOfPartition(topic, partition, racks).batches === 'all'
 }
 
 /** The rack that holds all replicas; null if they span racks, or if a rack is unknown. */

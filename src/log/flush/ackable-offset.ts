@@ -6,8 +6,8 @@ import type { LogState } from '../log-state.ts'
 import { whenDurable } from './log-flush.ts'
 
 /**
- * Returns the durable end (the offset below which records are fsynced) if `flush.before.ack` or
- * `flush.messages` demands a flush now. Otherwise returns the offset up to which the log has been
+ * Returns the durable end (the offset below which records are fsynced) if the log's
+ * configuration demands a flush now. Otherwise returns the offset up to which the log has been
  * written to the page cache.
  */
 export function ackableOffsetOf(log: LogState): number {
@@ -27,6 +27,7 @@ export function advanceAckableOffset(log: LogState): Promise<void> {
     : health.awaitOrTakeOffline(writer.whenQueueDrained())
 }
 
-function mustFlushBeforeAck({ config, offsets }: LogState): boolean {
+function mustFlushBeforeAck({ config, offsets, flushState }: LogState): boolean {
+  if (config.flushTransactions && offsets.durableEnd < flushState.transactionalEnd) return true
   return config.flushBeforeAck || offsets.logEnd - offsets.durableEnd >= config.flushMessages
 }

@@ -45,6 +45,11 @@ export class FlushState {
    */
   flushedAtMs: number | null = null
   /**
+   * The end of the last transactional batch or marker that was appended since the log opened. After
+   * a truncation it may be too high, which costs only flushes.
+   */
+  transactionalEnd = 0
+  /**
    * True if closing the log must flush it, and leave its files as Kafka does at a clean shutdown.
    * Every append, roll, truncation and change of the log start offset sets this flag, and so does
    * the loader unless it found the files in that state. If false, closing the log writes nothing.

@@ -4,7 +4,13 @@
  */
 import { assert, INT32_MAX } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
-import { BatchWalker, isControl, readBatchHeader, stampBatch } from '../../records/index.ts'
+import {
+  BatchWalker,
+  isControl,
+  isTransactional,
+  readBatchHeader,
+  stampBatch,
+} from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { activeSegment, producerExpiryContextOf } from '../log-state.ts'
@@ -373,6 +379,7 @@ function applyBatch(
         ? log.producers.apply(header, baseOffset, buffer, log.env.clock.monotonicMs())
         : log.producers.replay(header, buffer, expiryContext)
     if (aborted !== null) segment.indexes.txns.add(aborted)
+    if (isTransactional(header)) log.flushState.transactionalEnd = lastOffset + 1
   }
   advanceLogEnd(log, baseOffset, lastOffset + 1)
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { INT64_MAX } from '../../base/index.ts'
 import { BrokerSettings } from './broker-settings.ts'
-import { flushesBeforeAck, topicSettings } from './topic-settings.ts'
+import { topicSettings } from './topic-settings.ts'
 import type { TopicSettings } from './topic-settings.ts'
 
 type Props = Record<string, string>
@@ -228,20 +228,5 @@ describe('topicSettings', () => {
     expect(topicSettings(map({ 'segment.ms': '6' }), broker).segmentMs).toBe(6)
     const changed = broker.withDynamic(map({ 'log.retention.ms': '7' }), map({}))
     expect(topicSettings(own, changed)).toMatchObject({ segmentMs: 5, retentionMs: 7 })
-  })
-})
-
-describe('flushesBeforeAck', () => {
-  it.each<[string, Array<string | null>, boolean]>([
-    ['auto', [null], true],
-    ['auto', ['a'], true],
-    ['auto', ['a', 'a', 'a'], true],
-    ['auto', ['a', 'a', 'b'], false],
-    ['auto', [null, null, null], false],
-    ['auto', ['a', null], false],
-    ['true', ['a', 'b'], true],
-    ['false', [null], false],
-  ])('%s with replicas in racks %j is %s', (value, racks, expected) => {
-    expect(flushesBeforeAck(settingsOf({ 'flush.before.ack': value }), racks)).toBe(expected)
   })
 })

@@ -20,7 +20,7 @@ export interface TopicSettings {
   readonly fileDeleteDelayMs: number
   readonly flushMessages: number
   readonly flushMs: number
-  /** `auto` is decided for each partition by {@link flushesBeforeAck}. */
+  /** `auto` is decided for each partition in `flush-rules.ts`. */
   readonly flushBeforeAck: 'auto' | 'true' | 'false'
   /** `cleanup.policy` has `delete`. */
   readonly cleanupDelete: boolean
@@ -69,22 +69,6 @@ export function topicSettings(
   const own = overridden.get(overrides) ?? build(overrides, values, broker)
   overridden.set(overrides, own)
   return own
-}
-
-/**
- * Whether records of a partition are flushed before they are acknowledged. `auto` means: where
- * replicas cannot heal each other after a power cut, because there is only one or all stand in one
- * named rack.
- *
- * @param racks the rack of each replica, null where it has none
- */
-export function flushesBeforeAck(
-  { flushBeforeAck }: Pick<TopicSettings, 'flushBeforeAck'>,
-  racks: ReadonlyArray<string | null>,
-): boolean {
-  if (flushBeforeAck !== 'auto') return flushBeforeAck === 'true'
-  const [first = null] = racks
-  return racks.length <= 1 || (first !== null && racks.every((rack) => rack === first))
 }
 
 /** The value of one topic key, wherever it comes from. */

@@ -1,24 +1,19 @@
 import type { LogConfig } from '../../log/index.ts'
 import {
-  asksForFlush,
-  configResourceTypes,
   COORDINATOR_TOPICS,
-  emptyImage,
-  flushedTopicOfQueue,
-  flushesBeforeAck,
-  followsFlushedTopics,
   isRestoring,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
 import type {
   BrokerSettings,
-  FlushFacts,
+  Flush,
+  FlushPartition,
   MetadataImage,
-  PartitionImage,
   TopicSettings,
 } from '../../metadata/index.ts'
 import type { EffectiveTopicConfig } from '../../replication/index.ts'
+import { PartitionFlushes } from './partition-flushes.ts'
 
 /** Kafka's "no limit" (Long.MAX_VALUE) and beyond. */
 const NO_LIMIT = 2 ** 62
@@ -34,61 +29,33 @@ const COORDINATOR_SEGMENT_BYTES = 4 * 1024 * 1024
  * settings share one object, because ten thousand partitions usually have one configuration.
  */
 export class TopicPolicies {
-  readonly #known = new WeakMap<TopicSettings, Map<boolean, EffectiveTopicConfig>>()
-  /** The configurations that were searched last, and a topic in them that asks for a flush. */
-  #searched = emptyImage.configs
-  #flushedTopic: string | null = null
+  readonly #known = new WeakMap<TopicSettings, Map<string, EffectiveTopicConfig>>()
+  readonly #flushes = new PartitionFlushes()
 
   of(
     image: MetadataImage,
     broker: BrokerSettings,
     topic: string,
-    partition: Pick<PartitionImage, 'replicas'>,
+    partition: FlushPartition,
   ): EffectiveTopicConfig {
     const own = image.configs.ofTopic(topic)
     const settings = topicSettings(own, broker)
-    const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
-    const flushBeforeAck =
-      flushesBeforeAck(settings, racks) || this.#followsFlushedTopics(image, topic)
+    const flushed = this.#flushes.of(image, broker, topic, partition).batches
     if (isRestoring(own)) {
       const untouched = { ...settings, cleanupDelete: false, cleanupCompact: false }
-      return { ...policyOf(untouched, flushBeforeAck), isRestoring: true }
+      return { ...policyOf(untouched, flushed), isRestoring: true }
     }
     const isShrunk = settings.cleanupCompact || topic === SHARE_STATE_TOPIC
     if (isShrunk && COORDINATOR_TOPICS.includes(topic)) {
       const segmentBytesMax = Math.max(COORDINATOR_SEGMENT_BYTES, settings.maxMessageBytes)
       const segmentBytes = Math.min(settings.segmentBytes, segmentBytesMax)
-      return policyOf({ ...settings, segmentBytes }, flushBeforeAck)
+      return policyOf({ ...settings, segmentBytes }, flushed)
     }
-    const known = this.#known.get(settings) ?? new Map<boolean, EffectiveTopicConfig>()
+    const known = this.#known.get(settings) ?? new Map<string, EffectiveTopicConfig>()
     this.#known.set(settings, known)
-    const policy = known.get(flushBeforeAck) ?? policyOf(settings, flushBeforeAck)
-    known.set(flushBeforeAck, policy)
+    const policy = known.get(flushed) ?? policyOf(settings, flushed)
+    known.set(flushed, policy)
     return policy
-  }
-
-  #followsFlushedTopics({ topics, configs }: MetadataImage, topic: string): boolean {
-    const facts: FlushFacts = {
-      exists: (name) => topics.byName(name) !== undefined,
-      ownSettingOf: (name) => configs.ofTopic(name).get('flush.before.ack'),
-    }
-    if (flushedTopicOfQueue(topic, facts) !== undefined) return true
-    return followsFlushedTopics(topic, facts) && this.#hasFlushedTopic(configs, facts)
-  }
-
-  /** Looks only at what has changed since the last search, unless its find no longer holds. */
-  #hasFlushedTopic(configs: MetadataImage['configs'], facts: FlushFacts): boolean {
-    if (this.#flushedTopic !== null && asksForFlush(this.#flushedTopic, facts)) return true
-    const older = this.#flushedTopic === null ? this.#searched : emptyImage.configs
-    this.#searched = configs
-    this.#flushedTopic = null
-    for (const { resource } of configs.byKey.changedSince(older.byKey)) {
-      if (resource.type !== configResourceTypes.TOPIC || !asksForFlush(resource.name, facts))
-        continue
-      this.#flushedTopic = resource.name
-      return true
-    }
-    return false
   }
 }
 
@@ -96,9 +63,9 @@ function limit(value: number): number {
   return value >= NO_LIMIT ? Infinity : value
 }
 
-function policyOf(settings: TopicSettings, flushBeforeAck: boolean): EffectiveTopicConfig {
+function policyOf(settings: TopicSettings, flushed: Flush['batches']): EffectiveTopicConfig {
   return {
-    log: logConfigOf(settings, flushBeforeAck),
+    log: logConfigOf(settings, flushed),
     validationConfig: {
       maxMessageBytes: settings.maxMessageBytes,
       maxDecompressedMessageBytes: settings.maxDecompressedMessageBytes,
@@ -117,7 +84,7 @@ function policyOf(settings: TopicSettings, flushBeforeAck: boolean): EffectiveTo
   }
 }
 
-function logConfigOf(settings: TopicSettings, flushBeforeAck: boolean): LogConfig {
+function logConfigOf(settings: TopicSettings, flushed: Flush['batches']): LogConfig {
   return {
     segmentBytes: settings.segmentBytes,
     // The cleaner cannot reach a record in the active segment.
@@ -134,7 +101,8 @@ function logConfigOf(settings: TopicSettings, flushBeforeAck: boolean): LogConfi
     retentionBytes: settings.retentionBytes,
     flushMessages: limit(settings.flushMessages),
     flushMs: limit(settings.flushMs),
-    flushBeforeAck,
+    flushBeforeAck: flushed === 'all',
+    flushTransactions: flushed === 'transactional',
     cleanupDelete: settings.cleanupDelete,
     cleanupCompact: settings.cleanupCompact,
     deleteRetentionMs: limit(settings.deleteRetentionMs),

@@ -60,8 +60,8 @@ export class Fetchers {
   }
 }
 
-function fetcherKeyOf({ leaderId, flushBeforeAck }: Follower): string {
-  return `${leaderId}/${flushBeforeAck}`
+function fetcherKeyOf({ leaderId, flushKind }: Follower): string {
+  return `${leaderId}/${flushKind}`
 }
 
 export function fetcherSettings(settings: BrokerSettings): FetcherSettings {

@@ -73,10 +73,10 @@ export class Follower {
   readonly leaderId: number
   readonly leaderEpoch: number
   /**
-   * True if the follower fsyncs before its next fetch. Such followers have a separate fetcher, so
-   * that they do not delay the other partitions.
+   * Which batches the follower fsyncs before its next fetch. Each kind has a separate fetcher, so
+   * that flushes do not delay the other partitions.
    */
-  readonly flushBeforeAck: boolean
+  readonly flushKind: string
   /**
    * The fetcher that serves this follower. The fetcher does not poll its followers: it rereads this
    * one's fetch position only when a response contains the partition, or the follower reports a
@@ -97,7 +97,7 @@ export class Follower {
     this.replica = replica
     this.leaderId = options.leaderId
     this.leaderEpoch = options.leaderEpoch
-    this.flushBeforeAck = replica.log.config.flushBeforeAck
+    this.flushKind = flushKindOf(replica)
     this.#telemetry = options.telemetry
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
@@ -496,4 +496,8 @@ export class Follower {
     this.markDirty()
     this.replica.failWaiters('storageFailed')
   }
+}
+
+export function flushKindOf({ log: { config } }: LocalReplica): string {
+  return config.flushBeforeAck ? 'all' : config.flushTransactions ? 'transactional' : 'none'
 }
