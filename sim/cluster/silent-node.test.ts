@@ -4,6 +4,7 @@ import { sleep } from '../../src/io/index.ts'
 import type { Timer } from '../../src/io/index.ts'
 import { byDepth } from '../../test/harness/depth.ts'
 import { CASES } from '../../test/harness/silent-node/cases.ts'
+import type { Case } from '../../test/harness/silent-node/cases.ts'
 import { Probe } from '../../test/harness/silent-node/probe.ts'
 import { playRound } from '../../test/harness/silent-node/round.ts'
 import type { Drop, Stage, Undo } from '../../test/harness/silent-node/stage.ts'
@@ -72,6 +73,12 @@ class SimulatedStage implements Stage {
     }
   }
 
+  /** Unlike on a disk that has only filled up, the node's reserve does not help. */
+  refuseWrites(id: number): Undo {
+    const effect = { kind: 'fail', code: 'NO_SPACE', afterBytes: 0 } as const
+    return this.#node(id).machine.volume.inject({ operations: ['write'], times: Infinity, effect })
+  }
+
   /** The nodes take turns on one CPU. */
   loadMachine(): Undo {
     const load = { isOn: true }
@@ -134,9 +141,24 @@ const ONE_OF_EACH = [
 const typical = CASES.filter(({ name }) => ONE_OF_EACH.includes(name))
 const scenes = byDepth(typical.slice(0, 1), typical, CASES)
 
-test.for(scenes.map((scene) => [scene.name, scene] as const))('%s', async ([, scene]) => {
+test.for(scenes.map((scene) => [scene.name, scene] as const))('%s', ([, scene]) =>
+  expectNoMiss(new SimulatedStage(), scene),
+)
+
+const fullDisks = CASES.filter(({ name }) =>
+  name.startsWith(byDepth('full-disk/leader+controller', 'full-disk', 'full-disk')),
+)
+
+test.for(fullDisks)('$name, when every write fails with ENOSPC', (scene) => {
   const stage = new SimulatedStage()
+  stage.fillDisk = (id) => stage.refuseWrites(id)
+  // A controller resigns only after one fetch timeout of failed writes.
+  const limit = scene.isController ? { silentMs: 3_000 } : scene.limit
+  return expectNoMiss(stage, { ...scene, limit })
+})
+
+async function expectNoMiss(stage: SimulatedStage, scene: Case): Promise<void> {
   const played = stage.start().then(() => playRound(stage, scene, 0))
   const { cast, misses, events } = await stage.world.settle(played, { forMs: 600_000 })
   expect(misses, [JSON.stringify(cast), ...events].join('\n')).toEqual([])
-})
+}

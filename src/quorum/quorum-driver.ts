@@ -164,7 +164,7 @@ export class Quorum {
     return this.#replica.leaderInfo(errorCodes.NONE).leaderId
   }
   get leader(): KnownLeader {
-    const { leaderId, epoch, leaderEndpoint } = this.#replica.leaderInfo(errorCodes.NONE)
+    const { leaderId, epoch, leaderEndpoint } = this.#replica.likelyLeader
     return { id: leaderId, epoch, endpoint: leaderEndpoint }
   }
   get epoch(): number {

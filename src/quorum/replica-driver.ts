@@ -213,6 +213,26 @@ export class Replica {
     return { errorCode, epoch, leaderId, leaderEndpoint }
   }
 
+  /**
+   * Where this node's broker looks for the active controller. While a full disk stalls the queue, the
+   * core learns of no new leader, but the broker must reach one to give up its partitions. So it tries
+   * the candidate that has this node's vote, or a leader whose announcement waits in the queue. A wrong
+   * guess gets NOT_CONTROLLER.
+   */
+  get likelyLeader(): Omit<LeaderAndEpoch, 'errorCode'> {
+    const known = this.leaderInfo(errorCodes.NONE)
+    if (!this.#fullDisk.isFull) return known
+    let { epoch } = known
+    let leaderId = known.leaderId ?? this.#state.votedFor?.id ?? null
+    for (const event of this.#queue) {
+      if (event.kind !== 'beginEpochAsked' || event.request.epoch < epoch) continue
+      epoch = event.request.epoch
+      leaderId = event.request.leaderId
+    }
+    if (leaderId === null || [known.leaderId, this.#state.self.id].includes(leaderId)) return known
+    return { epoch, leaderId, leaderEndpoint: knownEndpoint(this.#state, leaderId) }
+  }
+
   #refusal(): ReplyWithLeader {
     const errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
     return { reply: { kind: 'plain', errorCode }, leaderInfo: this.leaderInfo(errorCode) }

@@ -90,6 +90,9 @@ export class AssignmentsManager {
   async #send(sent: ReadonlyMap<string, Assignment>): Promise<boolean> {
     try {
       const response = await this.#env.assignReplicasToDirs(this.#buildRequest(sent.values()))
+      // The controller's own disk is full. It is about to hand over, so do not back off further.
+      if (response.errorCode === errorCodes.KAFKA_STORAGE_ERROR)
+        this.#retryCount = Math.min(this.#retryCount, 1)
       if (response.errorCode !== 0) return this.#logFailure(errorName(response.errorCode))
       let isAllConfirmed = true
       for (const { topics } of response.directories) {

@@ -22,6 +22,10 @@ export class FullDiskRetry {
     this.#mayWait = mayWait
   }
 
+  get isFull(): boolean {
+    return this.#isFull
+  }
+
   /** Retries `write` while the disk is full. Rejects with any other error. */
   async run(write: () => void | Promise<void>): Promise<void> {
     while (!this.#isStopped) {
