@@ -33,6 +33,7 @@ import { dropEndpoints } from './brokers/register-broker.ts'
 import { BrokerSessions } from './brokers/sessions.ts'
 import { checkBatch } from './invariants.ts'
 import { isUncleanElection } from './partitions/elections.ts'
+import { ReplicaRemovals } from './partitions/replica-removals.ts'
 
 export interface ControllerOptions {
   readonly clusterId: string
@@ -97,6 +98,7 @@ export const notController: ApiError = {
 
 export class ActiveController {
   readonly sessions: BrokerSessions
+  readonly removals: ReplicaRemovals
   /** When the last record was appended. */
   lastWriteMs: number
   /** The leaders that this leadership has elected although they may lack committed records. */
@@ -136,6 +138,7 @@ export class ActiveController {
     const fetchedMs = (id: number): number =>
       id === options.nodeId ? clock.monotonicMs() : (quorum.heardMs(id) ?? -Infinity)
     this.sessions = new BrokerSessions({ clock, detector, fetchedMs }, image.cluster)
+    this.removals = new ReplicaRemovals(image)
     this.lastWriteMs = clock.monotonicMs()
   }
 
@@ -233,6 +236,7 @@ export class ActiveController {
     check(records, delta)
     this.#quorum.append(values)
     this.#image = delta.image
+    this.removals.apply(delta, this.#quorum.nextOffset - 1)
     this.uncleanElectionCount += delta.topics.partitions.filter(isUncleanElection).length
     this.lastWriteMs = this.#deps.clock.monotonicMs()
   }

@@ -272,6 +272,7 @@ export class Controller implements ClusterController {
         if (state === 'gone') sessions.end(brokerId)
       },
     })
+    tasks.completeRemovals()
     return answer.finally(() => sessions.onHeartbeatAnswered(process))
   }
 

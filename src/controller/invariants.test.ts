@@ -43,6 +43,7 @@ import { heartbeat } from './brokers/heartbeat.ts'
 import { assignmentProblem, checkBatch, checkImage, presenceProblem } from './invariants.ts'
 import { isReassigning } from './partitions/reassignment-progress.ts'
 import { alterPartitionReassignments } from './partitions/reassignments.ts'
+import { ReplicaRemovals } from './partitions/replica-removals.ts'
 import { registerBroker, unregisterBroker } from './brokers/register-broker.ts'
 
 const BROKERS = 5
@@ -233,6 +234,9 @@ const reassign: Step = (world, { a, b, c }) => {
   return alterPartitionReassignments(world.image, request, world.context).records
 }
 
+const removeReplicas: Step = ({ image, context }) =>
+  new ReplicaRemovals(image).completions(image, context.broker, () => Infinity)
+
 const assign: Step = (world, { a, b, c }) => {
   const { image, context } = world
   const chosen = world.partition(a)
@@ -276,6 +280,7 @@ const steps: readonly Step[] = [
   alter,
   alter,
   alter,
+  removeReplicas,
   reassign,
   reassign,
   assign,

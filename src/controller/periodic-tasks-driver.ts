@@ -133,6 +133,21 @@ export class PeriodicTasks {
     })
   }
 
+  /** Call this after each heartbeat: it may report the flush that a reassignment waits for. */
+  completeRemovals(): void {
+    const { removals, sessions } = this.#active
+    if (removals.isEmpty) return
+    this.#run({
+      name: 'completing reassignments',
+      decide: (image, { broker }) => {
+        const records = removals.completions(image, broker, (id) => sessions.metadataOffset(id))
+        return { records, response: undefined, divisible: true }
+      },
+      // The next heartbeat retries.
+      refuse: () => undefined,
+    })
+  }
+
   /**
    * Appends a no-op record when idle, so that followers and observers can see that they keep up. A
    * single voter skips this.

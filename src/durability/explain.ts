@@ -199,6 +199,9 @@ function flushSettings(topic: TopicFacts, partition: PartitionFacts, racks: Rack
     oneRack: { value: `auto, so true: all in ${commonRack(partition, racks) ?? 'one rack'}` },
     severalRacks: { value: 'auto, so false: not all in one named rack' },
     jobQueue: { value: 'true', origin: `for the job queue ${cause}` },
+    deadLetters: { value: 'true', origin: 'for the dead letters of share groups' },
+    reassignment: { value: 'true', origin: 'until its reassignment ends' },
+    restore: { value: 'true', origin: 'until the restore ends' },
     shareGroups: { value: 'true', origin: `for share groups, because topic ${cause} sets it` },
     transactions: { value: 'true', origin: `for transactions, because topic ${cause} flushes` },
     transactionalOffsets: {

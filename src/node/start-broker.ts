@@ -49,6 +49,7 @@ import type { NodeConfig } from './config/node-config.ts'
 import type { ConsoleUsers } from './console-users.ts'
 import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
+import { RemovalFlushes } from './cluster/removal-flushes.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
 import { declareLostReplicas, removeDeletedTopics, reportStrays } from './storage/reconcile.ts'
 import { refuseUnrestoredBroker } from './storage/restored-cluster.ts'
@@ -84,6 +85,7 @@ export async function startBroker(
         logs,
         image: metadata.image,
       }),
+    metadataOffset: (): number => removals.metadataOffset,
     offlineDirs: () =>
       logs.dirs.flatMap(({ directoryId, failure, holdsPartitions }) =>
         directoryId === null || failure === null || !holdsPartitions ? [] : [directoryId],
@@ -99,6 +101,14 @@ export async function startBroker(
   membership.shares = broker.shares
   membership.groups = broker.groups
   teardown.push(() => broker.partitions.close())
+  const removals = new RemovalFlushes({
+    clock: io.clock,
+    nodeId: identity.nodeId,
+    metadata,
+    partitions: broker.partitions,
+    onFlushed: () => lifecycle.beat(),
+  })
+  teardown.push(() => removals.close())
   for (const coordinator of broker.coordinators) teardown.push(() => coordinator.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
   const clients = { listeners: addresses, handlers, services: broker, quotas: core.quotas }
@@ -120,6 +130,7 @@ export async function startBroker(
   await declareLostReplicas(core, broker.partitions)
   removeDeletedTopics(core)
   metadata.follow(broker)
+  metadata.onChange((delta) => void removals.apply(delta))
   void logs.idle().then(() => reportStrays(core))
   cordon.watch(() => lifecycle.beat())
   await lifecycle.join()

@@ -1,6 +1,11 @@
 /** Whether a topic flushes may depend on other topics: see `metadata/configs/flush-rules.ts`. */
 import { queueOfTopic, topicsOfQueue } from '../base/index.ts'
-import { COORDINATOR_TOPICS, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../metadata/index.ts'
+import {
+  COORDINATOR_TOPICS,
+  isRestoring,
+  SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+} from '../metadata/index.ts'
 import type { MetadataDelta, MetadataImage, TopicImage } from '../metadata/index.ts'
 
 /** The topics that may begin or stop to flush, although the delta does not name them. */
@@ -10,7 +15,9 @@ export function flushDependents(delta: MetadataDelta): TopicImage[] {
   const names = new Set([
     ...topicsOfSameQueues(delta.topics.created, delta.image),
     ...topicsOfSameQueues(delta.topics.removed, delta.before),
-    ...(mayFollow && mayChangeAnyFlush(delta) ? COORDINATOR_TOPICS : []),
+    ...((mayFollow && mayChangeAnyFlush(delta)) || beginsOrEndsRestore(delta)
+      ? COORDINATOR_TOPICS
+      : []),
   ])
   return [...names].flatMap((name) => topics.byName(name) ?? [])
 }
@@ -28,5 +35,12 @@ function mayChangeAnyFlush({ configs, topics, cluster, image, before }: Metadata
     topics.removed.length > 0 ||
     topics.partitions.some((it) => it.partition.replicas.join() !== it.before?.replicas.join()) ||
     cluster.brokers.some((id) => image.cluster.broker(id)?.rack !== before.cluster.broker(id)?.rack)
+  )
+}
+
+function beginsOrEndsRestore({ configs, topics, image, before }: MetadataDelta): boolean {
+  return [...configs, ...topics.removed].some(
+    ({ name }) =>
+      isRestoring(image.configs.ofTopic(name)) !== isRestoring(before.configs.ofTopic(name)),
   )
 }

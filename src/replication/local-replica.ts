@@ -71,6 +71,11 @@ export class LocalReplica {
    */
   highWatermarkAtLastCompactedFetch = 0
   /**
+   * `copying` once this replica has fetched records that were committed without it. `flushed` once
+   * it has put them on its disk, until it keeps up with the leader again.
+   */
+  catchUp: 'none' | 'copying' | 'flushed' = 'none'
+  /**
    * Uncommitted acks=all appends whose Produce requests have stopped waiting for the commit.
    * Allocated on first use.
    */

@@ -113,3 +113,20 @@ test(
     expect(restored.map(({ plan }) => plan.point.id)).toEqual(Array(5).fill(whole.id))
   }),
 )
+
+test('the state of its share group outlives a power cut right after the restore', () => {
+  const scene = new RestoreScene()
+  scene.settings = { 'offsets.topic.replication.factor': '3' }
+  return scene.run(async () => {
+    await scene.begin(3)
+    await archiveQueue(scene)
+    await scene.restoreAll([], { owners })
+    await scene.cutPower()
+    const ran: number[] = []
+    const queue = await JobQueue.open<number>(scene.newClient(), 'q', { report() {} })
+    queue.work(({ value }) => void ran.push(value))
+    await scene.sleep(10_000)
+    await queue.close()
+    expect(ran).toEqual([1, 3, 5, 6])
+  })
+})

@@ -45,6 +45,8 @@ export interface OldTopic {
 export class RestoreScene extends TestWorld {
   readonly client = this.newClient()
   readonly warnings: string[] = []
+  /** Of the next nodes that start. */
+  settings: Settings = {}
   /** Of the next points. */
   gaps: Point['gaps'] = []
   readonly #store = folderStore(this.io.disk, this.io.entropy, '/backup')
@@ -77,8 +79,18 @@ export class RestoreScene extends TestWorld {
       'log.initial.task.delay.ms': '0',
       'log.flush.journal.bytes': '0',
       'log.dir.reserve.bytes': '0',
+      ...this.settings,
     })
     await this.node(id).launch({ ...source, clusterId: CLUSTER_ID })
+  }
+
+  /** The controller and three brokers lose all that they have not flushed, and start again. */
+  async cutPower(): Promise<void> {
+    const ids = [CONTROLLER, 1, 2, 3]
+    for (const id of ids) this.node(id).machine.powerCut(0)
+    for (const id of ids) this.node(id).machine.powerOn()
+    await Promise.all(ids.map((id) => this.start(id)))
+    await this.sleep(2_000)
   }
 
   /** Writes a point with exactly these topics, five seconds after the last. Each batch is an extent. */

@@ -480,3 +480,28 @@ describe('several topics', () => {
     expect(scene.warnings.join()).toContain('q.queue-state')
   })
 })
+
+test('records and offsets outlive a power cut right after the restore', () => {
+  const scene = new RestoreScene()
+  scene.settings = { 'offsets.topic.replication.factor': '3' }
+  const flushing = () =>
+    [...(scene.node(1).running.parts.membership.partitions?.openPartitions() ?? [])].filter(
+      ({ log }) => log.config.flushBeforeAck,
+    )
+  return scene.run(async () => {
+    await scene.begin(3)
+    await committedOffsets(scene.client, 'billing', null)
+    const times = { commitTimestampMs: 1, expireTimestampMs: -1 }
+    const committed = { offset: 1, leaderEpoch: -1, metadata: '', topicId: OLD_ID, ...times }
+    const record = offsetCommitRecord('billing', 'orders', 0, committed)
+    const batches = [buildBatch([record], { leaderEpoch: 0 })]
+    const offsets = { name: '__consumer_offsets', topicId: idOf('O'), partitions: [{ batches }] }
+    await scene.archive(orders(batch(0, 'a'), batch(1, 'b')), offsets)
+    await scene.restore()
+    await scene.until(() => flushing().length === 0)
+    await scene.cutPower()
+    const client = scene.newClient()
+    expect([...(await listOffsets(client, [FIRST], END)).values()]).toEqual([2])
+    expect(await committedOffsets(client, 'billing', null)).toMatchObject([{ offset: 1 }])
+  })
+})

@@ -451,3 +451,19 @@ describe('after a failover', () => {
     ),
   )
 })
+
+it('a dead letter is on disk when its record is archived', () =>
+  Queue.play(async (queue) => {
+    await queue.create('dlq.jobs', [[2, 3]], { 'errors.deadletterqueue.group.enable': 'true' })
+    await queue.set({ 'errors.deadletterqueue.topic.name': 'dlq.jobs' })
+    await queue.produce(1)
+    const a = await queue.member('a', 2)
+    await a.fetch(WAIT)
+    await a.fetch({ maxWaitMs: 0 }, [0, 0, REJECT])
+    while ((await queue.stored())[0] !== 1) await queue.sleep(10)
+    const ends = [2, 3].map((id) => {
+      const { partitions } = queue.node(id).running.parts.membership
+      return partitions?.getIfOpen(queue.topic('dlq.jobs').id, 0)?.log.durableEnd
+    })
+    expect(ends).toEqual([1, 1])
+  }, LAYOUT))

@@ -241,6 +241,11 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)?.shutdownOffset ?? null
   }
 
+  /** The metadata offset in the broker's last heartbeat; -1 if unknown. */
+  metadataOffset(brokerId: number): number {
+    return this.#sessions.get(brokerId)?.metadataOffset ?? -1
+  }
+
   /** The lowest offset that an active broker has applied, `INT64_MAX` where there is none. */
   lowestActiveOffset(cluster: ClusterImage): number {
     let lowest = INT64_MAX

@@ -4,6 +4,7 @@ import type { MetadataImage, RecordValue } from '../../metadata/index.ts'
 import { errorName } from '../../protocol/index.ts'
 import type { AlterPartitionRequest } from '../../protocol/index.ts'
 import { alterPartition } from './alter-partition.ts'
+import { ReplicaRemovals } from './replica-removals.ts'
 import type { RequestOf } from '../decision.ts'
 import {
   brokerRecord,
@@ -253,7 +254,16 @@ describe('a reassignment', () => {
 
   it('that makes fewer replicas waits until all that stay are in sync', () => {
     const shrinking = { replicas: [1, 2, 3, 4], isr: [1, 3], removingReplicas: [3, 4] }
-    expect(alter(imageOf(shrinking), [1]).partition?.replicas).toEqual([1, 2, 3, 4])
-    expect(alter(imageOf(shrinking), [1, 2]).partition?.replicas).toEqual([1, 2])
+    const replicasAfterFlush = (isr: number[]) => {
+      const image = applyRecords(imageOf(shrinking), alter(imageOf(shrinking), isr).records)
+      const records = new ReplicaRemovals(image).completions(
+        image,
+        contextOf().broker,
+        () => Infinity,
+      )
+      return applyRecords(image, records).topics.partition(TOPIC_ID, 0)?.replicas
+    }
+    expect(replicasAfterFlush([1])).toEqual([1, 2, 3, 4])
+    expect(replicasAfterFlush([1, 2])).toEqual([1, 2])
   })
 })

@@ -5,7 +5,12 @@
  */
 import { isSameList } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { LOG_DIRECTORIES_SINCE, metadataRecord } from '../../metadata/index.ts'
+import {
+  LOG_DIRECTORIES_SINCE,
+  metadataRecord,
+  onlyRemovesReplicas,
+  replicationFactorOf,
+} from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord, PartitionImage } from '../../metadata/index.ts'
 import { electLeader } from './elections.ts'
 import type { ElectionKind } from './elections.ts'
@@ -24,6 +29,8 @@ export interface PartitionTarget {
   readonly lastLeader?: number | null
   /** A broker that stopped uncleanly: it may lack records, so it is not eligible. */
   readonly uncleanShutdown?: number
+  /** The replicas that stay have flushed their logs: see `replica-removals.ts`. */
+  readonly isFlushed?: boolean
 }
 
 /** The topic settings and cluster state that a partition change depends on. */
@@ -31,7 +38,7 @@ export interface PartitionRules {
   readonly metadataVersion: number
   /** `eligible.leader.replicas.version` is finalized. */
   readonly hasElr: boolean
-  /** `min.insync.replicas`, at most the replication factor. */
+  /** `min.insync.replicas` */
   readonly minInSyncReplicas: number
   readonly election: ElectionKind
   /** The broker is active and the replica's directory is online. */
@@ -50,10 +57,16 @@ export function changePartition(
   topicId: Uuid,
   before: PartitionImage,
   target: PartitionTarget,
-  rules: PartitionRules,
+  topicRules: PartitionRules,
 ): MetadataRecord | null {
   const placed = withDirectories(before, target)
-  const wanted = withReassignment(before, { ...target, isr: presentIsr(placed, target, rules) })
+  const wanted = withReassignment(before, {
+    ...target,
+    isr: presentIsr(placed, target, topicRules),
+  })
+  // No more than the leader demands, or a replica would stay eligible while the leader commits.
+  const minInSyncReplicas = Math.min(topicRules.minInSyncReplicas, replicationFactorOf(wanted))
+  const rules = { ...topicRules, minInSyncReplicas }
   const elr = nextElr(before, wanted, target, rules)
   const elected = electLeader(placed, wanted.replicas, wanted.isr, elr, rules)
   const isElected = elected.leader !== before.leader
@@ -147,6 +160,7 @@ interface Wanted {
 function withReassignment(before: PartitionImage, target: PartitionTarget): Wanted {
   const { isr, replicas, addingReplicas, removingReplicas } = { ...before, ...target }
   const wanted = { isr, replicas, addingReplicas, removingReplicas }
+  if (onlyRemovesReplicas(wanted) && target.isFlushed !== true) return wanted
   const completed = completedReassignment(wanted)
   return completed === null ? wanted : { ...completed, addingReplicas: [], removingReplicas: [] }
 }

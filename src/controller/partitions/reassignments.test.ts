@@ -11,6 +11,7 @@ import {
   withTopic,
 } from '../images.fixture.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './reassignments.ts'
+import { ReplicaRemovals } from './replica-removals.ts'
 
 const TOPIC_ID = '9iiqe6m8TGGSiCMo2GYFLw'
 
@@ -69,13 +70,24 @@ describe('beginning a move', () => {
     })
   })
 
-  it('is done at once where only the order changes, or replicas go that are not needed', () => {
+  it('is done at once where only the order changes', () => {
     expect(alter(imageOf(), [3, 1, 2]).partition).toMatchObject({
       replicas: [3, 1, 2],
       leader: 1,
       leaderEpoch: 5,
     })
-    expect(alter(imageOf(), [2, 3]).partition).toMatchObject({
+  })
+
+  it('removes replicas once all that stay have reported the move in a heartbeat', () => {
+    const { after, partition } = alter(imageOf(), [2, 3])
+    expect(partition).toMatchObject({ removingReplicas: [1], leader: 1 })
+    const { offsetLast } = after.provenance
+    const completions = (lateId: number) =>
+      new ReplicaRemovals(after).completions(after, contextOf().broker, (id) =>
+        id === lateId ? offsetLast - 1 : offsetLast,
+      )
+    expect(completions(3)).toEqual([])
+    expect(applyRecords(after, completions(1)).topics.partition(TOPIC_ID, 0)).toMatchObject({
       replicas: [2, 3],
       isr: [2, 3],
       leader: 2,
@@ -119,6 +131,13 @@ describe('beginning a move', () => {
     const image = withElr(imageOf({ isr: [1], eligibleLeaderReplicas: [2] }))
     const { partition } = alter(image, [1, 2, 4], { config: { 'min.insync.replicas': '2' } })
     expect(partition).toMatchObject({ elr: [2], addingReplicas: [4] })
+  })
+
+  it('makes no added replica eligible, since the only old one commits alone', () => {
+    const halfway = { replicas: [2, 3, 1], isr: [1], leader: 1, eligibleLeaderReplicas: [2] }
+    const image = withElr(imageOf({ ...halfway, addingReplicas: [2, 3], removingReplicas: [1] }))
+    const { partition } = alter(image, [2, 4], { config: { 'min.insync.replicas': '2' } })
+    expect(partition).toMatchObject({ elr: [], addingReplicas: [2, 4] })
   })
 
   it('accepts brokers that are down, and keeps the old replicas until they are back', () => {

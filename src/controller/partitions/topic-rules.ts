@@ -48,11 +48,10 @@ function partitionRules(
   const { cluster } = image
   const settings = topicSettings(image.configs.ofTopic(topic.name), broker)
   const { isActive = (id: number) => cluster.isActive(id) } = options
-  const replicationFactor = topic.partitions[0]?.replicas.length ?? 1
   return {
     metadataVersion: image.features.metadataVersion,
     hasElr: hasElr(image),
-    minInSyncReplicas: Math.min(settings.minInsyncReplicas, replicationFactor),
+    minInSyncReplicas: settings.minInsyncReplicas,
     election: options.election ?? (settings.uncleanLeaderElection ? 'unclean' : 'online'),
     canLead: (partition, id) => isActive(id) && isDirectoryOnline(cluster, partition, id),
     defaultDirectory: (id) => defaultDirectory(cluster, id),

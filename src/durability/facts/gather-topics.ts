@@ -16,7 +16,9 @@ const FLUSH_MESSAGES = 'flush.messages'
 const FLUSH_MS = 'flush.ms'
 const CLEANUP_POLICY = 'cleanup.policy'
 const RETENTION_MS = 'retention.ms'
+const DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
 const KEYS = [
+  DEAD_LETTERS,
   MIN_ISR,
   UNCLEAN,
   FLUSH_BEFORE_ACK,
@@ -47,7 +49,7 @@ export async function gatherTopics(
     ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
   )
   const others = dependsOnAll ? null : await findTopicsOfSameQueues(client, topics)
-  if (others?.length === 0) return topics
+  if (others?.length === 0) return withFlushPurposes(client, topics, topics)
   return withFlushPurposes(client, topics, await readTopics(client, others, true))
 }
 
@@ -93,12 +95,16 @@ async function withFlushPurposes(
   const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
   const brokers = settings.has(TRANSACTIONS_TOPIC) ? await listBrokers(client) : []
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
+  const ofLetters = new Set(
+    [...topics, ...all].flatMap((it) => (it.takesDeadLetters ? it.topic : [])),
+  )
   const facts: FlushFacts = {
     exists: (topic) => settings.has(topic),
     ownSettingOf: (topic) => {
       const setting = settings.get(topic)
       return setting?.origin === 'topic' ? setting.value.trim().toLowerCase() : undefined
     },
+    takesDeadLetters: (topic) => ofLetters.has(topic),
     findAskingTopic: () => all.find(({ topic }) => facts.ownSettingOf(topic) === 'true')?.topic,
     findFlushingTopic: () =>
       all
@@ -155,6 +161,9 @@ async function withSettings(
 function factsOf({ topic, isInternal, partitions }: TopicLayout, settings: Settings): TopicFacts {
   return {
     ...(settings.size === 0 && { areSettingsHidden: true }),
+    ...(settings.get(DEAD_LETTERS)?.value.trim().toLowerCase() === 'true' && {
+      takesDeadLetters: true,
+    }),
     topic,
     isInternal,
     partitions,

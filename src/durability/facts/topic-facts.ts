@@ -26,6 +26,8 @@ export interface TopicFacts {
   readonly flushBeforeAck: Setting | null
   /** What makes Highwater's brokers flush the topic, apart from its settings and replicas. */
   readonly flushPurpose?: FlushPurpose
+  /** Brokers may write the dead letters of share groups to it. */
+  readonly takesDeadLetters?: true
   readonly flushMessages: Setting
   readonly flushMs: Setting
   readonly cleanupPolicy: Setting

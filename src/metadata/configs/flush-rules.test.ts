@@ -43,6 +43,7 @@ test("a job queue's topics flush unless they say false", () => {
   const facts = {
     exists: (topic: string) => own.has(topic),
     ownSettingOf: (topic: string) => own.get(topic),
+    takesDeadLetters: () => false,
     findAskingTopic: () => undefined,
     findFlushingTopic: () => undefined,
   }

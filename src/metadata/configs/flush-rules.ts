@@ -7,8 +7,13 @@ import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../coordin
 
 /** A use of a topic that needs flushes, whatever the brokers' default says. */
 export interface FlushPurpose {
-  readonly reason: 'jobQueue' | 'shareGroups' | 'transactions' | 'transactionalOffsets'
-  /** The job queue, or the flushing topic that an internal topic follows. */
+  readonly reason:
+    | 'jobQueue'
+    | 'deadLetters'
+    | 'shareGroups'
+    | 'transactions'
+    | 'transactionalOffsets'
+  /** The job queue, the dead-letter topic itself, or the flushing topic that an internal topic follows. */
   readonly cause: string
 }
 
@@ -18,6 +23,8 @@ export interface FlushTopic {
   readonly flushMessages: number
   /** From {@link flushPurposeOf}. */
   readonly purpose: FlushPurpose | null
+  /** A restore writes to the topic: its records, or its groups' progress. */
+  readonly isInRestore?: boolean
 }
 
 export interface FlushPartition {
@@ -37,6 +44,13 @@ export interface Flush {
     | 'oneReplica'
     | 'oneRack'
     | 'severalRacks'
+    | 'reassignment'
+    | 'restore'
+}
+
+/** True if all batches flush, and not only until an operation ends. */
+export function flushesForGood({ batches, reason }: Flush): boolean {
+  return batches === 'all' && reason !== 'reassignment' && reason !== 'restore'
 }
 
 /** Null for a broker without `broker.rack`. */
@@ -44,6 +58,16 @@ type RackOf = (brokerId: number) => string | null
 
 /** Of several reasons, this gives the first. */
 export function flushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
+  const lasting = lastingFlushOf(topic, partition, rackOf)
+  if (lasting.batches === 'all') return lasting
+  // These copy records that may have long been on disk, so no setting turns their flushes off.
+  const { addingReplicas = [], removingReplicas = [] } = partition
+  if (addingReplicas.length + removingReplicas.length > 0)
+    return { batches: 'all', reason: 'reassignment' }
+  return topic.isInRestore ? { batches: 'all', reason: 'restore' } : lasting
+}
+
+function lastingFlushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
   const { flushBeforeAck, flushMessages, purpose } = topic
   if (flushBeforeAck === 'true') return { batches: 'all', reason: 'setting' }
   const placement = flushBeforeAck === 'auto' ? sharedFailureDomain(partition, rackOf) : null
@@ -77,6 +101,8 @@ export interface FlushFacts {
   exists(topic: string): boolean
   /** The `flush.before.ack` that is set on the topic itself, trimmed and in lower case. */
   ownSettingOf(topic: string): string | undefined
+  /** The topic has `errors.deadletterqueue.group.enable=true`. */
+  takesDeadLetters(topic: string): boolean
   /** Any topic whose own setting is `true`. */
   findAskingTopic(): string | undefined
   /** Any topic but the coordinators' that has a partition which flushes, for any lasting reason. */
@@ -88,6 +114,9 @@ export function flushPurposeOf(topic: string, facts: FlushFacts): FlushPurpose |
   // A retry, a delay and a dead letter each copy a job, and then give up the original.
   const queue = queueOfTopic(topic, (it) => facts.exists(it))
   if (queue !== null) return own === 'false' ? null : { reason: 'jobQueue', cause: queue }
+  // A broker archives a rejected record as soon as its dead letter is acknowledged.
+  if (own !== 'false' && facts.takesDeadLetters(topic))
+    return { reason: 'deadLetters', cause: topic }
   return own === undefined ? purposeOfCoordinatorTopic(topic, facts) : null
 }
 

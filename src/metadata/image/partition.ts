@@ -29,6 +29,22 @@ export interface PartitionImage {
   readonly partitionEpoch: number
 }
 
+/** The number of replicas, without those that a reassignment is still adding. */
+export function replicationFactorOf({
+  replicas,
+  addingReplicas,
+}: Pick<PartitionImage, 'replicas' | 'addingReplicas'>): number {
+  return Math.max(1, replicas.length - addingReplicas.length)
+}
+
+/** True during a reassignment that removes replicas, and adds none. */
+export function onlyRemovesReplicas({
+  addingReplicas,
+  removingReplicas,
+}: Pick<PartitionImage, 'addingReplicas' | 'removingReplicas'>): boolean {
+  return removingReplicas.length > 0 && addingReplicas.length === 0
+}
+
 /** Reserved directory ids (DirectoryId in Apache Kafka). */
 export const directoryIds = {
   /** Written before directories were recorded: any directory of the broker. Counts as online. */

@@ -24,6 +24,8 @@ export interface LifecycleOptions {
   readonly metadata: MetadataFollower
   /** Called for each attempt, because the feature ranges depend on the current metadata. */
   registration(): RequestOf<typeof BrokerRegistrationRequest>
+  /** The offset of the last metadata record that this broker has acted on. */
+  metadataOffset(): number
   /** Directories that have failed since the start. */
   offlineDirs(): Uuid[]
   /** Directories that take no new replicas; null: the metadata.version has no cordons. */
@@ -213,13 +215,13 @@ export class BrokerLifecycle {
   }
 
   async #askOnce(): Promise<void> {
-    const { clock, controller, metadata, nodeId, heartbeatIntervalMs } = this.#options
+    const { clock, controller, nodeId, heartbeatIntervalMs } = this.#options
     if (this.#hasUnnamedDirectories() || this.#hasLostEndpoints()) await this.#registerAgain()
     const sentMs = clock.monotonicMs()
     const answer = await controller.brokerHeartbeat({
       brokerId: nodeId,
       brokerEpoch: this.#epoch,
-      currentMetadataOffset: metadata.offsetLast,
+      currentMetadataOffset: this.#options.metadataOffset(),
       wantFence: this.#wantFence,
       wantShutDown: this.#wantShutDown,
       offlineLogDirs: this.#options.offlineDirs(),

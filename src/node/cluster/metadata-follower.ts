@@ -38,7 +38,7 @@ export class MetadataFollower implements MetadataListener {
   #settings: BrokerSettings
   #subscribers: Subscribers | null = null
   readonly #following = Promise.withResolvers<void>()
-  readonly #waiting = new Set<() => void>()
+  readonly #waiting = new Set<(delta: MetadataDelta) => void>()
 
   /** @param settings the static configuration; dynamic values override it */
   constructor(nodeId: number, settings: BrokerSettings, telemetry: Telemetry) {
@@ -89,7 +89,7 @@ export class MetadataFollower implements MetadataListener {
   }
 
   /** Calls `listener` after every change of the image, for as long as the node runs. */
-  onChange(listener: () => void): void {
+  onChange(listener: (delta: MetadataDelta) => void): void {
     this.#waiting.add(listener)
   }
 
@@ -126,7 +126,7 @@ export class MetadataFollower implements MetadataListener {
     const { before, image } = delta
     const configs = delta.configs.filter((it) => !isOnlyStamped(before.configs, image.configs, it))
     this.#publish(configs.length < delta.configs.length ? { ...delta, configs } : delta)
-    for (const listener of this.#waiting) listener()
+    for (const listener of this.#waiting) listener(delta)
   }
 
   #publish(delta: MetadataDelta): void {

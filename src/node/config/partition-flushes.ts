@@ -3,14 +3,19 @@ import {
   configResourceTypes,
   COORDINATOR_TOPICS,
   emptyImage,
+  flushesForGood,
   flushOf,
   flushPurposeOf,
+  isRestoring,
+  OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
 import type { BrokerSettings, Flush, FlushPartition, MetadataImage } from '../../metadata/index.ts'
 
 export class PartitionFlushes {
   readonly #asking = new TopicSearch()
+  readonly #restoring = new TopicSearch()
   #flushing = new TopicSearch()
   /** What all topics inherited when {@link #flushing} last searched. */
   #inherited = ''
@@ -21,17 +26,26 @@ export class PartitionFlushes {
     topic: string,
     partition: FlushPartition,
   ): Flush {
-    const ownSettingOf = (name: string) =>
-      image.configs.ofTopic(name).get('flush.before.ack')?.trim().toLowerCase()
+    const ownSettingOf = (name: string, key = 'flush.before.ack') =>
+      image.configs.ofTopic(name).get(key)?.trim().toLowerCase()
     const purpose = flushPurposeOf(topic, {
       exists: (name) => image.topics.byName(name) !== undefined,
       ownSettingOf,
+      takesDeadLetters: (name) =>
+        ownSettingOf(name, 'errors.deadletterqueue.group.enable') === 'true',
       findAskingTopic: () => this.#asking.find(image, (name) => ownSettingOf(name) === 'true'),
       findFlushingTopic: () => this.#findFlushingTopic(image, broker),
     })
     const { flushBeforeAck, flushMessages } = topicSettings(image.configs.ofTopic(topic), broker)
     const rackOf = (id: number) => image.cluster.broker(id)?.rack ?? null
-    return flushOf({ flushBeforeAck, flushMessages, purpose }, partition, rackOf)
+    const isInRestore = this.#isInRestore(image, topic)
+    return flushOf({ flushBeforeAck, flushMessages, purpose, isInRestore }, partition, rackOf)
+  }
+
+  #isInRestore(image: MetadataImage, topic: string): boolean {
+    const isMarked = (name: string) => isRestoring(image.configs.ofTopic(name))
+    if (topic !== OFFSETS_TOPIC && topic !== SHARE_STATE_TOPIC) return isMarked(topic)
+    return this.#restoring.find(image, isMarked) !== undefined
   }
 
   #findFlushingTopic(image: MetadataImage, broker: BrokerSettings): string | undefined {
@@ -43,7 +57,7 @@ export class PartitionFlushes {
     return this.#flushing.find(image, (name) => {
       if (COORDINATOR_TOPICS.includes(name)) return false
       const partitions = image.topics.byName(name)?.partitions ?? []
-      return partitions.some((it) => this.of(image, broker, name, it).batches === 'all')
+      return partitions.some((it) => flushesForGood(this.of(image, broker, name, it)))
     })
   }
 }

@@ -84,7 +84,9 @@ test('a follower copies the whole log from responses that end in a partial batch
     const { log } = follower.replica
     for (let rounds = 0; log.logEnd < LOG_END; rounds++) {
       expect(rounds, `rounds with ${bytesMax} bytes`).toBeLessThan(batches.length)
-      expect(take(follower, cutOff(recordsFrom(log.logEnd), bytesMax))).toBe('ok')
+      const action = take(follower, cutOff(recordsFrom(log.logEnd), bytesMax))
+      // It flushes its copy once, at the end.
+      expect(action).toBe(log.logEnd < LOG_END ? 'ok' : 'busy')
     }
     const stored = await log.read(0, { maxBytes: 1e6, offsetEndMax: LOG_END, minOneBatch: true })
     expect(stored).toMatchObject({ kind: 'batches', buffer: recordsFrom(0) })
@@ -112,7 +114,7 @@ test('a follower whose log starts inside a batch accepts a response that ends in
   expect(take(follower, cutOff(recordsFrom(4), 6_300), 4)).toBe('busy')
   await follower.pendingLogOperation
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([4, 6, true])
-  expect(take(follower, recordsFrom(6), 4)).toBe('ok')
+  expect(take(follower, recordsFrom(6), 4)).toBe('busy')
   expect(log.logEnd).toBe(LOG_END)
 })
 
@@ -133,7 +135,8 @@ test.each([1, 5, 11])(
 
 test('a follower accepts the offset gaps of a compacted log', async () => {
   const follower = await makeFollower()
-  for (const index of [1, 3]) expect(take(follower, batches[index]?.buffer as Buffer)).toBe('ok')
+  for (const index of [1, 3])
+    expect(take(follower, batches[index]?.buffer as Buffer)).toBe(index === 3 ? 'busy' : 'ok')
   expect(follower.replica.highWatermark).toBe(LOG_END)
 })
 
@@ -167,6 +170,7 @@ test('a follower that must truncate committed records of a compacted log fetches
   take(follower, recordsFrom(3))
   const divergingEpoch = { epoch: 3, endOffset: 9 }
   const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
+  await follower.pendingLogOperation
   follower.applyResponse({ ...answer, divergingEpoch }, LOG_END)
   await follower.pendingLogOperation
   expect(follower.fetchPosition().fetchOffset).toBe(0)
@@ -224,6 +228,7 @@ test.each([
     vi.spyOn(log, 'compactionUpperBound', 'get').mockReturnValue(3)
     for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
     const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
+    await follower.pendingLogOperation
     follower.applyResponse({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
     await follower.pendingLogOperation
     expect(follower.fetchPosition().fetchOffset).toBe(fetchOffset)

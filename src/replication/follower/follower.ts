@@ -133,7 +133,7 @@ export class Follower {
   }
 
   /**
-   * Resolves when the running truncation, or the pause for a log dir move, ends. Null if there is
+   * Resolves when the running truncation or flush, or the pause for a log dir move, ends. Null if there is
    * none.
    */
   get pendingLogOperation(): Promise<void> | null {
@@ -257,6 +257,9 @@ export class Follower {
 
   async #prepareLog(): Promise<void> {
     const { log, initialSyncLeaderId } = this.replica
+    // A new leader's high watermark may be low enough to take this replica in at its first fetch.
+    if (this.replica.catchUp === 'copying') await log.flush()
+    this.replica.catchUp = 'none'
     // If the leader changes during the initial sync of a compacted log (the replica started empty
     // and has not reached the high watermark yet), start again from an empty log. The old leader
     // may have sent a record whose tombstone or transaction marker the new leader has already
@@ -274,6 +277,7 @@ export class Follower {
     const { replica } = this
     const { log } = replica
     const sizeBytes = records?.length ?? 0
+    const wasBehind = log.logEnd < highWatermark
     if (records !== null && sizeBytes > 0) {
       const problem = this.#validateBatchEpochs(records)
       if (problem !== null) return this.#rejectRecords(problem)
@@ -300,7 +304,22 @@ export class Follower {
       this.#onCaughtUp = undefined
     }
     this.#updateOffsetsFromLeader(highWatermark, logStartOffset, sizeBytes)
-    return 'ok'
+    return this.#flushOnceCaughtUp(wasBehind, highWatermark)
+  }
+
+  /**
+   * Flushes the committed records that this replica has copied, before its next fetch lets it join
+   * the ISR. They may have long been on other disks, which an operator gives up once this replica
+   * is in sync. What is committed during that flush is new, and needs no second one: on a slow disk
+   * the replica would never catch up.
+   */
+  #flushOnceCaughtUp(wasBehind: boolean, highWatermark: number): FetcherAction {
+    const { replica } = this
+    if (wasBehind && replica.catchUp === 'none') replica.catchUp = 'copying'
+    if (!wasBehind && replica.catchUp === 'flushed') replica.catchUp = 'none'
+    if (replica.catchUp !== 'copying' || replica.log.logEnd < highWatermark) return 'ok'
+    this.#pauseUntil(replica.log.flush().then(() => void (replica.catchUp = 'flushed')))
+    return 'busy'
   }
 
   /** Applies the leader's high watermark and log start offset, after appending `sizeBytes`. */
@@ -382,6 +401,8 @@ export class Follower {
       this.replica.initialSyncLeaderId = isInitialSyncUnfinished ? this.leaderId : null
       log.highWatermark = Math.min(highWatermark, log.logEnd)
       await log.deleteRecordsBefore(logStart)
+      // These batches may be all that there is to copy: see `#flushOnceCaughtUp`.
+      await log.flush()
     })
     return 'busy'
   }

@@ -359,3 +359,18 @@ test('the high watermark never passes a member of the maximal ISR, and never fal
     { numRuns: byDepth(30, 300, 900) },
   )
 })
+
+test('added replicas count for min.insync.replicas only while one may be eligible', () => {
+  const moving = { ...assignment, replicas: [2, 3, 1], addingReplicas: [2, 3], isr: [1, 2] }
+  const leader = leaderOf(moving, 0, allActive, 2)
+  expect(leader.minIsr).toBe(1)
+  const shrunk = { ...moving, isr: [1], partitionEpoch: moving.partitionEpoch + 1 }
+  const proposal = leader.maybeShrinkIsr(1, 100, 1)
+  // The response does not say who is eligible.
+  if (proposal !== null) leader.handleIsrResponse(proposal, { ...shrunk, errorCode: 0 })
+  expect(leader.isUnderMinIsr).toBe(true)
+  leader.applyAssignment(shrunk, 100)
+  expect(leader.isUnderMinIsr).toBe(false)
+  leader.applyAssignment({ ...shrunk, elr: [2], partitionEpoch: shrunk.partitionEpoch + 1 }, 100)
+  expect(leader.isUnderMinIsr).toBe(true)
+})

@@ -12,7 +12,7 @@
  * leadership confirmation proves that this node is still the leader (like Raft's ReadIndex): every
  * ISR member must fetch from it again.
  */
-import { assert, AssertionError } from '../../base/index.ts'
+import { assert, AssertionError, NO_ITEMS } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
 import type { PeerState } from '../../liveness/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -32,6 +32,8 @@ export interface LeaderAssignment {
   readonly partitionEpoch: number
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
+  readonly addingReplicas?: readonly number[]
+  readonly elr?: readonly number[]
 }
 
 /** Looks up brokers in the cluster metadata. */
@@ -73,7 +75,7 @@ export class LeaderState {
   readonly epochStartOffset: number
   readonly isr: Isr
   readonly #brokers: BrokerLookup
-  #replicaCount: number
+  #assignment: LeaderAssignment
   #minInsyncReplicas: number
   #followers: FollowerProgress[] = []
   /** See {@link requestConfirmation}. */
@@ -94,7 +96,7 @@ export class LeaderState {
     this.epochStartOffset = epochStartOffset
     this.isr = new Isr(assignment.isr, assignment.partitionEpoch)
     this.#brokers = brokers
-    this.#replicaCount = assignment.replicas.length
+    this.#assignment = assignment
     this.#minInsyncReplicas = minInsyncReplicas
     this.#setReplicas(assignment.replicas, nowMs)
   }
@@ -146,9 +148,18 @@ export class LeaderState {
     )
   }
 
-  /** `min.insync.replicas`, or the number of replicas if that is less. */
+  /**
+   * `min.insync.replicas`, or the number of replicas if that is less. Replicas that are being added
+   * do not count, or a partition with one replica would refuse records while it moves.
+   *
+   * Apache Kafka's controller counts them, and keeps a replica eligible (KIP-966) in the belief that
+   * nothing is committed without it. So they count here too while there may be such a replica.
+   */
   get minIsr(): number {
-    return Math.min(this.#minInsyncReplicas, this.#replicaCount)
+    const { replicas, addingReplicas = NO_ITEMS, elr = NO_ITEMS, partitionEpoch } = this.#assignment
+    const mayHaveEligible = elr.length > 0 || partitionEpoch < this.isr.partitionEpoch
+    const count = replicas.length - (mayHaveEligible ? 0 : addingReplicas.length)
+    return Math.min(this.#minInsyncReplicas, Math.max(1, count))
   }
 
   set minInsyncReplicas(count: number) {
@@ -169,8 +180,8 @@ export class LeaderState {
 
   /** Applies newer metadata of the same leader epoch. */
   applyAssignment(assignment: LeaderAssignment, nowMs: number): void {
+    if (assignment.partitionEpoch > this.#assignment.partitionEpoch) this.#assignment = assignment
     if (!this.isr.applyMetadata(assignment.isr, assignment.partitionEpoch)) return
-    this.#replicaCount = assignment.replicas.length
     this.#setReplicas(assignment.replicas, nowMs)
   }
 

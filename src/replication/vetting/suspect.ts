@@ -6,6 +6,7 @@
  * a replica with a better log, or to withdraw from elections (tell the controller not to elect it).
  * No I/O.
  */
+import { replicationFactorOf } from '../../metadata/index.ts'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
 import { betterPeerLog } from './rules.ts'
@@ -126,7 +127,7 @@ export class SuspectReplica {
       highestKnownLogEnd: this.highestKnownLogEnd,
       firstElectedEpoch: this.#firstElectedEpoch,
       replicaCount: image.replicas.length,
-      minIsr: Math.min(minInsyncReplicas, image.replicas.length),
+      minIsr: Math.min(minInsyncReplicas, replicationFactorOf(image)),
     })
     const unresponsivePeers = this.peersWithoutResult(image, cluster)
     if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {

@@ -3,7 +3,7 @@
  * here runs only during a scrape.
  */
 import type { Samples } from '../../io/index.ts'
-import { isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
+import { isDirectoryOnline, replicationFactorOf, topicSettings } from '../../metadata/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import {
   countRecordsLostOnPowerLoss,
@@ -106,7 +106,7 @@ function registerPartitions(broker: Broker): void {
     help: 'Replication factor of a partition on its leader; 0 on followers',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => leaderGauge(replicationFactor),
+    collect: () => leaderGauge(replicationFactorOf),
   })
   metrics.register({
     name: 'kafka_cluster_partition_underminisr',
@@ -183,12 +183,8 @@ function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): bo
   return addingReplicas.length + removingReplicas.length > 0
 }
 
-function replicationFactor({ replicas, addingReplicas }: PartitionImage): number {
-  return replicas.length - addingReplicas.length
-}
-
 function isUnderReplicated(partition: PartitionImage): boolean {
-  return partition.isr.length < replicationFactor(partition)
+  return partition.isr.length < replicationFactorOf(partition)
 }
 
 function isUnderMinIsr(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
@@ -199,9 +195,9 @@ function isAtMinIsr(partition: PartitionImage, topic: TopicImage, broker: Broker
   return partition.isr.length === minIsr(partition, topic, broker)
 }
 
-function minIsr({ replicas }: PartitionImage, { name }: TopicImage, broker: Broker): number {
+function minIsr(partition: PartitionImage, { name }: TopicImage, broker: Broker): number {
   const settings = topicSettings(broker.image().configs.ofTopic(name), broker.brokerSettings())
-  return Math.min(settings.minInsyncReplicas, replicas.length)
+  return Math.min(settings.minInsyncReplicas, replicationFactorOf(partition))
 }
 
 /** For a replica that is not open, the metadata tells whether its log dir has failed. */
