@@ -39,7 +39,7 @@ export {
 } from './partitions.ts'
 export type { TopicPartition } from './partitions.ts'
 export { decodeStop, encodeStop, MACHINE_STOPS, MachineStops } from './machine-stops.ts'
-export type { MachineStop } from './machine-stops.ts'
+export type { MachineStop, StopKind } from './machine-stops.ts'
 export { allowsPrivateHooks, imitatesNode, setV8Flags, zlibDecoderOf } from './private-hooks.ts'
 export type { ZlibDecoder } from './private-hooks.ts'
 export { Prng } from './prng.ts'

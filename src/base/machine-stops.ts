@@ -14,19 +14,22 @@ export interface MachineStop {
   readonly atMs: number
 }
 
+/** A failed snapshot is stored like a stop, although the machine goes on. */
+export type StopKind = 'stopped' | 'snapshotFailed'
+
 /** Where a replicated log stores its stops. A reader begins at most `recordsMax` before the end. */
 export const MACHINE_STOPS = { suffix: '.meta', partition: 2, recordsMax: 10_000 } as const
 
 const MESSAGE_CHARS_MAX = 2_000
 const STOPS_MAX = 8
 
-export function encodeStop(stop: MachineStop): string {
-  return JSON.stringify({ stopped: { ...stop, message: stop.message.slice(0, MESSAGE_CHARS_MAX) } })
+export function encodeStop(stop: MachineStop, kind: StopKind = 'stopped'): string {
+  return JSON.stringify({ [kind]: { ...stop, message: stop.message.slice(0, MESSAGE_CHARS_MAX) } })
 }
 
 /** Null for any other value. */
-export function decodeStop(value: string): MachineStop | null {
-  const { offset, code, message, atMs } = Object(fieldOf(value, 'stopped')) as MachineStop
+export function decodeStop(value: string, kind: StopKind = 'stopped'): MachineStop | null {
+  const { offset, code, message, atMs } = Object(fieldOf(value, kind)) as MachineStop
   const hasTexts = typeof message === 'string' && typeof code === 'string'
   const isValid = hasTexts && /^[A-Z_]{1,32}$/.test(code) && [offset, atMs].every(Number.isFinite)
   return isValid ? { offset, code, message: message.slice(0, MESSAGE_CHARS_MAX), atMs } : null
@@ -36,6 +39,8 @@ export function decodeStop(value: string): MachineStop | null {
 export class MachineStops {
   /** The offset that is read next. */
   end = 0
+  /** Null once a manifest follows it. */
+  snapshotFailure: MachineStop | null = null
   #stops: Array<{ readonly storedAt: number; readonly stop: MachineStop }> = []
 
   get newest(): MachineStop | null {
@@ -64,6 +69,8 @@ export class MachineStops {
     this.end = offset + 1
     const stop = decodeStop(value)
     if (stop !== null) this.#stops = [...this.#stops, { storedAt: offset, stop }].slice(-STOPS_MAX)
+    if (fieldOf(value, 'id') !== undefined) this.snapshotFailure = null
+    else this.snapshotFailure = decodeStop(value, 'snapshotFailed') ?? this.snapshotFailure
     const resumed = fieldOf(value, 'resumed')
     if (typeof resumed === 'number') this.#clearBelow(resumed)
   }

@@ -14,7 +14,15 @@ const ROUNDS_MAX = 3
 const QUEUE_READER_PREFIX = 'queue:'
 
 /** Deletes all changes and snapshots before a new snapshot, and erases them. Rejects with LogError. */
-export async function eraseMachine(
+export function eraseMachine(
+  store: Store,
+  takeSnapshot: () => Promise<DueSnapshot>,
+  options: EraseOptions,
+): Promise<void> {
+  return store.retention.withRoomToErase(options, () => eraseAll(store, takeSnapshot, options))
+}
+
+async function eraseAll(
   store: Store,
   takeSnapshot: () => Promise<DueSnapshot>,
   options: EraseOptions,

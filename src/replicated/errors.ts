@@ -29,6 +29,9 @@ const CODES = new Map<number, LogErrorCode>([
 const RIGHTS =
   'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time'
 
+const FULL_DISK =
+  "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them"
+
 /** @param action follows "Cannot" */
 export function asLogError(cause: unknown, action: string): LogError {
   if (cause instanceof LogError) return cause
@@ -39,7 +42,8 @@ export function asLogError(cause: unknown, action: string): LogError {
   const reasons = failures.map(({ message }) => message).join('; ')
   const code = codeOf(cause)
   const advice = code === 'NOT_ALLOWED' && cause instanceof KafkaError ? `. ${RIGHTS}` : ''
-  return new LogError(code, `Cannot ${action}: ${reasons}${advice}`, cause)
+  const disk = isStorageError(cause) ? `. ${FULL_DISK}` : ''
+  return new LogError(code, `Cannot ${action}: ${reasons}${advice}${disk}`, cause)
 }
 
 function codeOf(error: unknown): LogErrorCode {
@@ -51,6 +55,11 @@ function codeOf(error: unknown): LogErrorCode {
 /** True if trying again may help. */
 export function shouldRetry(error: unknown): boolean {
   return isRetriable(error) && !isAuthenticationFailure(error)
+}
+
+/** Kafka has one code for a disk that is full and one that has failed. */
+export function isStorageError(error: unknown): boolean {
+  return error instanceof KafkaError && error.errorCode === errorCodes.KAFKA_STORAGE_ERROR
 }
 
 export function hasCode(error: unknown, code: LogErrorCode): boolean {

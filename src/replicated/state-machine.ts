@@ -434,6 +434,7 @@ export class ReplicatedMachine<
       if (!(error instanceof LogError)) throw error
       if (this.#failure !== null) return
       countFailedSnapshot(this.log.name, error)
+      this.#stops?.snapshotFailed(this.#applied.end, error)
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
       this.#store.report({
         level: 'error',

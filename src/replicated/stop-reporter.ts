@@ -53,6 +53,13 @@ export class StopReporter {
     return this.close()
   }
 
+  /** The next snapshot that is stored clears it. A cluster that is away could not store this either. */
+  snapshotFailed(offset: number, { code, message }: LogError): void {
+    if (this.#state === 'ended' || code === 'UNAVAILABLE') return
+    const failure = { offset, code, message, atMs: Math.floor(this.#clock.wallMs()) }
+    this.#reported = within(this.#clock, WAIT_MS, this.#stops.addSnapshotFailure(failure))
+  }
+
   /** Returns the report that may still be on its way. */
   close(): Promise<unknown> | null {
     this.#state = 'ended'

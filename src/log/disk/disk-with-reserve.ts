@@ -13,7 +13,10 @@ const FIRST_RELEASE_BYTES = 8 * 1024
  * retried. That is safe, because positional writes are idempotent. An fsync is never retried: its
  * failure means that data was lost.
  */
-export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
+export function diskWithReserve(
+  disk: Disk,
+  reserve: Pick<DiskReserve, 'releaseSpace' | 'releaseSpaceAsync'>,
+): Disk {
   function withRetry<T>(operation: () => T): T {
     for (let sizeBytes = FIRST_RELEASE_BYTES; ; sizeBytes *= 2) {
       try {

@@ -43,6 +43,7 @@ import { flatten } from './flatten.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
+import type { Reserve } from './reserve.ts'
 import { Reader } from './reader.ts'
 import { corruptError, outOfRangeError, readChunk, lastBatchAfterTruncation } from './reading.ts'
 import type { LogRecord } from './reading.ts'
@@ -62,6 +63,7 @@ export interface LogParts {
   readonly partition: PartitionLog
   readonly snapshots: SnapshotStore
   readonly retention: Retention
+  readonly reserve: Reserve
   readonly recovery: Recovery
   readonly io: LogIo
   readonly options: OpenLogOptions
@@ -69,12 +71,16 @@ export interface LogParts {
 }
 
 const DEFAULT_READ_BYTES = 1024 * 1024
+/** How much is appended between two looks at what the named readers hold back. */
+const READER_CHECK_BYTES = 1024 * 1024
 
 export class OpenedLog implements Log {
   readonly path: string
   readonly recovery: Recovery
   /** No part of {@link Log}. */
   readonly retention: Retention
+  /** No part of {@link Log}. */
+  readonly reserve: Reserve
   readonly #manager: LogManager
   readonly #partition: PartitionLog
   readonly #snapshots: SnapshotStore
@@ -90,6 +96,7 @@ export class OpenedLog implements Log {
   #closing: Promise<void> | null = null
   #appendedRecords = 0
   #appendedBytes = 0
+  #readerCheckDueBytes = 0
   #bytesSinceSnapshot = 0
   #runningSnapshot: Promise<void> | null = null
 
@@ -97,6 +104,7 @@ export class OpenedLog implements Log {
     this.path = parts.path
     this.recovery = parts.recovery
     this.retention = parts.retention
+    this.reserve = parts.reserve
     this.#manager = parts.manager
     this.#partition = parts.partition
     this.#snapshots = parts.snapshots
@@ -157,6 +165,7 @@ export class OpenedLog implements Log {
     const buffer = this.#encode(records)
     const partition = this.#partitionWithCommitsWritten
     const { logEnd: offset } = partition
+    this.reserve.admitAppend(partition)
     partition.append({ buffer, header: readBatchHeader(buffer, 0) }, APPEND_OPTIONS)
     this.#onAppended(offset, buffer.length)
     return new AppendedRecords(partition, this.#truncations, offset, partition.logEnd)
@@ -188,6 +197,7 @@ export class OpenedLog implements Log {
 
   #appendBufferedBatches(batches: readonly Buffer[], beginsFlush: boolean): number {
     const { logEnd: offset } = this.#partition
+    this.reserve.admitAppend(this.#partition)
     const count = this.#partition.appendLeaderBatches(batches, { leaderEpoch: 0, beginsFlush })
     let sizeBytes = 0
     for (let index = 0; index < count; index++) sizeBytes += batches[index]?.length ?? 0
@@ -201,8 +211,22 @@ export class OpenedLog implements Log {
     this.#partition.highWatermark = logEnd
     this.#appendedRecords += logEnd - offset
     this.#appendedBytes += sizeBytes
+    this.reserve.noteAppended(sizeBytes)
+    if (this.#appendedBytes >= this.#readerCheckDueBytes) this.#checkReaders()
     this.#maybeScheduleSnapshot(sizeBytes)
     this.#changeWaiters.wake()
+  }
+
+  #checkReaders(): void {
+    this.#readerCheckDueBytes = this.#appendedBytes + READER_CHECK_BYTES
+    if (!this.retention.hasReaders) return
+    const { logStart: start, logEnd, sizeBytes, state } = this.#partition
+    this.retention.heldBytes.check({
+      start,
+      snapshotOffset: this.#snapshots.latest ?? start,
+      recordBytes: sizeBytes / (logEnd - (state.segments[0]?.baseOffset ?? start)),
+      freeBytes: this.reserve.freeBytes,
+    })
   }
 
   async flush(): Promise<void> {
@@ -272,7 +296,7 @@ export class OpenedLog implements Log {
     this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
-    return this.#partition.deleteRecordsBefore(offset)
+    return this.reserve.trim(this.#partition, offset)
   }
 
   async truncateFrom(offset: number): Promise<void> {
@@ -494,7 +518,8 @@ export class OpenedLog implements Log {
     // Advance the recovery point too. With only a flush, a bit flip below the snapshot would make
     // recovery truncate the log there and drop the snapshot.
     await checkpointRecoveryPoint(this.#partition, offset)
-    await measureSnapshot(this.path, bytes, () => this.#snapshots.write(offset, bytes))
+    const disk = this.reserve.diskFor(bytes.length)
+    await measureSnapshot(this.path, bytes, () => this.#snapshots.write(offset, bytes, { disk }))
     this.#bytesSinceSnapshot = 0
     if (truncate === true) await this.retention.trim(offset)
     if (truncate === 'toPrevious') {

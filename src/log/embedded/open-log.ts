@@ -22,6 +22,7 @@ import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
+import { Reserve } from './reserve.ts'
 import { emitOrWarn, optionCheckFor } from './warnings.ts'
 import { instrumentCommits } from './instruments.ts'
 
@@ -118,14 +119,16 @@ export async function openIgnoringMoveMarker(
   path: string,
   options: OpenLogOptions,
 ): Promise<OpenedLog> {
-  const io = ioOf(options)
+  const programIo = ioOf(options)
+  const reserve = new Reserve(programIo, path)
+  const io = { clock: programIo.clock, entropy: programIo.entropy, disk: reserve.disk }
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)
   const telemetry = telemetryForListener(options.onEvent)
   warnOfWeakFlush(io, options)
   warnOfLargeSegments(config, options)
   const changeWaiters = new ChangeWaiters()
-  const snapshots = new SnapshotStore(io.disk, path, options.onEvent)
+  const snapshots = new SnapshotStore(programIo.disk, path, options.onEvent)
   const manager = await LogManager.open(
     { ...io, telemetry },
     {
@@ -144,7 +147,7 @@ export async function openIgnoringMoveMarker(
     },
   )
   try {
-    return await openPartition({ manager, path, io, options, changeWaiters, snapshots })
+    return await openPartition({ manager, path, io, options, changeWaiters, snapshots, reserve })
   } catch (error) {
     await manager.close()
     throw error
@@ -183,11 +186,12 @@ async function openPartition(
   const dropped = await snapshots.dropAbove(partition.logEnd)
   for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the log end`)
   // What the listener throws must not interrupt a trim.
-  const storage = retentionFile(parts.path, io, partition, (event) =>
+  const storage = retentionFile({ ...parts, partition }, (event) =>
     queueMicrotask(() => emitOrWarn(event, options.onEvent)),
   )
   const retention = new Retention(storage)
   if (retention.hasReaders) await retention.rewindToEnd()
+  parts.reserve.open(partition.sizeBytes)
   return new OpenedLog({
     ...parts,
     partition,

@@ -106,11 +106,11 @@ export class SnapshotStore {
   async write(
     offset: number,
     bytes: Buffer,
-    { isPending = false, isCopy = false } = {},
+    { isPending = false, isCopy = false, disk = this.#disk } = {},
   ): Promise<void> {
     const temporary = this.#pathOf(offset, '.tmp')
     try {
-      await this.#writeFile(temporary, bytes)
+      await this.#writeFile(disk, temporary, bytes)
       if (isPending) this.#pendingOffset = offset
       this.#disk.rename(temporary, this.#pathOf(offset, isCopy ? COPY_SUFFIX : undefined))
       // Register the snapshot before the directory fsync, which may fail: a later truncation must
@@ -128,7 +128,7 @@ export class SnapshotStore {
    * Stores a second file of the newest snapshot, reads both back, and returns that snapshot. Rejects
    * with LogError.
    */
-  async copyLatest(): Promise<StateAt> {
+  async copyLatest(diskFor: (sizeBytes: number) => Disk): Promise<StateAt> {
     const offset = present(this.latest, 'a snapshot is stored before it is copied')
     const verified = (suffix: string): StateAt => {
       const snapshot = this.#readSnapshot(offset, suffix)
@@ -137,7 +137,8 @@ export class SnapshotStore {
       throw new LogError('SNAPSHOT_FAILED', message)
     }
     this.#copiedOffsets.add(offset)
-    await this.write(offset, encodeSnapshot(verified('')), { isCopy: true })
+    const bytes = encodeSnapshot(verified(''))
+    await this.write(offset, bytes, { isCopy: true, disk: diskFor(bytes.length) })
     return verified(COPY_SUFFIX)
   }
 
@@ -215,8 +216,8 @@ export class SnapshotStore {
     }
   }
 
-  async #writeFile(path: string, bytes: Buffer): Promise<void> {
-    const file = this.#disk.open(path, 'create')
+  async #writeFile(disk: Disk, path: string, bytes: Buffer): Promise<void> {
+    const file = disk.open(path, 'create')
     try {
       file.truncate(0)
       for (let position = 0; position < bytes.length; position += WRITE_CHUNK_BYTES) {

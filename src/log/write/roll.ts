@@ -76,8 +76,10 @@ export function createSegment(log: LogState, segment: Segment): void {
 export function deleteSegments(log: LogState, segments: readonly Segment[]): void {
   const { trash, health } = log.env
   try {
-    for (const segment of segments)
-      trash.scheduleRemoval(segment.markDeleted(), log.config.fileDeleteDelayMs)
+    // On a full disk, writers wait for this space, and would time out during the delay.
+    const isUrgent = segments.length > 0 && log.env.reserve?.isDiskNearlyFull
+    const delayMs = isUrgent ? 0 : log.config.fileDeleteDelayMs
+    for (const segment of segments) trash.scheduleRemoval(segment.markDeleted(), delayMs)
   } catch (error) {
     // Take the log dir offline: a file that can be neither renamed nor removed would become part of
     // the log again at the next startup.

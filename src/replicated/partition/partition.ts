@@ -8,7 +8,7 @@ import type { Address, ClusterClient, TopicMetadata } from '../../client/index.t
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { asLogError, closed, shouldRetry } from '../errors.ts'
+import { asLogError, closed, isStorageError, shouldRetry } from '../errors.ts'
 
 /** A request that takes this long may have gone to a broker that no longer leads. */
 const SUSPICION_MS = 1_000
@@ -38,6 +38,8 @@ export class Partition {
   readonly timeoutMs: number
   /** The log's offset of the partition's offset 0. All offsets outside requests include it. */
   readonly base: number
+  /** Called when the leader's disk has refused a commit, which is then retried. It may be full. */
+  onStorageError: (() => void) | null = null
   #start: number
   #end: number
   #leadership: Leadership
@@ -101,7 +103,10 @@ export class Partition {
     try {
       return await retry(client, attempt, {
         deadlineMs,
-        shouldRetry,
+        shouldRetry: (error) => {
+          if (action === 'commit to' && isStorageError(error)) this.onStorageError?.()
+          return shouldRetry(error)
+        },
         prepare: () => this.#refresh(),
       })
     } catch (error) {

@@ -21,6 +21,10 @@ export class ClusterRetention implements RetentionStorage {
   readonly io: RetentionStorage['io']
   readonly report: RetentionStorage['report']
   readonly table = new RetentionTable()
+  /** Set by `openHistory`, because the snapshots are opened later. */
+  olderSnapshot = async (): Promise<number> => 0
+  /** One for each running {@link withRoom}. */
+  readonly onDiskFull = new Set<() => void>()
   readonly #partitions: Partitions
   readonly #headerWriter: Writer
   readonly #progressWriter: Writer
@@ -90,6 +94,24 @@ export class ClusterRetention implements RetentionStorage {
 
   trim(offset: number): Promise<void> {
     return this.#partitions.records.trim(offset)
+  }
+
+  isDiskNearlyFull(): boolean {
+    return false
+  }
+
+  /** A write that a full disk refuses is retried until its timeout, so room is made meanwhile. */
+  async withRoom(work: () => Promise<void>, makeRoom: () => Promise<void>): Promise<void> {
+    /** Resolves with its error, if any. */
+    let making: Promise<unknown> | undefined
+    const onFull = (): void => void (making ??= makeRoom().catch((error: unknown) => error))
+    this.onDiskFull.add(onFull)
+    try {
+      await work().finally(() => this.onDiskFull.delete(onFull))
+    } catch (error) {
+      throw (await making) ?? error
+    }
+    await making
   }
 
   async #refreshHeader(): Promise<void> {

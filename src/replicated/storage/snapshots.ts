@@ -156,8 +156,23 @@ export class Snapshots {
     )
     if (kept === null) return
     if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
+    const { start, base } = this.#records
+    const recordBytes = kept.appliedBytes / Math.max(1, kept.offset - base)
+    const usage = { start, snapshotOffset: kept.offset, recordBytes, freeBytes: Infinity }
+    this.#retention.heldBytes.check(usage)
     const first = listed.find(({ offset }) => offset >= kept.offset)
     if (first !== undefined) await this.#dropBefore(first)
+  }
+
+  /**
+   * The undamaged snapshot before the newest, without its data. Null if there is none above the log's
+   * start. It writes nothing. Rejects with LogError.
+   */
+  async older(): Promise<Snapshot | null> {
+    const [newest, ...others] = await this.list()
+    const isOlder = ({ offset, isCertain }: Listed): boolean =>
+      isCertain && offset > this.#records.start && offset < (newest?.offset ?? 0)
+    return this.#newestOf(others.filter(isOlder), KEEP_NOTHING)
   }
 
   /**

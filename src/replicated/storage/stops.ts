@@ -34,6 +34,15 @@ export class StoredStops {
     }
   }
 
+  /** As of the last {@link newest}. */
+  get snapshotFailure(): MachineStop | null {
+    return this.#stops.snapshotFailure
+  }
+
+  async addSnapshotFailure(failure: MachineStop): Promise<void> {
+    await this.#write(encodeStop(failure, 'snapshotFailed'))
+  }
+
   async add(stop: MachineStop): Promise<void> {
     await this.newest()
     if (this.#stops.isWorthStoring(stop)) await this.#write(encodeStop(stop))

@@ -1,13 +1,8 @@
 /** Opens what a log has in the cluster. */
 import { CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import {
-  DEFAULTS,
-  emitOrWarn,
-  optionCheckFor,
-  Retention,
-} from '../../log/embedded/machine/index.ts'
-import type { LogEvent, OptionCheck } from '../../log/embedded/machine/index.ts'
+import { DEFAULTS, emitOrWarn, optionCheckFor } from '../../log/embedded/machine/index.ts'
+import type { LogEvent, OptionCheck, Retention } from '../../log/embedded/machine/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
 import { Fence } from '../partition/fence.ts'
@@ -19,8 +14,8 @@ import { Fingerprints } from './fingerprints.ts'
 import { FORMAT } from './format.ts'
 import type { Header } from './format.ts'
 import { describeState, StoredHeader } from './header.ts'
-import { ClusterRetention } from './retention.ts'
-import { Snapshots } from './snapshots.ts'
+import { openHistory } from './history.ts'
+import type { Snapshots } from './snapshots.ts'
 import { StoredStops } from './stops.ts'
 import { META, setUpTopics, unsuitable } from './topics.ts'
 import { Uploaders } from './uploaders.ts'
@@ -120,11 +115,12 @@ async function open(
   // What the program's function throws is an uncaught exception, as in any callback.
   const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
-  const storage = new ClusterRetention({ ...partitions, header: headerPartition }, report)
-  const retention = new Retention(storage)
+  const { storage, retention, snapshots } = openHistory(
+    { ...partitions, header: headerPartition },
+    report,
+  )
   await storage.readHeader()
   if (retention.hasReaders && !settings.keepsReaders) await retention.rewindToEnd()
-  const snapshots = new Snapshots(partitions, retention, report)
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
   const fingerprints = new Fingerprints(partitions.manifests)
   return {

@@ -2,22 +2,30 @@
  * Stores an embedded log's {@link RetentionTable} in the file `readers`, which each change replaces.
  * It has the format of a snapshot at offset 0, whose data is a JSON array of entries.
  */
-import { DiskError, writeDurably } from '../../../io/index.ts'
+import { DiskError, replaceAtomically } from '../../../io/index.ts'
 import type { Disk } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import type { PartitionLog } from '../../partition-log.ts'
 import { READERS_FILE } from '../internals.ts'
 import type { LogEvent, LogIo } from '../options.ts'
+import type { Reserve } from '../reserve.ts'
 import { asLogError, decodeSnapshot, encodeSnapshot } from '../snapshot-store.ts'
+import type { SnapshotStore } from '../snapshot-store.ts'
 import type { RetentionStorage } from './retention.ts'
 import { RetentionTable } from './table.ts'
 import type { Entry } from './table.ts'
 
+interface Parts {
+  readonly path: string
+  readonly io: LogIo
+  readonly partition: PartitionLog
+  readonly snapshots: SnapshotStore
+  readonly reserve: Reserve
+}
+
 /** Throws LogError CORRUPT, FAILED. */
 export function retentionFile(
-  path: string,
-  io: LogIo,
-  partition: PartitionLog,
+  { path, io, partition, snapshots, reserve }: Parts,
   report: (event: LogEvent) => void,
 ): RetentionStorage {
   let table = readTable(io.disk, path)
@@ -28,10 +36,15 @@ export function retentionFile(
     void partition.logStart
     const next = new RetentionTable([...table.entries, ...entries])
     const bytes = encodeSnapshot({ offset: 0, data: Buffer.from(JSON.stringify(next.entries)) })
-    isInDoubt = true
-    await writeDurably(io.disk, path, READERS_FILE, bytes).catch((error: unknown) => {
+    try {
+      await replaceAtomically(io.disk, `${path}/${READERS_FILE}`, bytes)
+      isInDoubt = true
+      await io.disk.syncDirectory(path)
+    } catch (error) {
+      // A full disk leaves the old file, and must not stop the trim that frees it.
+      isInDoubt ||= !(error instanceof DiskError && error.code === 'NO_SPACE')
       throw asLogError(error)
-    })
+    }
     isInDoubt = false
     table = next
   }
@@ -49,7 +62,18 @@ export function retentionFile(
       const { durableEnd } = partition
       return Math.min(durableEnd, (await partition.offsetForTimestamp(timeMs))?.offset ?? Infinity)
     },
-    trim: (offset) => partition.deleteRecordsBefore(offset),
+    trim: (offset) => reserve.trim(partition, offset),
+    olderSnapshot: async () =>
+      snapshots.read(partition.logStart + 1, (snapshots.latest ?? 0) - 1)?.offset ?? 0,
+    isDiskNearlyFull: () => reserve.isDiskNearlyFull,
+    withRoom: (work, makeRoom) =>
+      work().catch(async (error: unknown) => {
+        if (!(error instanceof LogError && error.code === 'NO_SPACE')) throw error
+        const { logStart } = partition
+        await makeRoom()
+        if (partition.logStart === logStart) throw error
+        return work()
+      }),
   }
 }
 

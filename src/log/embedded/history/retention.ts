@@ -8,14 +8,16 @@ import { LogError } from '../../errors.ts'
 import { KeyedQueue } from '../../tasks/keyed-queue.ts'
 import type { LogEvent, LogIo } from '../options.ts'
 import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
-import { SETTING_NAMES } from './table.ts'
-import type { Entry, ReaderPosition, RetentionTable, Settings } from './table.ts'
+import { HeldBytes } from './held-bytes.ts'
+import { RetentionTable, SETTING_NAMES } from './table.ts'
+import type { Entry, ReaderPosition, Settings } from './table.ts'
 
 /** While a reader of this name exists, no record and no snapshot is deleted. */
 export const DISPUTE = 'highwater.diverged'
 const READERS_MAX = 1_000
 const ERASE_WAIT_MS = 10_000
 const ERASE_POLL_MS = 250
+const ROOM_PAUSE_MS = 1_000
 
 /** Its calls reject with LogError. */
 export interface RetentionStorage {
@@ -32,18 +34,30 @@ export interface RetentionStorage {
   /** The offset of the first record that is not older, or else the log's end. */
   offsetAt(timeMs: number): Promise<number>
   trim(offset: number): Promise<unknown>
+  /**
+   * The offset of a state machine's snapshot before the newest, which it has just read whole. 0 if
+   * there is none above the log's start.
+   */
+  olderSnapshot(): Promise<number>
+  /** False if unknown. */
+  isDiskNearlyFull(): boolean
+  /** If `work` meets a full disk, calls `makeRoom` once. `work` then goes on, or is repeated. */
+  withRoom(work: () => Promise<void>, makeRoom: () => Promise<void>): Promise<void>
   report(event: LogEvent): void
 }
 
 /** Its calls run one at a time, and reject with LogError. */
 export class Retention {
   readonly storage: RetentionStorage
+  readonly heldBytes: HeldBytes
+  #roomDueMs = -Infinity
   readonly #queue = new KeyedQueue()
   /** The last event about each reader that lags, by its id, so that each is reported once. */
   #reported = new Map<string, string>()
 
   constructor(storage: RetentionStorage) {
     this.storage = storage
+    this.heldBytes = new HeldBytes(storage)
   }
 
   /** As far as this program knows. */
@@ -59,6 +73,7 @@ export class Retention {
     await this.#configure(options, { onlyHigher: true })
     await open()
     await this.#configure(options)
+    if (this.storage.isDiskNearlyFull()) await this.makeRoom().catch(ignoreLogError)
   }
 
   async #configure(options: HistoryOptions, { onlyHigher = false } = {}): Promise<void> {
@@ -70,7 +85,8 @@ export class Retention {
     })
     if (changes.length === 0) return
     const settings = Object.fromEntries(changes) as Partial<Settings>
-    await this.#inTurn(() => this.storage.append([{ type: 'settings', ...settings }]))
+    const entry: Entry = { type: 'settings', ...settings }
+    await this.#inTurn(() => (onlyHigher ? this.storage.append([entry]) : this.#giveUp(entry)))
   }
 
   /**
@@ -78,24 +94,83 @@ export class Retention {
    * snapshots must stay too.
    */
   trim(offsetMax: number): Promise<boolean> {
+    return this.#withTable((table) => this.#trim(table, offsetMax))
+  }
+
+  async #trim(table: RetentionTable, offsetMax: number): Promise<boolean> {
+    const offset = await this.#firstNeeded(table, offsetMax)
+    // Report first, so that a crash cannot hide the loss.
+    this.#reportLag(table, offsetMax, offset)
+    if (offset > 0) await this.storage.trim(offset)
+    return !table.readers.has(DISPUTE)
+  }
+
+  async #firstNeeded({ settings, readers }: RetentionTable, offsetMax: number): Promise<number> {
     const { storage } = this
-    return this.#withTable(async ({ settings, readers }) => {
-      let offset = offsetMax
-      if (settings.keepChangesMs > 0) {
-        const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
-        offset = timeMs <= 0 ? 0 : Math.min(offset, await storage.offsetAt(timeMs))
-      }
-      // The lag counts up to the snapshot, which is older than the positions. The log's end may be
-      // much newer, if this program was paused.
-      for (const reader of readers.values()) {
-        const isAwaited = offsetMax - reader.offset <= settings.readerLagMax
-        if (isAwaited) offset = Math.min(offset, reader.offset)
-      }
-      const isDisputed = readers.has(DISPUTE)
-      // Report first, so that a crash cannot hide the loss.
-      this.#reportLag(offsetMax, isDisputed ? 0 : offset)
-      if (!isDisputed && offset > 0) await storage.trim(offset)
-      return !isDisputed
+    if (readers.has(DISPUTE)) return 0
+    let offset = offsetMax
+    if (settings.keepChangesMs > 0) {
+      const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
+      offset = timeMs <= 0 ? 0 : Math.min(offset, await storage.offsetAt(timeMs))
+    }
+    // The lag counts up to the snapshot, which is older than the positions. The log's end may be
+    // much newer, if this program was paused.
+    for (const reader of readers.values()) {
+      const isAwaited = offsetMax - reader.offset <= settings.readerLagMax
+      if (isAwaited) offset = Math.min(offset, reader.offset)
+    }
+    return offset
+  }
+
+  /**
+   * Call it when a full disk has refused a state machine's write. No snapshot falls due then, so
+   * this trims what is no longer held, in the background.
+   */
+  onDiskFull(): void {
+    const { clock } = this.storage.io
+    if (clock.monotonicMs() < this.#roomDueMs) return
+    this.#roomDueMs = Infinity
+    void this.makeRoom()
+      .catch(ignoreLogError)
+      .finally(() => (this.#roomDueMs = clock.monotonicMs() + ROOM_PAUSE_MS))
+  }
+
+  /** Repeats the trim that followed a state machine's last snapshot. */
+  makeRoom(): Promise<void> {
+    return this.#inTurn(() => this.#makeRoom())
+  }
+
+  /** @param pending entries that count as if they were stored */
+  async #makeRoom(...pending: Entry[]): Promise<void> {
+    const { storage } = this
+    const readTable = async (): Promise<RetentionTable> => {
+      await storage.refresh()
+      return new RetentionTable([...storage.table.entries, ...pending])
+    }
+    // Reading a snapshot is costly, so first see whether anything can go.
+    const { start, end } = await storage.bounds()
+    if ((await this.#firstNeeded(await readTable(), end)) <= start) return
+    const offsetMax = await storage.olderSnapshot()
+    if (offsetMax > start) await this.#trim(await readTable(), offsetMax)
+  }
+
+  /** Stores an entry that may give up changes. If the disk has no room for it, they go first. */
+  async #giveUp(entry: Entry): Promise<void> {
+    const { storage } = this
+    await storage.withRoom(
+      () => storage.append([entry]),
+      () => this.#makeRoom(entry),
+    )
+    if (storage.isDiskNearlyFull()) await this.#makeRoom().catch(ignoreLogError)
+  }
+
+  /** An erasure stores snapshots. If the disk has no room for them, the oldest changes go first. */
+  withRoomToErase(options: EraseOptions, erase: () => Promise<void>): Promise<void> {
+    return this.storage.withRoom(erase, async () => {
+      const offset = await this.storage.olderSnapshot()
+      if (offset === 0) return
+      await this.awaitErasable(offset, options)
+      await this.trimForErasure(offset, options)
     })
   }
 
@@ -215,7 +290,7 @@ export class Retention {
   remove(name: string): Promise<boolean> {
     return this.#withTable(async ({ readers }) => {
       const replaces = readers.get(name)?.id
-      if (replaces !== undefined) await this.storage.append([{ type: 'removal', name, replaces }])
+      if (replaces !== undefined) await this.#giveUp({ type: 'removal', name, replaces })
       return replaces !== undefined
     })
   }
@@ -280,8 +355,8 @@ export class Retention {
     return { type: 'reader', name, id, offset, replaces: replaced?.id ?? null } as const
   }
 
-  #reportLag(offsetMax: number, newStart: number): void {
-    const { label, table } = this.storage
+  #reportLag(table: RetentionTable, offsetMax: number, newStart: number): void {
+    const { label } = this.storage
     const { readerLagMax } = table.settings
     const reported = new Map<string, string>()
     for (const { name, id, offset } of table.readers.values()) {
@@ -303,4 +378,9 @@ export class Retention {
     }
     this.#reported = reported
   }
+}
+
+/** For a trim that nobody has asked for. The next write that finds the disk full tries it again. */
+function ignoreLogError(error: unknown): void {
+  if (!(error instanceof LogError)) throw error
 }

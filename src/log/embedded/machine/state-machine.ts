@@ -6,9 +6,10 @@
  * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
  * together in one synchronous step, and neither changes while a snapshot is encoded.
  */
+import type { StopKind } from '../../../base/index.ts'
 import type { Clock, Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
-import { LogError } from '../../errors.ts'
+import { isDiskFull, LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { ChangesOptions, EraseOptions, OpenReaderOptions } from '../history/contracts.ts'
@@ -63,7 +64,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const io = ioOf(options)
     this.log = log
     this.#applied = applied
-    this.#disk = io.disk
+    this.#disk = log.reserve.disk
     this.#clock = io.clock
     this.#onEvent = onEvent
     this.#encoder = new SnapshotEncoder(applied, io.clock, (event) => emitOrWarn(event, onEvent))
@@ -142,11 +143,15 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   async erase(options: EraseOptions = {}): Promise<void> {
     this.#checkOptions('erase', options, ERASE_OPTIONS)
     this.#checkOpen('erase')
+    await this.log.retention.withRoomToErase(options, () => this.#erase(options))
+  }
+
+  async #erase(options: EraseOptions): Promise<void> {
     await this.#snapshotTask.request()
     const { definition, lastSnapshot } = this.#applied
     await this.log.retention.awaitErasable(lastSnapshot.offset, options)
     await this.log.eraseAfter(async (snapshots) => {
-      definition.decodeSnapshot((await snapshots.copyLatest()).data)
+      definition.decodeSnapshot((await snapshots.copyLatest(this.log.reserve.diskFor)).data)
       await this.log.retention.trimForErasure(lastSnapshot.offset, options)
     })
   }
@@ -236,8 +241,16 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #send(commit: Commit<object>, change: EncodedChange): void {
     this.log.commit(change.record).then(
       (offset) => this.#apply(commit, change, offset),
-      (error: unknown) => this.#commits.reject(commit, error),
+      (error: unknown) => this.#commits.reject(commit, this.#onRefused(error)),
     )
+  }
+
+  /** Returns the error for the program. */
+  #onRefused(error: unknown): unknown {
+    if (!(error instanceof LogError && isDiskFull(error)) || this.#closing !== null) return error
+    this.log.retention.onDiskFull()
+    const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them`
+    return new LogError(error.code, message, error.cause)
   }
 
   #apply(commit: Commit<object>, change: EncodedChange, offset: number): void {
@@ -269,10 +282,13 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     if (this.#failure !== null) return this.#failure
     const isFailure = error instanceof LogError && error.code === 'FAILED'
     this.#failure = isFailure ? error : new LogError('FAILED', (error as Error).message, error)
-    const { code, message } = this.#failure
-    const atMs = Math.floor(this.#clock.wallMs())
-    writeStop(this.#disk, this.log.path, { offset: this.appliedEnd, code, message, atMs })
+    this.#note('stopped', this.#failure)
     return this.#failure
+  }
+
+  #note(kind: StopKind, { code, message }: LogError): void {
+    const atMs = Math.floor(this.#clock.wallMs())
+    writeStop(this.#disk, this.log.path, { offset: this.appliedEnd, code, message, atMs }, kind)
   }
 
   /** No commit may be sent meanwhile. */
@@ -311,6 +327,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
       countFailedSnapshot(this.log.path, error)
+      if (error.code !== 'CLOSED') this.#note('snapshotFailed', error)
       const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
       emitOrWarn(
         { level: 'error', event: 'log.snapshot.failed', message, code: error.code },
@@ -330,7 +347,12 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const snapshot = { offset: applied.end, data: await this.#encoder.encode() }
     this.#lastSnapshotBytes = snapshot.data.length
     if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
-    await this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' })
+    const { retention } = this.log
+    await retention.storage.withRoom(
+      () => this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' }),
+      () => retention.makeRoom(),
+    )
+    removeStop(this.#disk, this.log.path, 'snapshotFailed')
     applied.noteSnapshot(snapshot)
   }
 }

@@ -1,27 +1,28 @@
 /**
- * Where an embedded state machine notes why it has stopped, for `highwater log describe`. The calls are
- * synchronous, because the program may exit next. They ignore disk errors, which would hide the cause.
+ * Where an embedded state machine notes why it or its snapshots have stopped, for `highwater log
+ * describe`. The calls are synchronous, because the program may exit next.
+ * They ignore disk errors, which would hide the cause.
  */
 import { decodeStop, encodeStop } from '../../../base/index.ts'
-import type { MachineStop } from '../../../base/index.ts'
+import type { MachineStop, StopKind } from '../../../base/index.ts'
 import { DiskError } from '../../../io/index.ts'
 import type { Disk } from '../../../io/index.ts'
 
-const FILE = 'stopped.json'
+const FILES = { stopped: 'stopped.json', snapshotFailed: 'failed-snapshot.json' } as const
 
-export function readStop(disk: Disk, path: string): MachineStop | null {
-  return orNull(() => decodeStop(disk.readFile(`${path}/${FILE}`).toString()))
+export function readStop(disk: Disk, path: string, kind: StopKind = 'stopped'): MachineStop | null {
+  return orNull(() => decodeStop(disk.readFile(`${path}/${FILES[kind]}`).toString(), kind))
 }
 
-export function writeStop(disk: Disk, path: string, stop: MachineStop): void {
-  const known = readStop(disk, path)
+export function writeStop(disk: Disk, path: string, stop: MachineStop, kind: StopKind): void {
+  const known = readStop(disk, path, kind)
   // A restart that fails in the same way keeps the time of the first stop.
   if (known !== null && encodeStop(known) === encodeStop({ ...stop, atMs: known.atMs })) return
-  orNull(() => disk.writeFile(`${path}/${FILE}`, Buffer.from(encodeStop(stop))))
+  orNull(() => disk.writeFile(`${path}/${FILES[kind]}`, Buffer.from(encodeStop(stop, kind))))
 }
 
-export function removeStop(disk: Disk, path: string): void {
-  orNull(() => disk.exists(`${path}/${FILE}`) && disk.removeFile(`${path}/${FILE}`))
+export function removeStop(disk: Disk, path: string, kind: StopKind = 'stopped'): void {
+  orNull(() => disk.exists(`${path}/${FILES[kind]}`) && disk.removeFile(`${path}/${FILES[kind]}`))
 }
 
 function orNull<T>(work: () => T): T | null {

@@ -1,0 +1,164 @@
+/**
+ * Keeps an embedded log able to free space on a full disk. Removing a reader, trimming and opening
+ * all write small files, so the file `highwater.reserve` holds room for them. Records never get that
+ * room: appends are refused until the file is whole again.
+ *
+ * Unlike a broker's reserve (`disk/reserve.ts`), it has no timer, and no append waits for statfs.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { Disk, DiskSpace } from '../../io/index.ts'
+import { diskWithReserve } from '../disk/disk-with-reserve.ts'
+import { removeDeletedFiles, rollPast } from '../erasure/first-segment.ts'
+import { LogError } from '../errors.ts'
+import { JOURNAL_FILE, RESERVE_FILE } from '../names.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { LogIo } from './options.ts'
+
+const RESERVE_BYTES = 256 * 1024
+const DISK_FRACTION_MAX = 1 / 16
+/** On a larger disk, a log gets its reserve only when it has more than that to free. */
+const SMALL_DISK_BYTES = 1024 ** 3
+const NEARLY_FULL_BYTES = 16 * 1024 * 1024
+
+export class Reserve {
+  /** On it, a write that finds the disk full takes from the reserve, unless it writes records. */
+  readonly disk: Disk
+  readonly #io: LogIo
+  readonly #path: string
+  readonly #file: string
+  /** 0 while the log needs no reserve. */
+  #targetBytes = 0
+  #isShort = false
+  #logBytes = 0
+
+  constructor(io: LogIo, path: string) {
+    this.#io = io
+    this.#path = path
+    this.#file = `${path}/${RESERVE_FILE}`
+    const drawing = diskWithReserve(io.disk, {
+      releaseSpace: (sizeBytes) => this.#release(sizeBytes),
+      releaseSpaceAsync: async (sizeBytes) => this.#release(sizeBytes),
+    })
+    const diskOf = (file: string): Disk =>
+      file.endsWith('.log') || file.includes(JOURNAL_FILE) ? io.disk : drawing
+    const overrides: Partial<Disk> = {
+      open: (file, mode) => diskOf(file).open(file, mode),
+      openAsync: (file, mode) => diskOf(file).openAsync(file, mode),
+      writeFile: (file, data) => drawing.writeFile(file, data),
+      rename: (from, to) => drawing.rename(from, to),
+      renameAsync: async (from, to, kind) => {
+        await drawing.renameAsync(from, to, kind)
+        // Take what the replaced file has freed, before another program does.
+        if (this.#isShort) this.#refill()
+      },
+    }
+    this.disk = new Proxy(overrides as Disk, {
+      get(_, name) {
+        const member: unknown = Reflect.get(overrides, name) ?? Reflect.get(io.disk, name)
+        return typeof member === 'function' ? member.bind(io.disk) : member
+      },
+    })
+  }
+
+  /** Call it under the directory's lock. */
+  open(logBytes: number): void {
+    this.#logBytes = logBytes
+    const { totalBytes } = this.#space()
+    if (logBytes < RESERVE_BYTES && totalBytes >= SMALL_DISK_BYTES && !this.#isShort) return
+    this.#targetBytes = Math.min(RESERVE_BYTES, Math.floor(totalBytes * DISK_FRACTION_MAX))
+    this.#refill()
+  }
+
+  /** Infinity if unknown, or if the log is too small to matter. */
+  get freeBytes(): number {
+    return this.#targetBytes === 0 ? Infinity : this.#space().freeBytes
+  }
+
+  get isDiskNearlyFull(): boolean {
+    return this.#isShort || this.freeBytes < NEARLY_FULL_BYTES
+  }
+
+  /** The disk for a snapshot. Only a small one may take from the reserve, because several are kept. */
+  readonly diskFor = (sizeBytes: number): Disk =>
+    sizeBytes <= this.#targetBytes / 8 ? this.disk : this.#io.disk
+
+  /** Call it before each append. Throws LogError NO_SPACE. */
+  admitAppend(partition: PartitionLog): void {
+    if (!this.#isShort || !partition.isUsable) return
+    if (this.#targetBytes === 0) this.open(this.#logBytes)
+    // With less, this could take back what was just released for a write that is still under way.
+    if (this.freeBytes > this.#targetBytes) this.#refill()
+    if (!this.#isShort) return
+    const message = `Cannot append to ${this.#path}: the disk is full, except for the space reserved for deleting records`
+    throw new LogError('NO_SPACE', message)
+  }
+
+  noteAppended(sizeBytes: number): void {
+    if (this.#logBytes >= RESERVE_BYTES) return
+    this.#logBytes += sizeBytes
+    if (this.#logBytes >= RESERVE_BYTES) this.open(this.#logBytes)
+  }
+
+  /**
+   * Deletes the records below `offset`, and resolves with the new start. On a nearly full disk their
+   * segments have gone by then, even the active one. Rejects with LogError.
+   */
+  async trim(partition: PartitionLog, offset: number): Promise<number> {
+    if (!this.isDiskNearlyFull) return partition.deleteRecordsBefore(offset)
+    try {
+      if (offset === partition.logEnd) rollPast(partition, offset)
+    } catch (error) {
+      // The older segments can go without a roll.
+      if (!(error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code))) throw error
+    }
+    const start = await partition.deleteRecordsBefore(offset)
+    if (partition.isUsable) await removeDeletedFiles(partition.state)
+    return start
+  }
+
+  /** Some file systems cannot tell, and fail or report a size of 0. */
+  #space(): DiskSpace {
+    try {
+      const space = this.#io.disk.space(this.#path)
+      if (space.totalBytes >= 1 / DISK_FRACTION_MAX) return space
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+    }
+    return { freeBytes: Infinity, totalBytes: Infinity }
+  }
+
+  #release(sizeBytes: number): boolean {
+    const { disk } = this.#io
+    const reservedBytes = disk.stat(this.#file)?.sizeBytes ?? 0
+    if (reservedBytes === 0) return false
+    this.#isShort = true
+    const file = disk.open(this.#file, 'write')
+    try {
+      file.truncate(Math.max(0, reservedBytes - sizeBytes))
+    } finally {
+      file.close()
+    }
+    return true
+  }
+
+  /** Takes as much as fits. The bytes are random, so that no file system compresses them. */
+  #refill(): void {
+    const { disk, entropy } = this.#io
+    if (this.#targetBytes === 0) return
+    try {
+      const file = disk.open(this.#file, 'create')
+      try {
+        const position = file.size()
+        const missingBytes = this.#targetBytes - position
+        if (missingBytes > 0) file.write([entropy.randomBytes(missingBytes)], position)
+      } finally {
+        file.close()
+      }
+      this.#isShort = false
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // The log works without a reserve, and meets any other fault in its own files.
+      this.#isShort = error.code === 'NO_SPACE'
+    }
+  }
+}
