@@ -2,7 +2,6 @@
  * OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules:
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
-import { ZERO_UUID } from '../../../base/index.ts'
 import { errorCodes, OffsetDeleteApi } from '../../../protocol/index.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import type { KnownTopic } from '../../runtime/index.ts'
@@ -10,7 +9,7 @@ import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
 import { offsetTombstone } from '../records.ts'
 import { routed } from '../request.ts'
-import type { StoredOffset } from './stored.ts'
+import { isOffsetOf } from './stored.ts'
 
 /** Pause before retrying tombstones that could not be written. */
 const RETRY_MS = 5_000
@@ -76,7 +75,7 @@ export function onTopicsDeleted(step: GroupStep, topics: readonly KnownTopic[]):
   for (const [groupId, byTopic] of step.state.offsets.all()) {
     for (const topic of topics) {
       for (const [partition, stored] of byTopic.get(topic.name) ?? []) {
-        if (isOf(topic, stored)) step.append(offsetTombstone(groupId, topic.name, partition))
+        if (isOffsetOf(topic, stored)) step.append(offsetTombstone(groupId, topic.name, partition))
       }
     }
   }
@@ -89,17 +88,15 @@ export function deleteOrphanedOffsets(step: GroupStep): void {
     for (const [name, partitions] of byTopic) {
       const topic = step.topics.byName(name)
       for (const [partition, stored] of partitions) {
-        if (topic !== undefined && isOf(topic, stored)) continue
+        if (isOffsetOf(topic, stored)) continue
+        // The tombstone would also take an offset of the new topic, if one of the two is pending.
+        const sameKey = step.state.offsets.allOf(groupId, name, partition)
+        if (sameKey.some((other) => isOffsetOf(topic, other))) continue
         step.append(offsetTombstone(groupId, name, partition))
       }
     }
   }
   awaitTombstones(step)
-}
-
-/** Old offsets have the zero id, which matches any topic of their name. */
-function isOf(topic: KnownTopic, { topicId }: StoredOffset): boolean {
-  return topicId === ZERO_UUID || topicId === topic.id
 }
 
 function awaitTombstones(step: GroupStep): void {

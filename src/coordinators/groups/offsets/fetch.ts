@@ -14,6 +14,7 @@ import { routed } from '../request.ts'
 import { findCuts } from './history.ts'
 import type { Claim } from './history.ts'
 import { noteFetched } from './stale-members.ts'
+import { isOffsetOf } from './stored.ts'
 import type { StoredOffset } from './stored.ts'
 
 /** From this version on, the response has a top-level error code. */
@@ -146,12 +147,13 @@ function checkFetcher(
 
 /**
  * A group or partition without an offset is no error: consumers then begin where
- * `auto.offset.reset` says.
+ * `auto.offset.reset` says. An offset of a deleted topic counts as none, because its tombstone may
+ * have been lost or refused.
  *
  * @param claims gets the offsets of the answer that have a history epoch
  */
 export function fetchOffsets(
-  { state }: GroupStep,
+  { state, topics: known }: GroupStep,
   { groupId, topics }: FetchedGroup,
   requireStable: boolean,
   claims: Claim[] = [],
@@ -166,13 +168,15 @@ export function fetchOffsets(
     return answerOf(partition, stored)
   }
   if (topics === null) {
-    return [...(offsets ?? [])].map(([name, partitions]) => ({
-      name,
-      topicId: ZERO_UUID,
-      partitions: [...partitions].map(([partition, stored]) =>
-        isUnstable(name, partition) ? unstable(partition) : found(name, partition, stored),
-      ),
-    }))
+    return [...(offsets ?? [])].flatMap(([name, all]) => {
+      const topic = known.byName(name)
+      const partitions = [...all]
+        .filter(([, stored]) => isOffsetOf(topic, stored))
+        .map(([partition, stored]) =>
+          isUnstable(name, partition) ? unstable(partition) : found(name, partition, stored),
+        )
+      return partitions.length === 0 ? [] : [{ name, topicId: ZERO_UUID, partitions }]
+    })
   }
   return topics.map(({ name, topicId, partitionIndexes, refusal }) => ({
     name,
@@ -181,18 +185,10 @@ export function fetchOffsets(
       if (refusal !== 0) return missing(partition, refusal)
       if (isUnstable(name, partition)) return unstable(partition)
       const stored = offsets?.get(name)?.get(partition)
-      const isOfThisTopic = stored !== undefined && isSameTopic(stored.topicId, topicId)
+      const isOfThisTopic = stored !== undefined && isOffsetOf(known.byName(name), stored)
       return isOfThisTopic ? found(name, partition, stored) : missing(partition, 0)
     }),
   }))
-}
-
-/**
- * An offset of a deleted topic must not be returned for a new topic with the same name. If either
- * id is unknown, the name alone decides.
- */
-function isSameTopic(storedId: string, askedId: string): boolean {
-  return storedId === askedId || storedId === ZERO_UUID || askedId === ZERO_UUID
 }
 
 function answerOf(partitionIndex: number, stored: StoredOffset): FetchedPartitionAnswer {

@@ -7,7 +7,7 @@ import {
 } from '../../../protocol/index.ts'
 import { CoreHarness } from '../machine.fixture.ts'
 import { offsetCommitRecord } from '../records.ts'
-import { onTopicsDeleted } from './delete.ts'
+import { deleteOrphanedOffsets, onTopicsDeleted } from './delete.ts'
 import { fetchOffsets } from './fetch.ts'
 
 const {
@@ -173,14 +173,53 @@ describe('OffsetFetch', () => {
     core.commit('g', 't', { 0: 10 }, { topicId: TOPIC_ID })
     core.commit('g', 'old', { 0: 11 })
     expect(core.fetch('g', 't', [0], { topicId: TOPIC_ID })).toEqual([10])
-    expect(core.fetch('g', 't', [0], { topicId: OTHER_ID })).toEqual([-1])
     expect(core.fetch('g', 't', [0])).toEqual([10])
+    // Both topics are made anew, and no tombstone is written.
+    for (const topic of ['t', 'old']) core.commit('other', topic, { 0: 1 }, { topicId: OTHER_ID })
+    expect(core.fetch('g', 't', [0], { topicId: OTHER_ID })).toEqual([-1])
+    expect(core.fetch('g', 't', [0])).toEqual([-1])
+    expect(core.fetchAll('g').map(({ name }) => name)).toEqual(['old'])
     expect(core.fetch('g', 'old', [0], { topicId: OTHER_ID })).toEqual([11])
+  })
+
+  it.each([
+    ['a pending offset of the deleted topic', [[7, TOPIC_ID]], -1],
+    [
+      'that, and a commit to the new topic',
+      [
+        [7, TOPIC_ID],
+        [-1, OTHER_ID],
+      ],
+      1,
+    ],
+    [
+      'an old commit, and a pending offset of the new topic',
+      [
+        [-1, TOPIC_ID],
+        [7, OTHER_ID],
+      ],
+      1,
+    ],
+  ] as const)('keeps only what is of the new topic, of %s', (_, commits, expected) => {
+    const core = new CoreHarness()
+    core.commit('other', 't', { 0: 1 }, { topicId: OTHER_ID })
+    const rest = { leaderEpoch: -1, metadata: '', commitTimestampMs: 1, expireTimestampMs: -1 }
+    for (const [offset, [transactionalProducerId, topicId]] of commits.entries()) {
+      const { key, value } = offsetCommitRecord('g', 't', 0, { ...rest, offset, topicId })
+      core.machine.apply(core.state, { offset, key, value, transactionalProducerId })
+    }
+    const step = core.machine.step(core.state, core.nowMs)
+    deleteOrphanedOffsets(step)
+    for (const { key, value } of step.records)
+      core.machine.apply(core.state, { offset: 2, key, value, transactionalProducerId: -1 })
+    core.state.offsets.applyMarker({ producerId: 7, isCommit: true })
+    const [topic] = fetchOffsets(step, { groupId: 'g', topics: null }, true)
+    expect(topic?.partitions[0]?.committedOffset ?? -1).toBe(expected)
   })
 
   it('tells those who want stable offsets to wait for the end of a transaction', () => {
     const core = new CoreHarness()
-    core.commit('g', 't', { 0: 10, 1: 11 })
+    core.commit('g', 't', { 0: 10, 1: 11 }, { topicId: TOPIC_ID })
     const pending = { offset: 20, leaderEpoch: -1, metadata: '', commitTimestampMs: 1 }
     const { key, value } = offsetCommitRecord('g', 't', 0, {
       ...pending,
@@ -263,7 +302,7 @@ describe('topics that are deleted', () => {
     core.commit('g', 't', { 0: 10 })
     core.commit('g', 'u', { 0: 11 })
     const next = core.reloaded({}, ['t'])
-    expect(next.fetch('g', 't', [0])).toEqual([-1])
+    expect(next.state.offsets.allOf('g', 't', 0)).toEqual([])
     expect(next.fetch('g', 'u', [0])).toEqual([11])
   })
 
@@ -274,10 +313,10 @@ describe('topics that are deleted', () => {
     core.appendError = COORDINATOR_NOT_AVAILABLE
     core.tell((step) => onTopicsDeleted(step, [topicOf('t', TOPIC_ID)]))
     core.advance(60_000)
-    expect(core.fetch('g', 't', [0])).toEqual([10])
+    expect([core.state.offsets.committed.size, core.fetch('g', 't', [0])]).toEqual([1, [-1]])
     core.appendError = 0
     core.advance(60_000)
-    expect(core.fetch('g', 't', [0])).toEqual([-1])
+    expect(core.state.offsets.committed.size).toBe(0)
   })
 })
 

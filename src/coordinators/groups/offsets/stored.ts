@@ -5,13 +5,19 @@
  *
  * Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager (`replay`).
  */
-import type { LoggedRecord, TransactionMarker } from '../../runtime/index.ts'
+import { ZERO_UUID } from '../../../base/index.ts'
+import type { KnownTopic, LoggedRecord, TransactionMarker } from '../../runtime/index.ts'
 import { readKey, readOffsetCommit } from '../records.ts'
 import type { CommittedOffset } from '../records.ts'
 
 /** A committed offset and where in the log it was committed. */
 export interface StoredOffset extends CommittedOffset {
   readonly recordOffset: number
+}
+
+/** False for an offset of an earlier topic of that name. Old offsets have the zero id, which matches any. */
+export function isOffsetOf(topic: KnownTopic | undefined, { topicId }: StoredOffset): boolean {
+  return topic !== undefined && (topicId === ZERO_UUID || topicId === topic.id)
 }
 
 /** group → topic → partition */
@@ -72,6 +78,13 @@ export class StoredOffsets {
   *all(): Generator<readonly [groupId: string, offsets: TopicOffsets], void, undefined> {
     yield* this.committed
     for (const offsets of this.pending.values()) yield* offsets
+  }
+
+  /** The committed and pending offsets that one tombstone would delete. */
+  allOf(group: string, topic: string, partition: number): StoredOffset[] {
+    return [this.committed, ...this.pending.values()].flatMap(
+      (offsets) => offsets.get(group)?.get(topic)?.get(partition) ?? [],
+    )
   }
 
   /** True while a transaction that has not ended holds an offset for the partition. */
