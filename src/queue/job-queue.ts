@@ -46,7 +46,6 @@ import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
-import { turnOnFlushing } from './storage/flush.ts'
 import { JobHistory } from './storage/history.ts'
 import { newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
@@ -88,8 +87,6 @@ export class JobQueue<T> implements Queue<T> {
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
-  /** Begun by the first job with an id of its own. */
-  #turningOnFlushing: Promise<void> | null = null
   /**
    * In-flight operations that need more than one round trip to a broker. A close waits for them.
    */
@@ -401,9 +398,6 @@ export class JobQueue<T> implements Queue<T> {
     const { entropy, clock } = this.#store.client.io
     const claim = newIdClaim(entropy, job.id, clock.wallMs(), uniqueForMs)
     await this.#sharedState.prepareDeduplication()
-    const { client, limits } = this.#store
-    if (limits.unflushedTopics?.length)
-      await (this.#turningOnFlushing ??= turnOnFlushing(client, limits.unflushedTopics, warn))
     // The claim tells which topic has the job, and a short delay may have ended by now.
     const jobWithDedupKey = { ...job, claim, dueMs: job.dueMs > clock.wallMs() ? job.dueMs : 0 }
     await this.#store.add(jobWithDedupKey, signal)

@@ -1,6 +1,6 @@
 /** @module-tag ci */
 import { expect, test } from 'vitest'
-import { alterConfigs } from '../client/admin/index.ts'
+import { createTopics } from '../client/admin/index.ts'
 import { ClusterClient } from '../client/index.ts'
 import { gatherTopics } from '../durability/facts/gather-topics.ts'
 import { sleep } from '../io/index.ts'
@@ -8,6 +8,8 @@ import { cluster } from '../node/storage/nodes.fixture.ts'
 import { FinalError } from './errors.ts'
 import { JobQueue } from './job-queue.ts'
 import { lettersOf } from './queue-world.fixture.ts'
+import { findBacklogs } from './storage/backlog.ts'
+import { layoutOf } from './storage/layout.ts'
 
 const BOTH = 'broker,controller'
 const SETTINGS = {
@@ -65,12 +67,37 @@ test('after a power cut of all nodes, a job that is added again under its id run
   })
 })
 
-test('a job of a topic that flushes survives a power cut as a retry or a dead letter', async () => {
+/** Makes the cluster flush all acceptances, so that a job's original is gone for good. */
+async function addFlushingNeighbour(client: ClusterClient): Promise<void> {
+  await createTopics(client, [{ name: 'orders', configs: { 'flush.before.ack': 'true' } }])
+}
+
+test('waiting jobs survive a power cut while erase copies them forward', async () => {
   const { run, cutPower } = await threeNodes()
   await run(async (queue, client) => {
-    const flush = { name: 'flush.before.ack', value: 'true' }
-    await alterConfigs(client, { kind: 'topic', name: 'mails' }, [flush], false)
+    await addFlushingNeighbour(client)
+    await Promise.all(Array.from({ length: 20 }, (_, index) => queue.add(`${index}`)))
+    await sleep(client.io.clock, 8_000)
+    void queue.erase()
+    const acceptedEnd = async () =>
+      (await findBacklogs(client, layoutOf('mails'), 'waiting'))[0]?.unfinishedFrom ?? 0
+    while ((await acceptedEnd()) < 20) await sleep(client.io.clock, 50)
+  })
+  await cutPower()
+  await run(async (queue, client) => {
+    const ran = new Set<string>()
+    queue.work(({ value }) => void ran.add(value), { concurrency: 10 })
+    await sleep(client.io.clock, 5_000)
+    expect(ran.size).toBe(20)
+  })
+})
+
+test('a failed job survives a power cut as a retry or a dead letter', async () => {
+  const { run, cutPower } = await threeNodes()
+  await run(async (queue, client) => {
+    await addFlushingNeighbour(client)
     for (let count = 0; count < 20; count++) await queue.add(count % 2 === 0 ? 'retry' : 'dead')
+    await sleep(client.io.clock, 8_000)
     const fail = ({ value }: { value: string }) => {
       throw value === 'dead' ? new FinalError('No such address') : new Error('Try later')
     }

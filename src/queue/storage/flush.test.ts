@@ -1,24 +1,23 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
 import { inWorld } from '../queue-world.fixture.ts'
-import { findUnflushedTopics, turnOnFlushing } from './flush.ts'
+import { turnOnFlushing } from './flush.ts'
 
 test(
-  'the first own id warns of a topic that is set not to flush',
+  'opening warns of a topic that is set not to flush, until the advice is taken',
   inWorld(async (world) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
     onTestFinished(() => warn.mockRestore())
     await world.open('q')
-    const off = { name: 'flush.before.ack', value: 'false' }
-    await alterConfigs(world.client(), { kind: 'topic', name: 'q.delayed' }, [off], false)
-    await world.sleep(100)
-    const queue = await world.open('q')
-    await queue.add(1)
-    expect(warn).not.toHaveBeenCalled()
-    for (const id of ['a', 'b']) await queue.add(1, { id })
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([
-      expect.stringContaining('set topic q.delayed flush.before.ack=true'),
-    ])
+    for (const value of ['false', 'auto']) {
+      const setting = { name: 'flush.before.ack', value }
+      await alterConfigs(world.client(), { kind: 'topic', name: 'q.delayed' }, [setting], false)
+      await world.sleep(100)
+      await world.open('q')
+      expect(warn.mock.calls.map(([message]) => message)).toEqual([
+        expect.stringContaining('set topic q.delayed flush.before.ack=auto'),
+      ])
+    }
   }),
 )
 
@@ -26,16 +25,15 @@ test(
   'where brokers lack flush.before.ack, topics get flush.messages=1, or a warning without the ACL',
   inWorld(async (world) => {
     await world.open('q')
-    const asOnApache = async () => {
+    const asOnApache = async (user?: string) => {
       await world.sleep(100)
       const configs = await describeTopicConfigs(world.client(), ['q'], ['flush.messages'])
-      return findUnflushedTopics(['q'], configs)
+      return turnOnFlushing(world.client(user), 'q', configs.get('q') ?? [])
     }
-    const warnings: string[] = []
-    for (const user of ['alice', undefined]) {
-      await turnOnFlushing(world.client(user), await asOnApache(), (_, it) => warnings.push(it))
-      expect(warnings).toEqual([expect.stringContaining('set topic q flush.messages=1')])
-    }
-    expect(await asOnApache()).toEqual([])
+    expect(await asOnApache('alice')).toBe('flush.messages=1')
+    expect([await asOnApache(), await asOnApache('alice')]).toEqual([null, null])
+    const own = { name: 'flush.messages', value: '100' }
+    await alterConfigs(world.client(), { kind: 'topic', name: 'q' }, [own], false)
+    expect(await asOnApache()).toBe('flush.messages=1')
   }),
 )

@@ -37,8 +37,7 @@ import {
 import { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { DELAY_LEVEL_COUNT } from './delay-levels.ts'
-import { findUnflushedTopics } from './flush.ts'
-import type { UnflushedTopic } from './flush.ts'
+import { FLUSH_ON_APACHE, turnOnFlushing } from './flush.ts'
 import type { QueueLayout } from './layout.ts'
 
 export interface SetupOptions {
@@ -57,12 +56,12 @@ export interface QueueLimits {
   readonly deadLetterBytesMax: number
   /** The longest heartbeat interval that safely keeps a member in its group. */
   readonly heartbeatMsMax?: number
-  readonly unflushedTopics?: readonly UnflushedTopic[]
   /** It has {@link NEW_QUEUE_MARK}. */
   readonly isMarked?: boolean
 }
 
 type Settings = Readonly<Record<string, string>>
+type QueueTopic = Omit<NewTopic, 'configs'> & { readonly configs: Settings }
 
 const MIB = 1024 * 1024
 /** Retention is off. Workers delete finished jobs with DeleteRecords (worker/trimmer.ts). */
@@ -129,7 +128,7 @@ export async function setUpQueue(
       // Configure the group before creating topics. Otherwise a worker that is still running from
       // before the queue was deleted would start the group at the latest offset.
       const groupConfigs = await setUpGroup(client, layout)
-      const limits = await setUpTopics(client, layout, options, topics)
+      const limits = await setUpTopics(client, layout, options, topics, warn)
       const remedy = await enableBrokerDeadLetters(client, layout, groupConfigs, shareVersion)
       if (remedy !== null) {
         warn?.(
@@ -226,13 +225,14 @@ async function setUpTopics(
   layout: QueueLayout,
   options: SetupOptions,
   existing: ReadonlyMap<string, TopicMetadata>,
+  warn?: (code: string, message: string) => void,
 ): Promise<QueueLimits> {
   const { topic: externalTopic, allowRetention = false } = options
   const names = topicNames(layout, options)
   let topics = existing
   if (topics.size < names.length) {
     for (const topic of topicsToCreate(layout, options)) {
-      if (!topics.has(topic.name)) await createIfAbsent(client, topic)
+      if (!topics.has(topic.name)) await createFlushing(client, topic)
     }
     for (const topic of names) await waitForTopic(client, topic)
     topics = await findTopics(client, names)
@@ -258,9 +258,16 @@ async function setUpTopics(
     const topic = { kind: 'topic', name: layout.delayed } as const
     await tryOptional(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
   }
-  const unflushedTopics = findUnflushedTopics(topicNames(layout, {}), configs)
+  for (const topic of topicNames(layout, {})) {
+    const remedy = await turnOnFlushing(client, topic, configs.get(topic) ?? [])
+    if (remedy === null) continue
+    warn?.(
+      'JOBS_NOT_FLUSHED',
+      `Topic '${topic}' acknowledges before it flushes, so a power cut of all brokers can lose jobs, even old ones that were just retried. Run 'highwater config set topic ${topic} ${remedy}'`,
+    )
+  }
   const isMarked = valueOf(layout.delayed, NEW_QUEUE_MARK.name) === NEW_QUEUE_MARK.value
-  return { ...sizeLimitsIn(configs, layout), unflushedTopics, isMarked }
+  return { ...sizeLimitsIn(configs, layout), isMarked }
 }
 
 /**
@@ -323,7 +330,7 @@ function sizeLimitsIn(
 function topicsToCreate(
   { name, delayed, dead }: QueueLayout,
   { partitions = 1, keepsOldFormat = false }: SetupOptions,
-): NewTopic[] {
+): QueueTopic[] {
   // Small segments, because a broker frees disk space only by deleting whole segments.
   const configs = { ...NO_RETENTION, ...ALLOW_FUTURE_TIMESTAMPS, 'segment.bytes': String(16 * MIB) }
   return [
@@ -355,6 +362,16 @@ async function findTopics(
   const existing = topics.filter((it) => it.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
   for (const { errorCode, name } of existing) checkError(errorCode, `describe topic '${name}'`)
   return new Map(existing.map((topic) => [topic.name ?? '', topic]))
+}
+
+/** On Apache Kafka, this needs no ALTER_CONFIGS. A cluster's policy may refuse the setting. */
+async function createFlushing(client: ClusterClient, topic: QueueTopic): Promise<void> {
+  if (!(await client.any()).isHighwater) {
+    const configs = { ...topic.configs, [FLUSH_ON_APACHE.name]: FLUSH_ON_APACHE.value }
+    const [result] = await createTopics(client, [{ ...topic, configs }])
+    if (result?.errorCode === 0) return
+  }
+  await createIfAbsent(client, topic)
 }
 
 /** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
