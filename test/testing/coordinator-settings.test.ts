@@ -6,6 +6,7 @@ import { commitOffsets, outsider } from '../../src/client/offsets/index.ts'
 import { listTransactions } from '../../src/client/transactions/index.ts'
 import { explainDurability, gatherTopics } from '../../src/durability/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { client, cluster, connected, PATIENT } from './clusters.fixture.ts'
 
@@ -117,5 +118,34 @@ test(
     await verdicts(OFFSETS, STATE).toEqual(['may lose', 'kept'])
     await set('orders', null)
     await verdicts(STATE).toEqual(['may lose'])
+  },
+)
+
+test(
+  'doctor and explain durability name flushed offsets beside unflushed topics, and the cure',
+  { tags: 'ci' },
+  async () => {
+    const topics = { orders: {}, invoices: {} }
+    const kafka = await cluster({ brokers: 1, topics, config: { 'log.flush.before.ack': 'false' } })
+    const run = async (command: string) =>
+      (await highwater([...command.split(' '), '-b', kafka.addresses.join(',')])).stdout
+    const bothName = async (whose: string | undefined) => {
+      for (const command of ['explain durability -t invoices', 'doctor']) {
+        const said = async () =>
+          /offsets of (.*?) are flushed at once/.exec(await run(`${command} --format json`))?.[1]
+        await expect.poll(said, PATIENT).toBe(whose)
+      }
+    }
+    await commitOffset(kafka)
+    await transact(kafka)
+    await bothName(undefined)
+    await run('config set topic orders flush.messages=1')
+    await bothName('transactions')
+    await run('config set topic orders flush.before.ack=true')
+    await bothName('all groups')
+    const text = await run('explain durability -t invoices')
+    expect(text).toContain('because topic orders flushes')
+    await run(/'highwater (config set broker.*?)'/.exec(text)?.[1] ?? '')
+    await bothName(undefined)
   },
 )

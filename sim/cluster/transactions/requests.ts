@@ -142,6 +142,7 @@ export async function createTopic(
   name: string,
   numPartitions: number,
   settings: Readonly<Record<string, string>>,
+  replicationFactor = -1,
 ): Promise<void> {
   const configs = Object.entries(settings).map(([key, value]) => ({ name: key, value }))
   const { errorCode } = await router.send({
@@ -149,7 +150,7 @@ export async function createTopic(
     api: [kafka.CreateTopicsRequest, kafka.CreateTopicsResponse],
     version: 7,
     request: {
-      topics: [{ name, numPartitions, replicationFactor: -1, assignments: [], configs }],
+      topics: [{ name, numPartitions, replicationFactor, assignments: [], configs }],
       timeoutMs: 5_000,
     },
     pick: ({ topics }) => topics[0],

@@ -291,23 +291,30 @@ describe('a restart', () => {
       expect(await scene.read(FIRST)).toEqual([])
     }))
 
-  test('after a power cut of all nodes tears nothing, if only the data topic asks for flushes', () =>
-    play({ nodes: 3, properties: { 'log.flush.before.ack': 'false' } }, async (scene) => {
-      const producer = await scene.producer('a', 'tv2')
-      const flushed = { topic: 'flushed', partition: 0 }
-      await stableOffset(scene.router, 'g', FIRST)
-      await createTopic(scene.router, flushed.topic, 1, { 'flush.before.ack': 'true' })
-      await scene.sleep(1_000)
-      for (let count = 1; count <= 3; count++) {
-        await producer.send(flushed, `${count}`)
-        await producer.sendOffset('g', FIRST, count)
-        expect(await producer.end('commit')).toBe(0)
-        await scene.restart('powerCut')
-        await scene.sleep(20_000)
-        expect(await scene.read(flushed)).toEqual(['1', '2', '3'].slice(0, count))
-        expect(await stableOffset(scene.router, 'g', FIRST)).toBe(count)
-      }
-    }))
+  test.for([
+    ['flush.before.ack', { 'flush.before.ack': 'true' }, 3],
+    ['flush.messages', { 'flush.messages': '1' }, 3],
+    ['one replica', {}, 1],
+  ] as const)(
+    'after a power cut of all nodes tears nothing, if only the data topic flushes: %s',
+    ([, settings, replicas]) =>
+      play({ nodes: 3, properties: { 'log.flush.before.ack': 'auto' } }, async (scene) => {
+        const producer = await scene.producer('a', 'tv2')
+        const flushed = { topic: 'flushed', partition: 0 }
+        await stableOffset(scene.router, 'g', FIRST)
+        await createTopic(scene.router, flushed.topic, 1, settings, replicas)
+        await scene.sleep(1_000)
+        for (let count = 1; count <= 3; count++) {
+          await producer.send(flushed, `${count}`)
+          await producer.sendOffset('g', FIRST, count)
+          expect(await producer.end('commit')).toBe(0)
+          await scene.restart('powerCut')
+          await scene.sleep(20_000)
+          expect(await scene.read(flushed)).toEqual(['1', '2', '3'].slice(0, count))
+          expect(await stableOffset(scene.router, 'g', FIRST)).toBe(count)
+        }
+      }),
+  )
 })
 
 describe('administration', () => {

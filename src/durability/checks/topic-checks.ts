@@ -6,9 +6,16 @@ import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { commonRack, effectiveMinIsr, guardOf, settingText } from '../facts/topic-facts.ts'
 import type { PartitionFacts, Racks, TopicFacts } from '../facts/topic-facts.ts'
+import { findMixedFlushing } from '../mixed-flushing.ts'
 
 export function checkTopics(facts: ClusterFacts): Finding[] {
-  return [...partitionsNow(facts), ...replicas(facts), ...promises(facts), ...flushing(facts)]
+  return [
+    ...partitionsNow(facts),
+    ...replicas(facts),
+    ...promises(facts),
+    ...flushing(facts),
+    ...mixedFlushing(facts),
+  ]
 }
 
 function partitionsNow({ topics, health }: ClusterFacts): Finding[] {
@@ -160,6 +167,15 @@ function flushing(facts: ClusterFacts): Finding[] {
       },
     ),
   ]
+}
+
+/** A note, because Kafka promises nothing here, and a warning would change the exit code. */
+function mixedFlushing(facts: ClusterFacts): Finding[] {
+  const mixed = findMixedFlushing(facts.topics, racksOf(facts))
+  if (mixed === null) return []
+  const { topics, ...texts } = mixed
+  const evidence = topics.map((topic) => `${topic}: acknowledged from the page cache`)
+  return findingOf(evidence, { check: 'mixed-flushing', severity: 'note', ...texts })
 }
 
 /** Whether one power cut can lose acknowledged records: they are not flushed, and the replicas are not known to span two racks. */

@@ -76,11 +76,11 @@ export async function completeTopics(
   return withFlushPurposes(client, topics, topics)
 }
 
-/** The topics that decide about queues. None before the first queue, or if the caller may not see them. */
+/** The topics with the progress of groups, as far as they exist and the caller may see them. */
 export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFacts[]> {
   const { topics } = await client.metadata(QUEUE_TOPICS)
-  if (topics.some(({ errorCode }) => errorCode !== 0)) return []
-  return gatherTopics(client, QUEUE_TOPICS, { skipsDenied: true })
+  const names = topics.flatMap(({ errorCode, name }) => (errorCode === 0 ? (name ?? []) : []))
+  return names.length === 0 ? [] : gatherTopics(client, names, { skipsDenied: true })
 }
 
 /**

@@ -5,6 +5,7 @@ import {
   EPOCH,
   freshUuid,
   keepBusy,
+  numbered,
   openManager,
   realDisk,
   realIo,
@@ -53,6 +54,15 @@ test('with flush.messages the record that reaches the limit waits for a flush', 
   expect(ackableOffsetAfterAppend()).toBeLessThan(3)
   await log.advanceAckableOffset()
   expect([log.ackableOffset, log.durableEnd, ackableOffsetAfterAppend()]).toEqual([3, 3, 4])
+})
+
+test('with flushTransactions only a transactional batch waits for a flush', async () => {
+  const { log, ackableOffsetAfterAppend } = await open({ flushTransactions: true })
+  expect(ackableOffsetAfterAppend()).toBe(1)
+  log.append(numbered(7, 0, { transactional: true }), EPOCH)
+  expect(log.ackableOffset).toBeLessThan(2)
+  await log.advanceAckableOffset()
+  expect([ackableOffsetAfterAppend(), log.durableEnd]).toEqual([3, 2])
 })
 
 test('flush.ms delays no acknowledgement', async () => {

@@ -16,7 +16,11 @@ const settings = new BrokerSettings(new Map())
 const transactions = { name: TRANSACTIONS_TOPIC, topicId: 'AAAAAAAAAAAAAAAAAAABAQ' }
 const first = applyRecords(emptyImage, [metadataRecord('topic', transactions)])
 
-function withFlush(image: MetadataImage, topics: readonly string[], value: string): MetadataImage {
+function withFlush(
+  image: MetadataImage,
+  topics: readonly string[],
+  value: string | null,
+): MetadataImage {
   const setting = { resourceType: configResourceTypes.TOPIC, name: 'flush.before.ack', value }
   const records = topics.map((resourceName) =>
     metadataRecord('config', { ...setting, resourceName }),
@@ -69,4 +73,34 @@ test('share groups make their state and the offsets follow a topic that flushes'
   expect(flushes(shared)).toEqual([false, false])
   expect(flushes(withFlush(emptyImage, ['jobs'], 'true'))).toEqual([false, false])
   expect(flushes(withFlush(shared, ['jobs'], 'true'))).toEqual([true, true])
+})
+
+test('beside a topic that flushes without asking, only the offsets of transactions flush', () => {
+  const policies = new TopicPolicies()
+  const flushes = (image: MetadataImage, broker = settings): boolean => {
+    const logOf = (topic: string) => policies.of(image, broker, topic, { replicas: [1, 2] }).log
+    const { flushBeforeAck } = logOf(TRANSACTIONS_TOPIC)
+    expect(logOf(OFFSETS_TOPIC)).toMatchObject({
+      flushBeforeAck: false,
+      flushTransactions: flushBeforeAck,
+    })
+    return flushBeforeAck
+  }
+  const topicId = 'BBBBBBBBBBBBBBBBBBBBAQ'
+  const alone = applyRecords(first, [
+    metadataRecord('topic', { name: 'alone', topicId }),
+    metadataRecord('partition', {
+      topicId,
+      partitionId: 0,
+      replicas: [1],
+      isr: [1],
+      addingReplicas: [],
+      removingReplicas: [],
+    }),
+  ])
+  const off = withFlush(alone, ['alone'], 'false')
+  const unset = withFlush(off, ['alone'], null)
+  expect([first, alone, off, unset].map((it) => flushes(it))).toEqual([false, true, false, true])
+  const offByDefault = new BrokerSettings(new Map([['log.flush.before.ack', 'false']]))
+  expect([flushes(unset, offByDefault), flushes(unset)]).toEqual([false, true])
 })

@@ -6,6 +6,7 @@ import {
   allDisksLost,
   explainDurability,
   explainQueues,
+  findMixedFlushing,
   gatherBackup,
   gatherQueueTopics,
   gatherTopics,
@@ -86,11 +87,15 @@ async function explainTopics(
     http ?? null,
     http === undefined ? Math.min(client.timeoutMs, FIND_TIMEOUT_MS) : client.timeoutMs,
   )
+  const stores = await gatherQueueTopics(client)
   const explained = topics.map((facts): Explained => {
     const own = unarchived.filter(({ topic }) => topic === facts.topic)
-    return { ...explainDurability(facts, racks, acks), allDisksLost: allDisksLost(backup, own) }
+    const explanation = explainDurability(facts, racks, acks)
+    const mixed = findMixedFlushing([facts, ...stores], racks)
+    const notes = [...explanation.notes, ...(mixed ? [`${mixed.problem}. ${mixed.advice}.`] : [])]
+    return { ...explanation, notes, allDisksLost: allDisksLost(backup, own) }
   })
-  const queues = explainQueues(await gatherQueueTopics(client), racks)
+  const queues = explainQueues(stores, racks)
   if (format === 'json') return printJson({ topics: explained, queues })
   for (const [index, explanation] of explained.entries()) {
     if (index > 0) printText('')

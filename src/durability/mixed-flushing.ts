@@ -1,0 +1,40 @@
+/** Finds topics that a power cut can set back further than the offsets of their writers. Pure. */
+import { OFFSETS_TOPIC } from '../metadata/index.ts'
+import { flushOfPartition, isFlushedBeforeAck } from './facts/topic-facts.ts'
+import type { Racks, TopicFacts } from './facts/topic-facts.ts'
+
+interface MixedFlushing {
+  /** The topics that acknowledge from the page cache. */
+  readonly topics: readonly string[]
+  readonly problem: string
+  readonly advice: string
+}
+
+/** Null unless `topics` has `__consumer_offsets`, that flushes, and another topic does not. */
+export function findMixedFlushing(
+  topics: readonly TopicFacts[],
+  racks: Racks,
+): MixedFlushing | null {
+  const known = topics.filter((it) => !it.areSettingsHidden)
+  const offsets = known.find(({ topic }) => topic === OFFSETS_TOPIC)
+  if (offsets === undefined) return null
+  const flush = offsets.partitions
+    .map((it) => flushOfPartition(offsets, it, racks))
+    .find(({ batches }) => batches !== 'none')
+  const unflushed = known.filter(
+    (topic) =>
+      !topic.isInternal && topic.partitions.some((it) => !isFlushedBeforeAck(topic, it, racks)),
+  )
+  if (flush === undefined || unflushed.length === 0) return null
+  const { flushPurpose, flushBeforeAck } = offsets
+  const whose = flush.batches === 'all' ? 'all groups' : 'transactions'
+  const why =
+    flush.reason === flushPurpose?.reason ? `, because topic ${flushPurpose.cause} flushes` : ''
+  const setting =
+    flushBeforeAck === null ? 'log.flush.interval.messages=1' : 'log.flush.before.ack=true'
+  return {
+    topics: unflushed.map(({ topic }) => topic),
+    problem: `The offsets of ${whose} are flushed at once${why}. After a power cut of all nodes, a program that writes to an unflushed topic can resume past input whose output is lost`,
+    advice: `'highwater config set broker default ${setting}' flushes every topic that has no setting of its own`,
+  }
+}
