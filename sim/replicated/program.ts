@@ -236,6 +236,7 @@ export class Program {
 
   #checkEvent({ event, message }: LogEvent, release: Release): void {
     if (event === 'log.machine.stopped' && this.#releases.explains(release, message)) return
+    if (event === 'log.machine.behind' && !release.autoUpgrade) return
     if (event === 'log.snapshot.failed') this.#history.count('failed snapshots')
     else if (event === 'log.reader.failed') this.#history.count('positions that were not stored')
     else this.#world.fail(new Violation('error', `${event}: ${message}`))

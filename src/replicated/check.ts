@@ -7,6 +7,7 @@ import {
   LogError,
   MachineDefinition,
   RuleCheck,
+  RUNNING,
 } from '../log/embedded/machine/index.ts'
 import type { Fingerprint, MachineCheck } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -66,6 +67,7 @@ async function replay(store: Store, definition: MachineDefinition): Promise<Appl
     (all) => new RuleCheck(definition, all, store.report),
   )
   await replayInto(applied, store, Infinity, () => false)
+  applied.check.afterReplay('trial')
   return applied
 }
 
@@ -75,7 +77,9 @@ async function replay(store: Store, definition: MachineDefinition): Promise<Appl
  */
 export function checkClosedCopies(store: Store, definition: MachineDefinition): Promise<void> {
   return store.fingerprints.checkNew(async (all) => {
-    const checkable = all.filter((it) => it.checksum !== null && it.offset > store.records.start)
+    const checkable = all.filter(
+      (it) => it.fingerprint !== RUNNING && it.checksum !== null && it.offset > store.records.start,
+    )
     const offset =
       checkable.length === 0 ? null : await firstDifference(store, definition, checkable)
     if (offset === null) return

@@ -7,7 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask, splitSnapshot } from '../log/embedded/machine/index.ts'
-import type { Fingerprint, MachineDefinition } from '../log/embedded/machine/index.ts'
+import type { AppliedState, Fingerprint, MachineDefinition } from '../log/embedded/machine/index.ts'
 import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'
@@ -26,6 +26,7 @@ export interface DueSnapshot extends Snapshot {
 
 export class Snapshotter {
   readonly #store: Store
+  readonly #applied: AppliedState
   readonly #definition: MachineDefinition
   readonly #onDiverged: (error: LogError) => void
   readonly #task = new CoalescingTask(() => this.#storeNext())
@@ -38,11 +39,12 @@ export class Snapshotter {
   #failure: LogError | null = null
   #isClosing = false
 
-  constructor(store: Store, definition: MachineDefinition, onDiverged: (error: LogError) => void) {
+  constructor(store: Store, applied: AppliedState, onDiverged: (error: LogError) => void) {
     this.#store = store
-    this.#definition = definition
+    this.#applied = applied
+    this.#definition = applied.definition
     this.#onDiverged = onDiverged
-    this.#intervalBytes = definition.snapshotBytes
+    this.#intervalBytes = applied.definition.snapshotBytes
   }
 
   /**
@@ -146,6 +148,8 @@ export class Snapshotter {
       splitSnapshot(bytes).upgrades,
       this.#definition.decodeSnapshot(bytes),
     ]
-    return a.equals(b) || isDeepStrictEqual(decode(a), decode(b))
+    return (
+      a.equals(b) || this.#applied.decodingCopies(() => isDeepStrictEqual(decode(a), decode(b)))
+    )
   }
 }

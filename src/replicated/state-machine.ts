@@ -38,6 +38,7 @@ import type {
 import { CALL_OPTIONS, COMMIT_OPTIONS, ERASE_OPTIONS, UPGRADE_OPTIONS } from './call-options.ts'
 import { eraseMachine } from './erasure.ts'
 import { abortable, aborted, closed, ofCommit } from './errors.ts'
+import { Fingerprinter } from './fingerprinter.ts'
 import { ReplicatedLog } from './log.ts'
 import { Reader } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
@@ -66,6 +67,7 @@ export class ReplicatedMachine<
   readonly #history: History<Stored>
   readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
+  readonly #fingerprinter: Fingerprinter
   /** Null for trusted rules, whose owner reports its own errors. */
   #stops: StopReporter | null = null
   /** Of all changes since the log began. The same in every copy. */
@@ -96,7 +98,8 @@ export class ReplicatedMachine<
     this.#store = store
     this.#applied = new AppliedState(definition)
     this.#encoder = new SnapshotEncoder(this.#applied, store.records.client.io.clock, store.report)
-    this.#snapshotter = new Snapshotter(store, definition, (error) => this.#fail(error))
+    this.#snapshotter = new Snapshotter(store, this.#applied, (error) => this.#fail(error))
+    this.#fingerprinter = new Fingerprinter(store, this.#applied, this.#encoder)
     this.#history = new History(
       {
         log: this.log,
@@ -108,6 +111,7 @@ export class ReplicatedMachine<
       store.retention,
     )
     this.#commits = new CommitQueue(this.#applied, {
+      clock: store.records.client.io.clock,
       blocker: () => this.#blocker(),
       send: (commit, change) => void this.#send(commit, change),
     })
@@ -192,7 +196,7 @@ export class ReplicatedMachine<
     const takeSnapshot = async (): Promise<DueSnapshot> => {
       await this.sync()
       const snapshot = await this.#takeSnapshot(true)
-      this.#applied.definition.decodeSnapshot(snapshot.data)
+      this.#applied.definition.trySnapshot(snapshot.data)
       return snapshot
     }
     return abortable(options.signal, () => eraseMachine(this.#store, takeSnapshot, options))
@@ -238,6 +242,7 @@ export class ReplicatedMachine<
     await this.#upgraded
     await this.#commits.idle()
     this.#isClosed = true
+    this.#fingerprinter.stop()
     this.#reader?.close()
     this.#wake()
     while (this.#encoder.isRunning) await this.#encoder.ended()
@@ -306,6 +311,7 @@ export class ReplicatedMachine<
     if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
     void this.#follow()
     await this.#reach(end, undefined)
+    if (!areRulesTrusted) await this.#fingerprinter.afterReplay()
     this.#hasReplayed = true
     if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
     this.#deferred = null
@@ -324,6 +330,7 @@ export class ReplicatedMachine<
     }
     await this.#upgradeTo(version, false)
     this.#applied.check?.afterOpening(this.#applied)
+    this.#fingerprinter.start()
   }
 
   async #upgradeTo(version: number, isForced: boolean): Promise<void> {
@@ -396,6 +403,7 @@ export class ReplicatedMachine<
       }
     }
     this.#stops?.applied()
+    this.#fingerprinter.applied()
     this.#wake()
   }
 
@@ -410,7 +418,10 @@ export class ReplicatedMachine<
     if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)
     const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
     if (isSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
-    else if (this.#snapshotter.isDue(bytesBefore, this.#appliedBytes)) {
+    else if (
+      this.#snapshotter.isDue(bytesBefore, this.#appliedBytes) &&
+      !this.#applied.check?.isUndecided
+    ) {
       if (this.#deferred === null) void this.#snapshotOrReport(isOwn)
       else this.#deferred.isSnapshotDue = true
     }
@@ -472,6 +483,7 @@ export class ReplicatedMachine<
   #fail(error: LogError): void {
     if (this.#failure !== null) return
     this.#failure = error
+    this.#fingerprinter.stop()
     this.#reader?.close()
     const report = (): void =>
       this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })

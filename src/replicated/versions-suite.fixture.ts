@@ -10,7 +10,18 @@ import { failureOf } from './log-world.fixture.ts'
 
 type Machine = Pick<
   StateMachine<object, unknown, unknown>,
-  'state' | 'version' | 'appliedEnd' | 'commit' | 'snapshot' | 'upgrade' | 'close'
+  | 'state'
+  | 'version'
+  | 'appliedEnd'
+  | 'commit'
+  | 'snapshot'
+  | 'erase'
+  | 'openReader'
+  | 'changes'
+  | 'readers'
+  | 'removeReader'
+  | 'upgrade'
+  | 'close'
 > & {
   readonly log: { readonly start: number; loadSnapshot(): StateAt | null | Promise<StateAt | null> }
 }
@@ -31,7 +42,7 @@ interface ShopWithPoints extends Shop {
   points: number
 }
 
-const payUpTo = (limit: number) => (state: Shop, cents: number) =>
+export const payUpTo = (limit: number) => (state: Shop, cents: number) =>
   cents <= limit && state.paid.push(cents) > 0
 
 export const UNNAMED = { initial: (): Shop => ({ paid: [] }), apply: payUpTo(100) }
@@ -344,8 +355,10 @@ export const ROLLING_STORIES: Stories = {
     await run(place, edited, 400)
     await old.commit(50)
     await old.close()
-    await expectRefusal(place.open(V1), 'DIVERGED', /offset 1/)
     await expectRefusal(place.open(edited), 'DIVERGED', /offset 2/)
+    await expectRefusal(place.open({ ...V1, apply: payUpTo(0) }), 'DIVERGED', /offset 1/)
+    expect(await run(place, V1)).toEqual({ paid: [50] })
+    expect(warningsOf(place)).toEqual([expect.stringMatching(/offset 1.*highwater.diverged/)])
     await run(place, { ...edited, acceptDifference: true })
     expect(await run(place, edited)).toEqual({ paid: [400, 50] })
   },
@@ -353,6 +366,9 @@ export const ROLLING_STORIES: Stories = {
   async 'fails no commit and keeps their order while copies under traffic upgrade'(place) {
     const options = ledger(2, ledger(1))
     const copies = await Promise.all([1, 2, 3].map(() => place.open(options)))
+    expect(place.events.splice(0)).toMatchObject(
+      copies.map(() => ({ event: 'log.machine.behind' })),
+    )
     const stops = copies.map((copy, index) => traffic(copy, index * 1e6))
     await Promise.all(copies.slice(1).map((copy) => copy.upgrade()))
     const outcomes = await Promise.all(stops.map((stop) => stop()))

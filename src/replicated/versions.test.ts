@@ -5,6 +5,7 @@ import type { LogEvent } from '../log/embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
 import { failureOf, LogWorld } from './log-world.fixture.ts'
+import { indexedAccounts, MISTAKE_STORIES, spoiledBy } from './mistakes-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from './snapshot-suite.fixture.ts'
 import {
   expectRefusal,
@@ -55,7 +56,11 @@ describe('an embedded state machine', () => {
       return world.run(() => story(onDisk(world), world))
     })
 
-  for (const [title, story] of Object.entries({ ...VERSION_STORIES, ...SNAPSHOT_STORIES }))
+  for (const [title, story] of Object.entries({
+    ...VERSION_STORIES,
+    ...SNAPSHOT_STORIES,
+    ...MISTAKE_STORIES,
+  }))
     it(title, story)
 
   it('is followed through an upgrade by read-only programs that have the version', async (place) => {
@@ -124,6 +129,25 @@ describe('an embedded state machine', () => {
     })
   }
 
+  for (const start of ['its beginning', 'a snapshot']) {
+    it(`locks Highwater 0.3 out before it mends a state that is replayed from ${start}`, async (place, world) => {
+      const log = await place.openLog()
+      log.appendAll(['1', '2'])
+      const data = Buffer.from('{"plan":{"cents":7},"tenants":{}}')
+      if (start === 'a snapshot') await log.saveSnapshot({ offset: 1, data }, { truncate: true })
+      await log.close()
+      const { v2 } = spoiledBy(() => NaN, { changeFormat: { encode: String, decode: Number } })
+      const effect = { kind: 'fail', code: 'IO' } as const
+      const { volume } = world.machine('embedded')
+      volume.inject({ operations: ['sync'], path: /snapshot-0*3/, effect })
+      const shop = await place.open(v2)
+      expect(String(shop.log.loadSnapshot()?.data)).toContain('highwater{"upgrades":[]')
+      await shop.close()
+      const plan = { cents: start === 'a snapshot' ? 7 : 5 }
+      expect(await run(place, v2)).toMatchObject({ plan, north: 0 })
+    })
+  }
+
   it('compares no state with the fingerprint of records that were truncated', async (place) => {
     await run(place, V1, 50, 60)
     const log = await place.openLog()
@@ -166,6 +190,7 @@ describe('a replicated state machine', () => {
     ...VERSION_STORIES,
     ...ROLLING_STORIES,
     ...SNAPSHOT_STORIES,
+    ...MISTAKE_STORIES,
   }))
     it(title, story)
 
@@ -217,6 +242,16 @@ describe('a replicated state machine', () => {
     ])
     expect(await run(place, V1)).toEqual({ paid: [50, 13, 60] })
     expect((await old.log.loadSnapshot())?.offset).toBe(3)
+  })
+
+  it('decodes the live state last when it compares snapshots without a version', async (place) => {
+    const { options } = indexedAccounts()
+    const shop = await place.open(options)
+    await run(place, indexedAccounts(2).options, 1, 'snapshot')
+    await shop.sync()
+    await shop.snapshot()
+    await shop.commit(1)
+    expect(shop.state).toEqual([{ cents: 2 }])
   })
 
   it('stops a copy whose migrate gives another state', async (place) => {

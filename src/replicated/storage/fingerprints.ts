@@ -1,9 +1,10 @@
 /**
  * A state machine's fingerprints. They lie among the manifests, and are trimmed with them. The key of
  * each is the offset below which its writer has checked or accepted the others, which it replaces.
+ * That of a running instance replaces none of a clean close, and also its own earlier ones.
  */
-import { decodeFingerprint, encodeFingerprint } from '../../log/embedded/machine/index.ts'
-import type { Fingerprint } from '../../log/embedded/machine/index.ts'
+import { decodeFingerprint, encodeFingerprint, RUNNING } from '../../log/embedded/machine/index.ts'
+import type { Fingerprint, ListedFingerprint } from '../../log/embedded/machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
@@ -11,12 +12,16 @@ import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
 
 /** Each costs a pass over the state. */
-const CHECKED_MAX = 8
+const CLOSED_MAX = 8
+const RUNNING_MAX = 4
+
+type Listed = Required<Pick<ListedFingerprint, 'listed'>> & Fingerprint
 
 export class Fingerprints {
   readonly #partition: Partition
   readonly #writer: Writer
   #checkedEnd = 0
+  #keepsEarlier = false
 
   constructor(manifests: Partition) {
     this.#partition = manifests
@@ -27,10 +32,10 @@ export class Fingerprints {
    * Passes `check` those that are new since the last call and not replaced, the newest last. If it
    * rejects, they stay new. Rejects with LogError.
    */
-  async checkNew<T>(check: (fingerprints: Fingerprint[]) => T | Promise<T>): Promise<T> {
+  async checkNew<T>(check: (fingerprints: Listed[]) => T | Promise<T>): Promise<T> {
     await sync(this.#partition)
     const { start, end } = this.#partition
-    let found: Array<{ offset: number; fingerprint: Fingerprint }> = []
+    let found: Listed[] = []
     try {
       for await (const { key, value, offset } of recordsOf(
         this.#partition,
@@ -39,22 +44,43 @@ export class Fingerprints {
       )) {
         const fingerprint = decodeFingerprint(value)
         if (fingerprint === null) continue
-        const kept = found.filter((it) => it.offset >= Number(String(key)))
-        found = [...kept, { offset, fingerprint }].slice(-CHECKED_MAX)
+        const listed = { at: offset, checkedEnd: Number(String(key)) }
+        found = withNext(found, { ...fingerprint, listed })
       }
     } catch (error) {
       if (hasCode(error, 'OUT_OF_RANGE')) return this.checkNew(check)
       if (!hasCode(error, 'CORRUPT')) throw error
     }
-    const result = await check(found.map(({ fingerprint }) => fingerprint))
+    const result = await check(found)
     this.#checkedEnd = end
     return result
+  }
+
+  /** From now on it replaces no others, because this instance disagrees with one. */
+  keepEarlier(): void {
+    this.#keepsEarlier = true
   }
 
   /** Rejects with LogError. */
   async write(fingerprint: Fingerprint): Promise<void> {
     await this.#writer.commit([
-      { key: String(this.#checkedEnd), value: encodeFingerprint(fingerprint) },
+      {
+        key: String(this.#keepsEarlier ? 0 : this.#checkedEnd),
+        value: encodeFingerprint(fingerprint),
+      },
     ])
   }
+}
+
+function withNext(found: readonly Listed[], next: Listed): Listed[] {
+  const isRunning = (it: Listed): boolean => it.fingerprint === RUNNING
+  const isReplaced = (it: Listed): boolean => {
+    const isChecked = it.listed.at < next.listed.checkedEnd
+    return isRunning(next)
+      ? isRunning(it) && (isChecked || it.instance === next.instance)
+      : isChecked
+  }
+  const all = [...found.filter((it) => !isReplaced(it)), next]
+  const closed = all.filter((it) => !isRunning(it))
+  return [...all.filter(isRunning).slice(-RUNNING_MAX), ...closed.slice(-CLOSED_MAX)]
 }

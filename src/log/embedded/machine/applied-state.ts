@@ -101,10 +101,38 @@ export class AppliedState implements CheckedState {
     if (isFirst) this.check?.afterSnapshot(this, fields)
   }
 
-  /** A snapshot that Highwater 0.3 cannot load, because it has a header even at version 1. */
-  encodeWithHeader(): Buffer {
+  /**
+   * A snapshot that Highwater 0.3 cannot load, because it has a header even at version 1. If the
+   * state cannot be encoded, it is the one from which the replay begins.
+   */
+  snapshotWithHeader(loadNewest: () => StateAt | null): StateAt {
     const { rules, upgrades } = this
-    return joinSnapshot({ upgrades, fields: rules.fields }, rules.encodeState(this.state))
+    const header = { upgrades, fields: rules.fields }
+    try {
+      return { offset: this.end, data: joinSnapshot(header, rules.encodeState(this.state)) }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      const { offset, data } = loadNewest() ?? {
+        offset: 0,
+        data: rules.encodeState(rules.initial()),
+      }
+      return { offset, data: joinSnapshot(header, splitSnapshot(data).state) }
+    }
+  }
+
+  /**
+   * Runs `work`, which decodes other states. If the rules need it, the live state is decoded after
+   * them, and so becomes another object.
+   */
+  decodingCopies<T>(work: () => T): T {
+    const { rules } = this
+    if (rules.mayDecodeCopies) return work()
+    const bytes = rules.encodeState(this.state)
+    try {
+      return work()
+    } finally {
+      this.#state = rules.decodeState(bytes)
+    }
   }
 
   /** Call it when a snapshot is stored. */

@@ -4,9 +4,14 @@
  * upgrade has reached the log first.
  */
 import { present } from '../../../base/index.ts'
+import { within, withProcessKeptAlive } from '../../../io/index.ts'
+import type { Clock } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import type { AppliedState } from './applied-state.ts'
 import type { EncodedChange } from './rules.ts'
+
+/** From the call, or from the last answer for an earlier commit, so that a long backlog is no failure. */
+const SCHEMA_TIMEOUT_MS = 30_000
 
 type Encoding = EncodedChange | LogError
 
@@ -18,11 +23,14 @@ export interface Commit<Options> {
    * afterwards. Null until the schemas have answered.
    */
   encodings: readonly Encoding[] | null
+  /** When an asynchronous schema was called, and later when it has answered. Otherwise 0. */
+  schemaAtMs: number
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
 }
 
 export interface CommitSink<Options> {
+  readonly clock: Clock
   /** What must end before a commit is sent; null if nothing. If it rejects, so do those that wait. */
   blocker(): Promise<unknown> | null
   /** Stores and applies the change. Later it calls `resolve`, `reject` or `resend` of the queue. */
@@ -42,6 +50,9 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   #sentVersion = 0
   /** Called when none is in flight. */
   #onDrained: Array<() => void> = []
+  /** The commits whose schema holds up the others, each with a function that cancels its timeout. */
+  readonly #timeouts = new Map<Commit<Options>, () => void>()
+  #lastAnswerMs = 0
 
   constructor(applied: AppliedState, sink: CommitSink<Options>) {
     this.#applied = applied
@@ -62,6 +73,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
         index: this.#callCount++,
         options,
         encodings: null,
+        schemaAtMs: 0,
         resolve,
         reject,
       }
@@ -69,8 +81,11 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
         commit.encodings = encodings
         if (this.#waiting.size === 0 && this.#maySend()) return this.#send(commit)
       } else {
+        commit.schemaAtMs = this.#sink.clock.monotonicMs()
+        if (this.#waiting.size === 0) void this.#timeOut(commit)
         void Promise.all(encodings.map(async (it) => it)).then((ready) => {
           commit.encodings = ready
+          commit.schemaAtMs = this.#sink.clock.monotonicMs()
           this.#sendWaiting()
         })
       }
@@ -127,6 +142,22 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   #stopWaiting(commit: Commit<Options>): void {
     this.#waiting.get(commit)?.()
     this.#waiting.delete(commit)
+    this.#timeouts.get(commit)?.()
+  }
+
+  /** Refuses the first commit of the queue, unless its schema answers in time. */
+  async #timeOut(commit: Commit<Options>): Promise<void> {
+    if (this.#timeouts.has(commit)) return
+    const { clock } = this.#sink
+    const deadlineMs = Math.max(commit.schemaAtMs, this.#lastAnswerMs) + SCHEMA_TIMEOUT_MS
+    const left = new Promise<void>((resolve) => this.#timeouts.set(commit, resolve))
+    const waitMs = Math.max(0, deadlineMs - clock.monotonicMs())
+    await withProcessKeptAlive(() => within(clock, waitMs, left))
+    this.#timeouts.delete(commit)
+    if (commit.encodings !== null || !this.#waiting.has(commit)) return
+    const message = `Cannot commit to ${this.#applied.definition.path}: the schema has not answered within ${SCHEMA_TIMEOUT_MS} ms. Check what it waits for, and commit again`
+    this.#refuse(commit, new LogError('INVALID', message))
+    this.#sendWaiting()
   }
 
   #refuse(commit: Commit<Options>, { code, message, cause }: LogError): void {
@@ -161,7 +192,9 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
       this.#waiting = new Map([...this.#waiting].sort(([a], [b]) => a.index - b.index))
     this.#isSorted = true
     for (const commit of this.#waiting.keys()) {
+      if (commit.encodings === null) void this.#timeOut(commit)
       if (commit.encodings === null || !this.#maySend()) break
+      this.#lastAnswerMs = Math.max(this.#lastAnswerMs, commit.schemaAtMs)
       this.#stopWaiting(commit)
       this.#send(commit)
     }

@@ -33,8 +33,8 @@ export class MachineDefinition {
     const options = unchecked as MachineOptions<object, unknown, unknown>
     this.path = path
     this.version = options.version ?? 1
-    this.versions = versionsOf(options).map((version) => new Rules(path, version))
     this.namesVersion = options.version !== undefined
+    this.versions = versionsOf(options).map((it) => new Rules(path, it, this.namesVersion))
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
@@ -59,7 +59,12 @@ export class MachineDefinition {
     throw new LogError('INVALID', message)
   }
 
-  /** The state in a snapshot of any version. Throws LogError. */
+  /** Throws LogError if the snapshot cannot be loaded, as far as the rules allow a trial. */
+  trySnapshot(data: Uint8Array): void {
+    if (this.versions.every((rules) => rules.mayDecodeCopies)) this.decodeSnapshot(data)
+  }
+
+  /** The state in a snapshot of any version. Mind {@link Rules.mayDecodeCopies}. Throws LogError. */
   decodeSnapshot(data: Uint8Array): object {
     const { upgrades, state } = splitSnapshot(data)
     return this.rulesOf(versionAt(upgrades, Infinity), 'its snapshot').decodeState(state)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checksumOf, decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
+import { checksumInSteps, checksumOf, decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 
 const long = 'x'.repeat(300)
 const VALUES = [
@@ -26,6 +26,21 @@ test('different states have different checksums', () => {
 
 test('the checksum is the one that stored fingerprints have', () => {
   expect(checksumOf(VALUES)).toBe(-1948356091)
+})
+
+test('the checksum is the same in steps', () => {
+  const list = Array.from({ length: 4000 }, (_, id) => ({ id, tags: [id] }))
+  const table = Object.assign(Object.create(null) as object, list, { gap: undefined })
+  const state = {
+    VALUES,
+    list,
+    inner: { table, gap: undefined },
+    deep: [[[[[[VALUES, undefined]]]]]],
+  }
+  const steps = checksumInSteps(state)
+  let [step, count] = [steps.next(), 1]
+  for (; !step.done; count++) step = steps.next()
+  expect([step.value, count]).toEqual([checksumOf(state), 4])
 })
 
 test('the checksum ignores the order of keys, and what JSON does not keep', () => {

@@ -10,10 +10,16 @@ const FIELDS_MAX = 300
 const PLAIN_DEPTH = 4
 const DEPTH_MAX = 500
 const LONG_TEXT = 256
+const VALUES_PER_STEP = 10_000
+
+/** The format of a running instance's fingerprint. Highwater 0.4 would refuse to open for one of format 1. */
+export const RUNNING = 2
 
 export interface Fingerprint {
   /** The format, which includes how the checksum is computed. A program ignores any other. */
-  readonly fingerprint: 1
+  readonly fingerprint: 1 | typeof RUNNING
+  /** A running instance's random id. It leaves `fields` empty. */
+  readonly instance?: string
   readonly version: number
   /** Those of `initial`. If the state lacks one, `apply` has removed it. */
   readonly fields: readonly string[]
@@ -29,7 +35,7 @@ export interface Fingerprint {
 /** Null if the bytes are something else, or damaged. */
 export function decodeFingerprint(bytes: Buffer | null): Fingerprint | null {
   const { crc, ...stored } = parseObject(String(bytes)) as Fingerprint & { crc: unknown }
-  return stored.fingerprint === 1 && crc === crcOf(stored) ? stored : null
+  return [1, RUNNING].includes(stored.fingerprint) && crc === crcOf(stored) ? stored : null
 }
 
 export function encodeFingerprint(fingerprint: Fingerprint): string {
@@ -74,19 +80,59 @@ function hasFields(value: unknown): value is Record<string, unknown> {
  */
 export function checksumOf(state: object): number | null {
   try {
-    return hash(state, 0, new Map())
+    return hash(state, 0, new Visited())
   } catch (error) {
     if (error instanceof RangeError) return null
     throw error
   }
 }
 
-/** Null while an object is being visited. */
-type Visited = Map<object, number | null>
+/** The same, and it yields between steps. Null too if a getter throws, which no caller could be told. */
+export function* checksumInSteps(state: object): Generator<void, number | null> {
+  try {
+    return yield* hashInSteps(state, 0, new Visited())
+  } catch {
+    return null
+  }
+}
+
+/** An object's hash is null while it is being visited. */
+class Visited extends Map<object, number | null> {
+  valuesInStep = 0
+}
+
+/** Gives what {@link hash} does. A generator is slow, so each entry of a table is hashed in one piece. */
+function* hashInSteps(value: unknown, depth: number, visited: Visited): Generator<void, number> {
+  if (depth > PLAIN_DEPTH || !(Array.isArray(value) || isPlain(value)))
+    return hash(value, depth, visited)
+  const keys = Array.isArray(value) ? null : Object.keys(value)
+  const { length } = keys ?? (value as unknown[])
+  let sum = 0
+  for (let index = 0; index < length; index++) {
+    const key = keys?.[index]
+    const child = (value as Record<string, unknown>)[key ?? index]
+    const part =
+      length > KEYS_MAX
+        ? hash(child, depth + 1, visited)
+        : yield* hashInSteps(child, depth + 1, visited)
+    if (key === undefined) sum = mix(sum, part)
+    else if (child !== undefined) sum = (sum + mix(hashText(key), part)) | 0
+    if (visited.valuesInStep < VALUES_PER_STEP) continue
+    visited.valuesInStep = 0
+    yield
+  }
+  return mix(keys === null ? 7 : 10, sum)
+}
+
+function isPlain(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false
+  return (Reflect.getPrototypeOf(value) ?? Object.prototype) === Object.prototype
+}
 
 const float = new DataView(new ArrayBuffer(8))
 
 function hash(value: unknown, depth: number, visited: Visited): number {
+  visited.valuesInStep += 1
   if (typeof value === 'string') return hashText(value)
   if (typeof value === 'number') {
     if ((value | 0) === value) return mix(1, value)

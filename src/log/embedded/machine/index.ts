@@ -50,7 +50,7 @@ export type {
 } from './contracts.ts'
 export { MachineDefinition } from './definition.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
-export { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
+export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
 export {
   ANY_OFFSET,
@@ -62,5 +62,6 @@ export {
 } from './format.ts'
 export type { Upgrade } from './format.ts'
 export { differsFrom, RuleCheck } from './rule-check.ts'
+export type { ListedFingerprint } from './rule-check.ts'
 export type { EncodedChange } from './rules.ts'
 export { ENCODE_IN_PARTS, TAKES_EARLIER_CHANGE } from './rules.ts'

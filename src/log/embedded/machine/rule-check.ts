@@ -1,12 +1,17 @@
 /**
  * Notices that `initial` or `apply` has changed while the version has not: a snapshot lacks a new
- * field, or a replay does not reach the state of the last clean close.
+ * field, or a replay does not reach the state in a fingerprint.
+ *
+ * A program that differs from a clean close is refused, unless it agrees with an instance that ran
+ * beside that one, at the same offset or later. Nobody can tell then which of the two is right, and
+ * refusing both would prevent a rollback. A running instance's fingerprint refuses no opening.
  */
 import { manualPage } from '../../../base/index.ts'
 import { LogError } from '../../errors.ts'
+import { DISPUTE } from '../history/retention.ts'
 import type { LogEvent } from '../options.ts'
 import type { MachineDefinition } from './definition.ts'
-import { checksumOf, missingFields } from './fingerprint.ts'
+import { checksumOf, missingFields, RUNNING } from './fingerprint.ts'
 import type { Fingerprint } from './fingerprint.ts'
 import type { Rules } from './rules.ts'
 
@@ -18,15 +23,30 @@ export interface CheckedState {
   readonly rules: Rules
   readonly state: object
   readonly end: number
+  readonly upgrades: readonly unknown[]
   readonly lastRecord: string
   readonly lastSnapshot: { readonly offset: number; readonly sizeBytes: number }
 }
 
+export interface ListedFingerprint extends Fingerprint {
+  /** In a replicated log: its place among the others, and below which its writer had checked them. */
+  readonly listed?: { readonly at: number; readonly checkedEnd: number }
+}
+
+interface Difference {
+  readonly stored: ListedFingerprint
+  readonly rules: Rules
+  readonly found: string
+}
+
 export class RuleCheck {
-  /** The newest. */
+  /** The newest that is not a running instance's. */
   readonly stored: Fingerprint | null
-  /** Several if copies have run side by side. */
-  readonly #fingerprints: readonly Fingerprint[]
+  /** Those that the replay has yet to reach. Several if copies have run side by side. */
+  #ahead: readonly ListedFingerprint[]
+  readonly #matched: ListedFingerprint[] = []
+  /** Those that nobody has accepted, until the replay has ended. */
+  readonly #differences: Difference[] = []
   /** See {@link Fingerprint}. False if unknown. */
   beganWithVersions: boolean
   readonly #definition: MachineDefinition
@@ -35,18 +55,24 @@ export class RuleCheck {
   #newFields: readonly string[] = []
   #replayStart = 0
   #hasDiffered = false
+  #lastWarning = ''
   #hasOpened = false
 
   constructor(
     definition: MachineDefinition,
-    fingerprints: readonly Fingerprint[],
+    fingerprints: readonly ListedFingerprint[],
     report: (event: LogEvent) => void,
   ) {
     this.#definition = definition
-    this.#fingerprints = fingerprints
-    this.stored = fingerprints.at(-1) ?? null
+    this.#ahead = fingerprints.filter((it) => it.checksum !== null)
+    this.stored = fingerprints.findLast(isClosed) ?? null
     this.beganWithVersions = fingerprints.some((it) => it.beganWithVersions)
     this.#report = report
+  }
+
+  /** True while the replay goes on with a state that may yet be refused. It must store no snapshot. */
+  get isUndecided(): boolean {
+    return this.#differences.some(({ stored }) => isClosed(stored))
   }
 
   /** @param fields what the snapshot says that `initial` had. Throws LogError DIVERGED. */
@@ -65,14 +91,54 @@ export class RuleCheck {
 
   /** Throws LogError DIVERGED. */
   afterRecord(applied: CheckedState): void {
-    for (const stored of this.#fingerprints) {
-      if (differsFrom(stored, applied)) return this.#replayDiffers(stored, applied)
+    for (const { offset } of this.#ahead) if (offset === applied.end) return this.#compare(applied)
+  }
+
+  /**
+   * Ends the replay of a replicated log, and reports a difference that refuses nothing. Returns with
+   * what kind of instance the state differs; null if with none. Throws LogError DIVERGED.
+   */
+  afterReplay(purpose: 'opening' | 'trial'): 'closed' | 'running' | null {
+    this.#ahead = []
+    this.#refuseUncontested()
+    const differences = this.#differences.splice(0)
+    const closed = differences.find(({ stored }) => isClosed(stored))
+    const running = differences.find(({ stored }) => !isClosed(stored))
+    const describe = ({ rules, found }: Difference): string =>
+      `Version ${rules.version} of this program does not match an instance of ${this.#definition.path}: ${found}. Results that one of them has confirmed may be lost. Stop the instances with the wrong rules, and call snapshot() in one with the right rules`
+    if (running && purpose === 'trial') throw new LogError('DIVERGED', describe(running))
+    const message = closed
+      ? `${describe(closed)}. Then call removeReader('${DISPUTE}'), so that the log is trimmed again`
+      : running && describe(running)
+    if (message === undefined) return null
+    this.#hasDiffered = true
+    this.#report({ level: 'error', event: 'log.machine.differs', message })
+    return closed ? 'closed' : 'running'
+  }
+
+  #compare(applied: CheckedState): void {
+    const { end, lastRecord } = applied
+    const here = this.#ahead.filter((it) => it.offset === end && it.lastRecord === lastRecord)
+    this.#ahead = this.#ahead.filter((it) => it.offset > end)
+    const checksum = here.length === 0 ? null : checksumOrNull(applied)
+    for (const stored of here) {
+      if (stored.checksum === checksum) this.#matched.push(stored)
+      else if (checksum !== null) this.#replayDiffers(stored, applied)
+    }
+    this.#refuseUncontested()
+  }
+
+  #refuseUncontested(): void {
+    const others = [...this.#matched, ...this.#ahead]
+    for (const { stored, rules, found } of this.#differences) {
+      if (isClosed(stored) && !others.some((other) => contests(other, stored)))
+        this.#differs(rules, found, true)
     }
   }
 
   #replayDiffers(stored: Fingerprint, applied: CheckedState): void {
     // The snapshot may be the one that another copy has stored right after the skipped change.
-    const { skip, path } = this.#definition
+    const { skip, path, namesVersion, acceptDifference } = this.#definition
     const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
     if (skipped.length > 0) {
       return this.#warn(
@@ -81,17 +147,24 @@ export class RuleCheck {
     }
     const gained = applied.rules.fields.filter((field) => !stored.fields.includes(field))
     const cause =
-      gained.length > 0
+      gained.length > 0 && isClosed(stored)
         ? `initial has gained ${quoted(gained)}`
         : 'initial or apply has changed, or is not deterministic, or the state was changed outside apply'
-    const found = `the replay up to offset ${stored.offset} gives another state than a clean close had there, because ${cause}`
-    this.#differs(applied.rules, found, true)
+    const witness = isClosed(stored) ? 'a clean close' : 'a running instance'
+    const found = `the replay up to offset ${stored.offset} gives another state than ${witness} had there, because ${cause}`
+    const { rules } = applied
+    if (namesVersion && !acceptDifference) this.#differences.push({ stored, rules, found })
+    else this.#differs(rules, found, true)
   }
 
   /** A program that fails to open leaves no fingerprint, which could refuse the one before it. */
-  afterOpening({ end }: CheckedState): void {
+  afterOpening({ end, rules, upgrades }: CheckedState): void {
     this.#hasOpened = true
     this.beganWithVersions ||= end === 0
+    const { path, version } = this.#definition
+    if (end > upgrades.length || rules.version === version) return
+    const message = `The new log ${path} begins at version ${rules.version}, because autoUpgrade is false. So that version's schema and apply get the changes, and may drop the fields of version ${version}. Call upgrade(), unless older programs must use this log`
+    this.#report({ level: 'warn', event: 'log.machine.behind', message })
   }
 
   /** What to store at a clean close; null if the stored fingerprint is still right. */
@@ -135,7 +208,7 @@ export class RuleCheck {
     const { path, namesVersion, acceptDifference } = this.#definition
     const advice = acceptDifference
       ? 'The option acceptDifference accepts this. Remove it after a clean close'
-      : `Keep version ${version} as it was, and put the new rules into a new version. Or open once with acceptDifference: true. See ${manualPage('docs/guides/deploys.md')}`
+      : `Keep version ${version} as it was, and put the new rules into a new version. Or, if these are the right rules, open once with acceptDifference: true. See ${manualPage('docs/guides/deploys.md')}`
     const message = `Version ${version} of this program does not match ${path}: ${found}. ${advice}`
     if (namesVersion && isCertain && !acceptDifference) throw new LogError('DIVERGED', message)
     this.#warn(message)
@@ -143,8 +216,20 @@ export class RuleCheck {
 
   #warn(message: string): void {
     this.#hasDiffered = true
+    if (message === this.#lastWarning) return
+    this.#lastWarning = message
     this.#report({ level: 'warn', event: 'log.machine.differs', message })
   }
+}
+
+function isClosed(fingerprint: Fingerprint): boolean {
+  return fingerprint.fingerprint !== RUNNING
+}
+
+/** True if `other` is as far in the log, and its writer has not succeeded that of `stored`. */
+function contests(other: ListedFingerprint, stored: ListedFingerprint): boolean {
+  const ranBeside = (other.listed?.checkedEnd ?? 0) <= (stored.listed?.at ?? 0)
+  return ranBeside && other.offset >= stored.offset
 }
 
 /** False too if the fingerprint is of another place in the log, or they cannot be compared. */
@@ -158,12 +243,7 @@ export function quoted(fields: readonly string[]): string {
   return `the field${fields.length > 1 ? 's' : ''} '${fields.join(`', '`)}'`
 }
 
-/** A state that cannot be encoded is reported when a snapshot is due. */
 function checksumOrNull({ rules, state }: CheckedState): number | null {
-  try {
-    return checksumOf(rules.storedPartOf(state))
-  } catch (error) {
-    if (error instanceof LogError) return null
-    throw error
-  }
+  const stored = rules.storedPartOf(state)
+  return stored && checksumOf(stored)
 }

@@ -3,6 +3,7 @@ import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
 import type { Bytes, RecordInput } from '../encoding.ts'
 import type { MachineVersion, SchemaResult, Serializer } from './contracts.ts'
+import { deepCopy } from './encoding/deep-copy.ts'
 import { findLoss } from './encoding/find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './encoding/json-state.ts'
 import { jsonChanges } from './encoding/json-values.ts'
@@ -50,15 +51,22 @@ export class Rules {
   /** What the initial state has lost by being encoded and decoded. */
   readonly initialLoss: string | null
   readonly stateBytesMax: number
+  /**
+   * If false, the last state that is decoded must be the live one. Highwater 0.3 decoded no other, so
+   * the `decode` of a program without a version may keep references into its result, such as an index.
+   */
+  readonly mayDecodeCopies: boolean
   readonly #path: string
   readonly #options: AnyVersion
   readonly #changeFormat: Serializer<unknown>
   readonly #recordOf: (value: Buffer) => RecordInput
   readonly #initial: Buffer
+  #decodedInitial: object | null = null
 
   /** Throws LogError INVALID. An unsuitable `stateFormat` fails now, and not at the first snapshot. */
-  constructor(path: string, options: AnyVersion) {
+  constructor(path: string, options: AnyVersion, namesVersion: boolean) {
     this.version = options.version ?? 1
+    this.mayDecodeCopies = namesVersion || hasBuiltInDecode(options)
     this.#path = path
     this.#options = options
     this.#changeFormat = options.changeFormat ?? jsonChanges()
@@ -70,10 +78,13 @@ export class Rules {
     const copy = this.initial()
     this.initialLoss = allSteps(findLoss(initial, copy))
     this.fields = fieldsOf(copy)
+    if (!this.mayDecodeCopies) this.#decodedInitial = copy
   }
 
   initial(): object {
-    return this.#decodeState('INVALID', 'the initial state', Buffer.from(this.#initial))
+    const decoded = this.#decodedInitial
+    this.#decodedInitial = null
+    return decoded ?? this.#decodeState('INVALID', 'the initial state', Buffer.from(this.#initial))
   }
 
   encodeState(state: object): Buffer {
@@ -81,26 +92,17 @@ export class Rules {
   }
 
   /**
-   * Yields between steps, in which the state must not change. Throws LogError INVALID or TOO_LARGE.
+   * Yields between steps, in which nothing may be applied. Throws LogError INVALID or TOO_LARGE.
    *
-   * @param checksFormat decodes the bytes of a custom format, and compares the result with the state
+   * @param checksFormat compares the result with the state. For that it decodes a custom format's bytes
    */
   *encodeInSteps(state: object, checksFormat: boolean): Generator<void, EncodedState> {
     const { stateFormat, [ENCODE_IN_PARTS]: encodeInParts } = this.#options
     if (encodeInParts !== undefined) return { parts: encodeInParts(state), loss: null }
-    if (stateFormat === undefined) {
-      const writer = this.#call('INVALID', ENCODE_STATE, () => new JsonStateWriter(state))
-      while (this.#call('INVALID', ENCODE_STATE, () => writer.step())) {
-        this.#checkSize(writer.sizeBytes)
-        yield
-      }
-      const parts = writer.finish()
-      this.#checkSize(writer.sizeBytes)
-      return { parts, loss: writer.loss }
-    }
+    if (stateFormat === undefined) return yield* this.#encodeJson(state, checksFormat)
     const encoded = this.#call('INVALID', ENCODE_STATE, () => toBuffer(stateFormat.encode(state)))
     this.#checkSize(encoded.length)
-    if (!checksFormat) return { parts: [encoded], loss: null }
+    if (!checksFormat || !this.mayDecodeCopies) return { parts: [encoded], loss: null }
     // The format may reuse its buffer between the steps, and the copy may keep its bytes.
     const parts = [Buffer.from(encoded)]
     const copy = this.#decodeState('INVALID', 'the new snapshot', Buffer.from(encoded))
@@ -111,14 +113,28 @@ export class Rules {
     return this.#decodeState('FAILED', 'the snapshot', bytes)
   }
 
-  /** The state as a snapshot would restore it. It shares nothing with `state`. */
+  /** The state as a snapshot would restore it, or as it is if none can. It shares no data with `state`. */
   copyState(state: object): object {
-    return this.#decodeState('INVALID', 'the state', this.encodeState(state))
+    try {
+      return this.#restoredCopy(state)
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      return this.#call('INVALID', 'copy the state', () => deepCopy(state))
+    }
   }
 
-  /** Without what a snapshot leaves out, such as a cache. The default format leaves out nothing. */
-  storedPartOf(state: object): object {
-    return this.#options.stateFormat === undefined ? state : this.copyState(state)
+  /**
+   * Without what a snapshot leaves out, such as a cache. The default format leaves out nothing. Null
+   * if that is unknown. A state that cannot be encoded is reported when a snapshot is due.
+   */
+  storedPartOf(state: object): object | null {
+    if (this.#options.stateFormat === undefined) return state
+    try {
+      return this.mayDecodeCopies ? this.#restoredCopy(state) : null
+    } catch (error) {
+      if (error instanceof LogError) return null
+      throw error
+    }
   }
 
   /** Takes the state of the previous version, and may change it. Throws LogError INVALID. */
@@ -129,9 +145,12 @@ export class Rules {
       if (migrated instanceof Promise) throw new TypeError('migrate returned a promise')
       return requireObject(migrated)
     }
-    return this.copyState(
-      this.#call('INVALID', `migrate the state to version ${this.version}`, migrate),
-    )
+    const migrated = this.#call('INVALID', `migrate the state to version ${this.version}`, migrate)
+    try {
+      return this.#restoredCopy(migrated)
+    } catch (error) {
+      throw withStep(error, `Mend that in the migrate of version ${this.version}`)
+    }
   }
 
   /** Returns a refusal as LogError INVALID, and a promise only if the schema does. */
@@ -173,6 +192,30 @@ export class Rules {
     } catch (error) {
       throw this.#error('FAILED', `apply the stored change at offset ${offset}`, error)
     }
+  }
+
+  /** If the program changes the state between the steps, it begins again, and does not yield. */
+  *#encodeJson(state: object, mayChange: boolean): Generator<void, EncodedState> {
+    const writer = this.#call('INVALID', ENCODE_STATE, () => new JsonStateWriter(state))
+    let refusal: LogError | null = null
+    try {
+      while (this.#call('INVALID', ENCODE_STATE, () => writer.step())) {
+        this.#checkSize(writer.sizeBytes)
+        yield
+      }
+    } catch (error) {
+      // An object that has moved looks like a shared one.
+      refusal = error as LogError
+    }
+    if (mayChange && (yield* writer.hasChanged())) return allSteps(this.#encodeJson(state, false))
+    if (refusal !== null) throw refusal
+    const parts = writer.finish()
+    this.#checkSize(writer.sizeBytes)
+    return { parts, loss: writer.loss }
+  }
+
+  #restoredCopy(state: object): object {
+    return this.#decodeState('INVALID', 'the state', this.encodeState(state))
   }
 
   #encodeChecked({ value, issues }: SchemaResult): EncodedChange | LogError {
@@ -225,6 +268,23 @@ export class Rules {
     const reason = cause instanceof Error ? cause.message : String(cause)
     return new LogError(code, `Cannot ${action} in ${this.#path}: ${reason}`, cause)
   }
+}
+
+/** Adds to a LogError what the user can do about it. */
+export function withStep(error: unknown, step: string): unknown {
+  if (!(error instanceof LogError)) return error
+  return new LogError(error.code, `${error.message}. ${step}`, error.cause)
+}
+
+/** These functions are known to keep no reference to their result. */
+function hasBuiltInDecode(options: {
+  readonly stateFormat?: { readonly decode: unknown }
+}): boolean {
+  const decode = options.stateFormat?.decode ?? JSON.parse
+  if (decode === JSON.parse) return true
+  // The name comes first, so that other programs do not load the module.
+  const { name } = decode as () => unknown
+  return name === 'deserialize' && decode === process.getBuiltinModule('node:v8').deserialize
 }
 
 function allSteps<T>(steps: Iterator<void, T>): T {

@@ -83,6 +83,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       log.retention,
     )
     this.#commits = new CommitQueue(applied, {
+      clock: io.clock,
       blocker: () => this.#blocker(),
       send: (commit, change) => this.#send(commit, change),
     })
@@ -151,7 +152,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const { definition, lastSnapshot } = this.#applied
     await this.log.retention.awaitErasable(lastSnapshot.offset, options)
     await this.log.eraseAfter(async (snapshots) => {
-      definition.decodeSnapshot((await snapshots.copyLatest(this.log.reserve.diskFor)).data)
+      definition.trySnapshot((await snapshots.copyLatest(this.log.reserve.diskFor)).data)
       await this.log.retention.trimForErasure(lastSnapshot.offset, options)
     })
   }
@@ -302,7 +303,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       applied.tryUpgrade(version)
       // Highwater 0.3 then fails at this snapshot, even if we crash right after the upgrade.
       if (applied.hidesUpgrade('changeFormat')) {
-        await this.log.saveSnapshot({ offset: applied.end, data: applied.encodeWithHeader() })
+        await this.log.saveSnapshot(applied.snapshotWithHeader(() => this.log.loadSnapshot()))
       }
       await this.log.commit(encodeUpgrade({ version, at: applied.end, pauseMs: 0 }))
       await this.#replay().catch((error: unknown) => Promise.reject(this.#fail(error)))

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { byDepth } from '../../../../../test/harness/depth.ts'
 import { openStateMachine } from '../../index.ts'
 import { temporaryFolder } from '../../../../../test/harness/processes.ts'
+import { Rules } from '../rules.ts'
 import { findLoss } from './find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './json-state.ts'
 
@@ -11,6 +12,7 @@ const RUNS = { seed: 75, numRuns: byDepth(60, 100, 5000) }
 function encode(state: object): Buffer {
   const writer = new JsonStateWriter(state)
   while (writer.step());
+  expect(writer.hasChanged().next()).toEqual({ done: true, value: false })
   return Buffer.concat(writer.finish())
 }
 
@@ -48,6 +50,42 @@ test('objects keep a missing or assigned prototype, wherever they lie', () => {
     expect([step.value, String(encode(copy))]).toEqual([null, String(bytes)])
   })
   fc.assert(property, RUNS)
+})
+
+interface Lists {
+  done: number[]
+  open: number[]
+  byKey: Record<string, number>
+}
+
+test.for<[string, (state: Lists) => unknown]>([
+  ['sorts a list', ({ open }) => open.sort((a, b) => (a % 7) - (b % 7))],
+  ['reverses a list', ({ open }) => Object.assign(open, open.toReversed())],
+  ['rotates a list', ({ open }) => open.push(...open.splice(0, 1))],
+  ['moves entries to another list', ({ done, open }) => done.push(...open.splice(-1))],
+  ['swaps two lists', (it) => Object.assign(it, { done: it.open, open: it.done })],
+  [
+    'renames a key',
+    ({ byKey }) => {
+      const [key = '', value = 0] = Object.entries(byKey).at(-1) ?? []
+      byKey[`${key}x`] = value
+      Reflect.deleteProperty(byKey, key)
+    },
+  ],
+])('a snapshot has each entry once, although the program %s between its steps', ([, change]) => {
+  const rules = new Rules('/log', { initial: () => ({}), apply() {} }, false)
+  const all = Array.from({ length: 7500 }, (_, index) => index)
+  for (const changedAfter of [[1], [2], [3], [1, 2], [1, 2, 3, 4]]) {
+    const byKey = Object.fromEntries(all.slice(5000).map((it) => [`k${it}`, it]))
+    const state = { done: all.slice(0, 2500), open: all.slice(2500, 5000), byKey }
+    const steps = rules.encodeInSteps(state, true)
+    let step = steps.next()
+    for (let count = 1; !step.done; step = steps.next())
+      if (changedAfter.includes(count++)) change(state)
+    const stored = decodeJsonState(Buffer.concat(step.value.parts)) as Lists
+    const entries = [...stored.done, ...stored.open, ...Object.values(stored.byKey)]
+    expect([entries.length, new Set(entries).size]).toEqual([all.length, all.length])
+  }
 })
 
 test('a cycle is refused, also across steps', () => {

@@ -28,13 +28,17 @@ const SAMPLE_INTERVAL = 101
 /** A Set holds at most 2^24 entries. */
 const SET_SIZE_MAX = 2 ** 23
 const DECODE_CHUNK_BYTES = 64 * 1024 * 1024
+/** Comparing a value is so many times cheaper than writing it. */
+const COMPARED_STEPS = 4
+/** Follows the last child of an object or array. */
+const END = Symbol('end')
 
 type Container = Record<string, unknown>
 type Prototypes = Array<[objectIndex: number, key: string | null]>
 
 /** An object or array whose children are being visited. */
 interface Level {
-  readonly container: Container
+  container: Container
   /** Null for an array. */
   readonly keys: readonly string[] | null
   readonly length: number
@@ -46,12 +50,18 @@ interface Level {
 
 /**
  * Walks the state depth first to check it. After each step it writes what it has visited, and hands
- * every subtree that is complete to `JSON.stringify`. The state must not change in between.
+ * every subtree that is complete to `JSON.stringify`.
+ *
+ * A program may break the rules and change the state between two steps. A text that mixes two states
+ * can lack entries that both have, so {@link hasChanged} walks the state once more.
  */
 export class JsonStateWriter {
   /** The first thing that a decoded copy will lack; null if there is none. */
   loss: string | null = null
   sizeBytes = 0
+  readonly #state: object
+  /** The values that each step has met, in order. */
+  readonly #visited: unknown[][] = []
   readonly #chunks: Buffer[] = []
   #text = ''
   readonly #levels: Level[] = []
@@ -67,19 +77,24 @@ export class JsonStateWriter {
   constructor(state: object) {
     const [polluted] = Object.keys(Object.prototype)
     if (polluted !== undefined) this.loss = `the property '${polluted}' of Object.prototype`
+    this.#state = state
     this.#enter(state)
   }
 
   /** Returns true if more steps are needed. Throws TypeError for a value that JSON cannot hold. */
   step(): boolean {
     const levels = this.#levels
+    const visited: unknown[] = []
+    this.#visited.push(visited)
     for (let cost = 0; cost < VALUES_PER_STEP && levels.length > 0; cost++) {
       const level = levels[levels.length - 1] as Level
       if (level.visitedEnd === level.length) {
         this.#leave(level)
+        visited.push(END)
         continue
       }
       const value = childOf(level, level.visitedEnd++)
+      visited.push(value)
       if (typeof value === 'string') cost += Math.floor(value.length / CHARACTERS_PER_VALUE)
       else if (typeof value === 'object' && value !== null) this.#enter(value)
       else this.#checkPrimitive(value, level)
@@ -88,6 +103,17 @@ export class JsonStateWriter {
     this.#chunks.push(this.#counted(this.#text))
     this.#text = ''
     return levels.length > 0
+  }
+
+  /** After the last step: true if the state is not what the steps have met. Yields between its own. */
+  *hasChanged(): Generator<void, boolean> {
+    if (this.#visited.length === 1) return false
+    const levels = [levelOf(this.#state)]
+    for (const [index, values] of this.#visited.entries()) {
+      if (!comeNext(values, levels)) return true
+      if ((index + 1) % COMPARED_STEPS === 0) yield
+    }
+    return false
   }
 
   /** After the last step: the parts of the snapshot, in order. */
@@ -112,25 +138,15 @@ export class JsonStateWriter {
 
   #enter(value: object): void {
     this.#checkUnshared(value)
-    const keys = Array.isArray(value) ? null : Object.keys(value)
-    const prototypeKey = keys === null ? null : this.#notePrototype(value)
-    if (prototypeKey !== null) keys?.push(prototypeKey)
-    const { length } = keys ?? (value as unknown[])
+    const level = levelOf(value)
+    const { keys, length, prototypeKey } = level
+    if (keys !== null) this.#notePrototype(value, prototypeKey)
     const isSampled = this.#objectCount++ % SAMPLE_INTERVAL === 0
     if ((isSampled || this.#inspectedCount < INSPECTED_VALUES) && length <= VALUES_PER_STEP) {
       this.#inspectedCount += length + 1
       this.#noteLoss(droppedOf(value))
     }
-    const container = value as Container
-    this.#levels.push({
-      container,
-      keys,
-      length,
-      prototypeKey,
-      visitedEnd: 0,
-      writtenEnd: 0,
-      separator: '',
-    })
+    this.#levels.push(level)
     // No parent writes the root, and `JSON.stringify` would leave a prototype out.
     if (this.#levels.length === 1 || prototypeKey !== null) this.#writeVisited()
   }
@@ -146,15 +162,11 @@ export class JsonStateWriter {
     this.#seen = new Set()
   }
 
-  /** Returns the key under which the prototype is to be written; null if it needs none. */
-  #notePrototype(value: object): string | null {
+  #notePrototype(value: object, key: string | null): void {
     const prototype = Reflect.getPrototypeOf(value)
-    if (prototype !== null && isRootPrototype(prototype)) return null
+    if (prototype !== null && key === null) return
     if (prototype !== null && isOfClass(prototype)) throw refusal(classOf(value), this.#path())
-    let key = prototype === null ? null : '__proto__'
-    while (key !== null && Object.hasOwn(value, key)) key += '_'
     this.#prototypes.push([this.#objectCount, key])
-    return key
   }
 
   #leave(level: Level): void {
@@ -174,6 +186,8 @@ export class JsonStateWriter {
         this.#text += beginChild(parent, parent.writtenEnd++)
       }
       this.#text += level.keys === null ? '[' : '{'
+      // The second walk may miss a change of order that comes and goes, such as that of `reverse`.
+      if (level.keys === null) level.container = Array.from(level.container as never) as never
     }
     const deepest = this.#levels.at(-1)
     if (deepest !== undefined) this.#writeChildren(deepest, deepest.visitedEnd)
@@ -199,6 +213,36 @@ export class JsonStateWriter {
   #path(): Path {
     return this.#levels.map(({ keys, visitedEnd }) => keys?.[visitedEnd - 1] ?? visitedEnd - 1)
   }
+}
+
+function levelOf(value: object): Level {
+  const keys = Array.isArray(value) ? null : Object.keys(value)
+  const prototypeKey = keys === null ? null : prototypeKeyOf(value)
+  if (prototypeKey !== null) keys?.push(prototypeKey)
+  const { length } = keys ?? (value as unknown[])
+  const container = value as Container
+  return { container, keys, length, prototypeKey, visitedEnd: 0, writtenEnd: 0, separator: '' }
+}
+
+/** The key under which the prototype is to be written; null if it needs none. */
+function prototypeKeyOf(value: object): string | null {
+  const prototype = Reflect.getPrototypeOf(value)
+  if (prototype === null || isRootPrototype(prototype)) return null
+  let key = '__proto__'
+  while (Object.hasOwn(value, key)) key += '_'
+  return key
+}
+
+/** Goes on with a walk, as long as it meets these values. */
+function comeNext(values: readonly unknown[], levels: Level[]): boolean {
+  for (const expected of values) {
+    const level = levels[levels.length - 1] as Level
+    const value = level.visitedEnd === level.length ? END : childOf(level, level.visitedEnd++)
+    if (!Object.is(value, expected)) return false
+    if (value === END) levels.pop()
+    else if (typeof value === 'object' && value !== null) levels.push(levelOf(value))
+  }
+  return true
 }
 
 function childOf({ container, keys, prototypeKey }: Level, index: number): unknown {

@@ -8,6 +8,7 @@ import type { Clock } from '../../../../io/index.ts'
 import type { LogEvent } from '../../options.ts'
 import type { AppliedState } from '../applied-state.ts'
 import { joinSnapshot } from '../format.ts'
+import { withStep } from '../rules.ts'
 
 /** A few milliseconds. It is a count, so that the simulator yields too. */
 const STEPS_PER_TURN = 5
@@ -21,6 +22,7 @@ export class SnapshotEncoder {
   readonly #report: (event: LogEvent) => void
   readonly #warned = new Set<string>()
   #running: Promise<Buffer> | null = null
+  #reading: Promise<unknown> | null = null
   readonly #deferred: Array<() => void> = []
 
   constructor(applied: AppliedState, clock: Clock, report: (event: LogEvent) => void) {
@@ -30,7 +32,7 @@ export class SnapshotEncoder {
   }
 
   get isRunning(): boolean {
-    return this.#running !== null
+    return this.#running !== null || this.#reading !== null
   }
 
   /** While it runs: calls `work` as soon as it has ended, in the order of the calls. */
@@ -40,7 +42,7 @@ export class SnapshotEncoder {
 
   /** Resolves after the callers of {@link encode} have resumed. Another snapshot may run by then. */
   async ended(): Promise<void> {
-    await this.#running?.catch(() => undefined)
+    await (this.#running ?? this.#reading)?.catch(() => undefined)
   }
 
   /**
@@ -50,27 +52,36 @@ export class SnapshotEncoder {
   encode(): Buffer | Promise<Buffer> {
     if (this.#running !== null) return this.#running
     const steps = this.#steps()
-    return takeTurn(steps) ?? (this.#running = this.#finish(steps))
+    const onEnd = (): null => (this.#running = null)
+    return takeTurn(steps)?.value ?? (this.#running = this.#finish(steps, onEnd))
   }
 
-  async #finish(steps: Iterator<void, Buffer>): Promise<Buffer> {
+  /** Takes other steps that read the state. It counts as running meanwhile, and may encode too. */
+  readState<T>(steps: Iterator<void, T>): T | Promise<T> {
+    assert(this.#reading === null, 'One reader at a time holds the state still')
+    const last = takeTurn(steps)
+    const onEnd = (): null => (this.#reading = null)
+    return last === null ? (this.#reading = this.#finish(steps, onEnd)) : last.value
+  }
+
+  async #finish<T>(steps: Iterator<void, T>, onEnd: () => void): Promise<T> {
     const { end } = this.#applied
     try {
       for (;;) {
         await nextTurn(this.#clock)
         assert(this.#applied.end === end, 'The state does not change while it is encoded')
-        const data = takeTurn(steps)
-        if (data !== null) return data
+        const last = takeTurn(steps)
+        if (last !== null) return last.value
       }
     } finally {
-      this.#running = null
-      for (const work of this.#deferred.splice(0)) work()
+      onEnd()
+      if (!this.isRunning) for (const work of this.#deferred.splice(0)) work()
     }
   }
 
   *#steps(): Generator<void, Buffer> {
-    const { rules, state, upgrades, definition } = this.#applied
-    const { parts, loss } = yield* rules.encodeInSteps(state, this.checksFormat)
+    const { rules, upgrades, definition } = this.#applied
+    const { parts, loss } = yield* this.#encodeState()
     if (rules.version > 1)
       parts.unshift(joinSnapshot({ upgrades, fields: rules.fields }, Buffer.of()))
     const data = yield* concatInSteps(parts)
@@ -86,6 +97,16 @@ export class SnapshotEncoder {
     return data
   }
 
+  *#encodeState() {
+    const { rules, state } = this.#applied
+    try {
+      return yield* rules.encodeInSteps(state, this.checksFormat)
+    } catch (error) {
+      const step = 'Leave this version as it is, and mend the state in the migrate of a new version'
+      throw this.checksFormat ? withStep(error, step) : error
+    }
+  }
+
   #warnOnce(event: string, message: string): void {
     if (this.#warned.has(event)) return
     this.#warned.add(event)
@@ -95,10 +116,10 @@ export class SnapshotEncoder {
 }
 
 /** Null if steps are left. */
-function takeTurn(steps: Iterator<void, Buffer>): Buffer | null {
+function takeTurn<T>(steps: Iterator<void, T>): { readonly value: T } | null {
   for (let count = 0; count < STEPS_PER_TURN; count++) {
     const step = steps.next()
-    if (step.done === true) return step.value
+    if (step.done === true) return step
   }
   return null
 }

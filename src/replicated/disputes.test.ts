@@ -1,0 +1,145 @@
+/** Rules that were edited without a new version, beside instances that have the right ones. */
+import { expect, test, vi } from 'vitest'
+import type { LogEvent } from '../log/embedded/index.ts'
+import { checkMachine } from './check.ts'
+import { ReplicatedMachine } from './index.ts'
+import { LogWorld } from './log-world.fixture.ts'
+import { Fingerprints } from './storage/fingerprints.ts'
+import { expectRefusal, payUpTo, run, UNNAMED, V1 } from './versions-suite.fixture.ts'
+
+const EDITED = { ...V1, apply: payUpTo(500) }
+const DIFFERS = { level: 'error', event: 'log.machine.differs' }
+const TEN_SECONDS = 10_000
+
+function placeIn(world: LogWorld) {
+  const onEvent = (event: LogEvent) => world.events.push(event)
+  const settings = (options: object) => ({ ...(options as typeof V1), onEvent })
+  const open = (options: object, client = world.client()) =>
+    ReplicatedMachine.open(client, 'log', settings(options))
+  return {
+    open,
+    check: (options: object) => checkMachine(world.client(), 'log', settings(options)),
+    /** An instance that has left the fingerprint of a payment which only edited rules take. */
+    async running(options: object) {
+      const machine = await open(options)
+      await machine.commit(300)
+      await world.sleep(TEN_SECONDS)
+      return machine
+    },
+  }
+}
+
+function it(
+  title: string,
+  story: (place: ReturnType<typeof placeIn>, world: LogWorld) => Promise<void>,
+) {
+  test(
+    title,
+    LogWorld.with(1, (world) => story(placeIn(world), world)),
+  )
+}
+
+it('edited rules fail the check beside a running instance, and open with an error', async (place, {
+  events,
+}) => {
+  await place.running(V1)
+  await place.check(V1)
+  await expectRefusal(place.check(EDITED), 'DIVERGED', /offset 1.*a running instance/)
+  const edited = await place.open(EDITED)
+  expect([events, await edited.readers()]).toMatchObject([[DIFFERS], []])
+  await edited.close()
+  await expectRefusal(place.check(EDITED), 'DIVERGED', /a running instance/)
+  expect(await run(place, V1)).toEqual({ paid: [] })
+})
+
+for (const fate of ['has closed', 'still runs']) {
+  it(`a rollback opens, and a snapshot ends its dispute, if the old instance ${fate}`, async (place, world) => {
+    const old = await place.running(V1)
+    await run(place, EDITED, 5)
+    await (fate === 'has closed' ? old.sync().then(() => old.close()) : world.sleep(TEN_SECONDS))
+    // The bad release restarts once more, which must not replace the others' fingerprints.
+    await run(place, EDITED)
+    world.events.length = 0
+    const back = await place.open(V1)
+    expect([back.state, world.events.splice(0)]).toMatchObject([{ paid: [5] }, [DIFFERS]])
+    await back.snapshot()
+    expect(await back.removeReader('highwater.diverged')).toBe(true)
+    await place.check(V1)
+    await run(place, V1, 6, 'snapshot')
+    await back.sync()
+    expect([back.log.start, world.events]).toEqual([2, []])
+  })
+}
+
+it('a rollback after the edited rules have run alone opens with acceptDifference', async (place, {
+  events,
+}) => {
+  await run(place, V1, 50)
+  await (await place.running(EDITED)).close()
+  await expectRefusal(place.open(V1), 'DIVERGED', /offset 2.*acceptDifference/)
+  await run(place, { ...V1, acceptDifference: true })
+  events.length = 0
+  await place.check(V1)
+  expect([await run(place, V1), events]).toEqual([{ paid: [50] }, []])
+})
+
+it('a running instance with other rules fails the check until a snapshot, and holds no records', async (place, {
+  events,
+}) => {
+  const shop = await place.open(V1)
+  await place.running(EDITED)
+  await expectRefusal(place.check(V1), 'DIVERGED', /call snapshot\(\)/)
+  await shop.snapshot()
+  await place.check(V1)
+  expect([events, await shop.readers()]).toEqual([[], []])
+})
+
+it('edited rules stay refused if they agree only with a successor of the closed instance', async (place) => {
+  const keepLast = (limit: number) => ({
+    ...V1,
+    apply: (state: { paid: number[] }, cents: number) => (state.paid = [Math.min(cents, limit)]),
+  })
+  await run(place, keepLast(400), 450)
+  await place.running(keepLast(400))
+  await expectRefusal(place.open(keepLast(500)), 'DIVERGED', /offset 1.*clean close/)
+})
+
+it('only an instance with a version leaves fingerprints, and none while it is idle', async (place, world) => {
+  const write = vi.spyOn(Fingerprints.prototype, 'write')
+  await place.running(UNNAMED)
+  const shop = await place.open(V1)
+  await world.sleep(TEN_SECONDS)
+  for (const cents of [1, 2, 3]) await shop.commit(cents)
+  await world.sleep(3 * TEN_SECONDS)
+  expect(write.mock.calls).toMatchObject([[{ fingerprint: 2, offset: 4 }]])
+})
+
+it('an instance whose apply has thrown leaves no fingerprint of its half-changed state', async (place, world) => {
+  const apply: typeof V1.apply = (state, cents) =>
+    V1.apply(state, cents) && (cents < 2 || expect.unreachable('a bug'))
+  const shop = await place.open({ ...V1, apply })
+  await shop.commit(1)
+  await expectRefusal(shop.commit(2), 'FAILED', /a bug/)
+  await world.sleep(TEN_SECONDS)
+  expect((await place.check(V1)).state).toEqual({ paid: [1, 2] })
+})
+
+it('a slow checksum holds the state still, and takes a hundredth of the time', async (place, world) => {
+  const write = vi.spyOn(Fingerprints.prototype, 'write')
+  const large = { ...V1, initial: () => ({ padding: Array<number>(55_000).fill(0), paid: [] }) }
+  const client = world.client('slow')
+  const shop = await place.open(large, client)
+  const { clock } = client.io
+  await shop.commit(1)
+  await world.sleep(1000)
+  // The checksum's second turn comes late, and a commit arrives meanwhile.
+  vi.spyOn(clock, 'soon').mockImplementationOnce((next) => {
+    clock.after(300, next)
+    void shop.commit(2)
+  })
+  await world.sleep(3 * TEN_SECONDS)
+  expect(write.mock.calls).toMatchObject([[{ offset: 1 }]])
+  await place.check(large)
+  await world.sleep(TEN_SECONDS)
+  expect(write.mock.calls).toMatchObject([[{ offset: 1 }], [{ offset: 2 }]])
+})
