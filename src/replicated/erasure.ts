@@ -1,10 +1,10 @@
 /** `erase` of a replicated log and of its state machine. The README says why it loses nothing. */
-import { eraseTopics, groupOffsets } from '../client/admin/index.ts'
+import { checkTopicRights, eraseTopics, groupOffsets } from '../client/admin/index.ts'
 import { KafkaError, nullOnError } from '../client/index.ts'
 import { LogError } from '../log/embedded/machine/index.ts'
 import type { EraseOptions } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import { asLogError } from './errors.ts'
+import { asLogError, closed } from './errors.ts'
 import type { DueSnapshot } from './snapshotter.ts'
 import type { Store } from './storage/store.ts'
 
@@ -28,6 +28,7 @@ async function eraseAll(
   options: EraseOptions,
 ): Promise<void> {
   const { records, retention, snapshots, fingerprints } = store
+  await checkRights(store)
   let snapshot = await takeSnapshot()
   const { offset } = snapshot
   await retention.awaitErasable(offset, options, () => advanceQueues(store))
@@ -43,6 +44,19 @@ async function eraseAll(
   }
   const message = `Cannot erase '${records.topic.name}' now: other copies keep storing snapshots`
   throw new LogError('BUSY', message)
+}
+
+async function checkRights({ records: { client, topic } }: Store): Promise<void> {
+  try {
+    await checkTopicRights(
+      client.patient,
+      'delete its records',
+      [topic.name, `${topic.name}.meta`],
+      ['DELETE'],
+    )
+  } catch (cause) {
+    throw client.isEnded ? closed(topic.name) : asLogError(cause, `erase '${topic.name}'`)
+  }
 }
 
 /** Removes what the log's topics have deleted from the brokers' disks. Rejects with LogError. */

@@ -13,8 +13,8 @@ const rows = read('docs/operations/troubleshooting.md')
   .slice(1)
 
 function hasTest(file: string, title: string): boolean {
-  const titles = read(file).matchAll(/(?:\btest|\bit|\))\(\s*(['"`])(.+)\1,/g)
-  return titles.some((match) => match[2]?.startsWith(title))
+  const titles = read(file).matchAll(/(?:(?:\btest|\bit|\))\(\s*|\basync )(['"`])(.+)\1[,(]/g)
+  return [...titles].some((match) => match[2]?.startsWith(title))
 }
 
 test('each row of the troubleshooting table names tests that exist', () => {
@@ -23,4 +23,19 @@ test('each row of the troubleshooting table names tests that exist', () => {
     return named.length === 0 || named.some(([, file = '', title = '']) => !hasTest(file, title))
   })
   expect(untested).toEqual([])
+})
+
+/** These refuse one call for its arguments or its timing, or are a broker's. They leave no state to get out of. */
+const WITHOUT_A_ROW =
+  'ABORTED CLOSED EXISTS INSIDE_BATCH NOT_FORMATTED NOT_FOUND TRUNCATED WRONG_IDENTITY'
+
+test('each code of LogError that can stop a log has a row in the troubleshooting table', () => {
+  const codes = Array.from(
+    read('src/log/errors.ts').matchAll(/^ {2}\| '(\w+)'$/gm),
+    ([, code = '']) => code,
+  )
+  const symptoms = rows.map((row) => row.split(' | ')[0]).join()
+  expect(codes.filter((code) => !symptoms.includes(`\`${code}\``)).toSorted()).toEqual(
+    WITHOUT_A_ROW.split(' '),
+  )
 })

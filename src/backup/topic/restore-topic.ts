@@ -12,6 +12,11 @@
 import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime, present } from '../../base/index.ts'
+import {
+  checkMayAlterCluster,
+  checkMayCreateTopics,
+  checkTopicRights,
+} from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
@@ -30,6 +35,7 @@ import { checkOwnerIsGone, topicsOfOwner } from './owners.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
 import { laterStateWarnings } from './queue-state.ts'
+import { withRestoreRetries } from './retries.ts'
 import { restoreShareGroup } from './share-group.ts'
 import type { ArchivedShares } from './share-group.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
@@ -115,6 +121,11 @@ export async function restoreTopics(
     for (const owner of owners) await checkOwnerIsGone(client, reader, owner, options)
     const point = wishes.length > 1 ? await findCommonPoint(client, reader, wishes) : undefined
     const pointId = point?.id ?? options.pointId
+    if (!dryRun)
+      await checkRights(
+        client,
+        wishesAt(point).map((it) => it.as),
+      )
     const restored: RestoredTopic[] = []
     const ofQueues = new Map<string, ArchivedShares>()
     for (const wish of wishesAt(point)) {
@@ -137,6 +148,15 @@ type Options = RestoreTopicOptions & {
   /** Those among `owners`. Each has a share group of its name. */
   readonly queues: readonly string[]
   readonly onWarning: (message: string) => void
+}
+
+/** Without these, the restore would stop when it has created topics that no client can use. */
+function checkRights(client: ClusterClient, names: readonly string[]): Promise<void> {
+  return withRestoreRetries(client, async () => {
+    await checkMayAlterCluster(client, 'restore')
+    await checkTopicRights(client, 'restore', names, ['WRITE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'])
+    await checkMayCreateTopics(client, 'restore', names)
+  })
 }
 
 /** Leaves the topic complete, and still marked. */

@@ -76,6 +76,12 @@ export type { QuorumEndpoint, QuorumReplica, QuorumState } from './quorum.ts'
 export { alterReassignments, listReassignments } from './reassignments.ts'
 export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'
 export {
+  checkGroupRight,
+  checkMayAlterCluster,
+  checkMayCreateTopics,
+  checkTopicRights,
+} from './rights.ts'
+export {
   clearThrottles,
   copyOf,
   findThrottles,

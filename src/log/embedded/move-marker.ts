@@ -58,7 +58,8 @@ export function describeMove(path: string, { state, name }: MoveMarker): string 
     return `its log has moved to a cluster, as '${name}'. Open it with highwater/log/replicated`
   }
   const command = `highwater log move ${path} ${state === 'leaving' ? '--to' : '--from'} ${name}`
-  return `a move has begun and is not complete. Run '${command}' again, or with --cancel`
+  const rest = state === 'arriving' ? ', after which you can delete this directory' : ''
+  return `a move has begun and is not complete. Run '${command}' again, or with --cancel${rest}`
 }
 
 /** Throws LogError UNREADABLE if the directory has a move marker. */

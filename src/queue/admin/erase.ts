@@ -4,7 +4,7 @@
  * the rules of any worker, and so an interruption loses nothing.
  */
 import { partitionName } from '../../base/index.ts'
-import { deletesRecords, eraseTopics, trim } from '../../client/admin/index.ts'
+import { checkTopicRights, deletesRecords, eraseTopics, trim } from '../../client/admin/index.ts'
 import type { Cut } from '../../client/admin/index.ts'
 import { checkError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -63,12 +63,20 @@ class QueueErasure {
     if (!(await withRetries(client, () => shared.refresh())))
       throw this.#error('NOT_ALLOWED', `that needs the rights on '${state}' and '${state}.meta'`)
     const hasState = shared.current !== null
+    const topics = [name, delayed, dead, ...history.map(({ topic }) => topic)]
+    const stateTopics = hasState ? [state, `${state}.meta`] : []
+    await checkTopicRights(
+      client,
+      'delete its records',
+      [...new Set(topics), ...stateTopics],
+      ['DELETE'],
+    )
     const cuts = [...(await this.#clearTopics(hasState)), ...history]
     await withRetries(client, async () => {
       for (const { errorCode, topic } of await trim(client, cuts))
         checkError(errorCode, `delete records of topic '${topic}'`)
     })
-    await eraseTopics(client, [name, delayed, dead, ...history.map(({ topic }) => topic)])
+    await eraseTopics(client, topics)
     if (hasState) await shared.erase()
   }
 

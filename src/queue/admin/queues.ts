@@ -1,6 +1,8 @@
 /** Lists and deletes queues. A `QueueLayout` holds the names of one queue's topics and groups. */
 import {
   alterConfigs,
+  checkGroupRight,
+  checkTopicRights,
   deleteGroup,
   deleteTopics,
   describeConfigsAt,
@@ -86,8 +88,13 @@ export async function planQueueDeletion(
     await describeTopicConfigs(client, [layout.delayed], null)
     return null
   }
-  await findEmptyGroupsOrThrow(client, layout)
-  return { layout, topics: owner.topics.map(({ topic }) => topic), isWhole: owner.isWhole }
+  const groups = await findEmptyGroupsOrThrow(client, layout)
+  const topics = owner.topics.map(({ topic }) => topic)
+  const action = `delete queue '${layout.name}'`
+  await checkTopicRights(client, action, topics, ['DELETE'])
+  for (const group of groups) await checkGroupRight(client, action, group, 'DELETE')
+  await resetGroupConfigs(client, layout.name, { validateOnly: true })
+  return { layout, topics, isWhole: owner.isWhole }
 }
 
 /** Throws as {@link deleteQueue} does, also for a worker that has started since the plan. */
@@ -131,12 +138,16 @@ async function findEmptyGroupsOrThrow(
 }
 
 /** Resets the group's configs, which Kafka keeps after the group is deleted. */
-async function resetGroupConfigs(client: ClusterClient, name: string): Promise<void> {
+async function resetGroupConfigs(
+  client: ClusterClient,
+  name: string,
+  { validateOnly = false } = {},
+): Promise<void> {
   const group = { kind: 'group', name } as const
   const changes = (await describeConfigsAt(await client.any(), group))
     .filter((it) => it.source === 'group' && /^(share|errors\.deadletterqueue)\./.test(it.name))
     .map((it) => ({ name: it.name, value: null }))
-  if (changes.length > 0) await alterConfigs(client, group, changes, false)
+  if (changes.length > 0) await alterConfigs(client, group, changes, validateOnly)
 }
 
 async function deleteTopic(client: ClusterClient, name: string): Promise<void> {

@@ -3,6 +3,7 @@
  * interrupted anywhere, and called again. All reject with LogError, DiskError or the client's errors.
  */
 import { randomUuid } from '../../base/index.ts'
+import { checkMayCreateTopics, checkTopicRights } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
@@ -43,8 +44,10 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
   return withDirectory(options, async (log) => {
     let mark = ownMark(options, clusterId, 'leaving', 'left')
     if (mark?.state === 'left') return null
+    await checkRights(options)
     if (mark === null) {
       if (exists) throw nameTaken(options)
+      await checkMayCreateTopics(client, `move the log '${name}'`, [name, `${name}.meta`])
       mark = { state: 'leaving', id: newId(io), name, clusterId }
       await writeMoveMarker(io.disk, path, mark)
     }
@@ -87,7 +90,14 @@ export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
 }
 
 export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
-  const { name, io, path } = options
+  const { client, name, io, path } = options
+  await checkRights(options)
+  await checkTopicRights(
+    client,
+    `stop the writers of '${name}' for a move`,
+    [name],
+    ['ALTER_CONFIGS'],
+  )
   const { clusterId, store } = await openExisting(options)
   return withDirectory(options, async (log) => {
     let mark = ownMark(options, clusterId, 'arriving')
@@ -120,6 +130,12 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
   const { move } = store.header
   if (move?.state !== 'left') return
   if (move.path !== path) throw refusal(options, describeState(name, move))
+  await checkTopicRights(
+    options.client,
+    `cancel the move of '${name}'`,
+    [`${name}.meta`],
+    ['WRITE'],
+  )
   const reopen = async (): Promise<void> => {
     await limitBatches(store, move.batchBytesMax)
     await store.header.change({ state: 'here', id: move.id })
@@ -129,6 +145,11 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
     if (ownMark(options, clusterId, 'arriving')?.id === move.id) return reopen()
     throw refusal(options, 'the log has arrived in the directory, and may be in use')
   })
+}
+
+function checkRights({ client, name }: MoveOptions): Promise<void> {
+  const rights = ['READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const
+  return checkTopicRights(client, `move the log '${name}'`, [name, `${name}.meta`], rights)
 }
 
 async function lookUp({ client, name }: MoveOptions) {

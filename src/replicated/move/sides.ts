@@ -1,7 +1,7 @@
 /** What a move does to the directory, and to the log in the cluster. */
 import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
-import { emitOrWarn, SnapshotStore } from '../../log/embedded/machine/index.ts'
+import { emitOrWarn, LogError, SnapshotStore } from '../../log/embedded/machine/index.ts'
 import type { EmbeddedLog, LogIo } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasCode } from '../errors.ts'
@@ -64,9 +64,20 @@ export async function limitBatches({ records }: Store, bytesMax: number): Promis
   const topic = { kind: 'topic', name: records.topic.name } as const
   const change = { name: 'max.message.bytes', value: String(bytesMax) }
   await records.retry(`set ${change.name} of`, async () => {
-    await alterConfigs(records.client, topic, [change], false)
+    // A move that was refused this change must be cancelled without the right to it.
+    const isAllowed = await alterConfigs(records.client, topic, [change], false).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof KafkaError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return false
+        throw error
+      },
+    )
     const configs = await records.atLeader((node) => describeConfigsAt(node, topic))
     if (configs.find(({ name }) => name === change.name)?.value === change.value) return
+    if (!isAllowed) {
+      const message = `Cannot set ${change.name} of topic '${topic.name}': this user lacks ALTER_CONFIGS on it`
+      throw new LogError('NOT_ALLOWED', message)
+    }
     throw new KafkaError(errorCodes.REQUEST_TIMED_OUT, 'see the new value at the leader')
   })
 }

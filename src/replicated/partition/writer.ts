@@ -115,10 +115,22 @@ export class Writer {
     const nowMs = this.#partition.client.io.clock.wallMs()
     const batch = encodeRecords(records, { nowMs, codec: 'uncompressed', bytesMax: Infinity })
     if (batch.length > this.#bytesMax) {
-      // Throws unless compression makes it fit.
-      encodeRecords(records, { nowMs, codec: this.#codec, bytesMax: this.#bytesMax })
+      const { length } = encodeRecords(records, { nowMs, codec: this.#codec, bytesMax: Infinity })
+      if (length > this.#bytesMax) throw this.#tooLarge(length)
     }
     return { records: readRecords(batch), sizeBytes: batch.length }
+  }
+
+  #tooLarge(sizeBytes: number): LogError {
+    const { name, batchBytesMax } = this.#partition.topic
+    const advice =
+      sizeBytes > batchBytesMax
+        ? `. To raise it, also raise max.message.bytes of topic '${name}', and open the log again`
+        : ''
+    return new LogError(
+      'TOO_LARGE',
+      `Cannot append ${sizeBytes} bytes at once: batchBytesMax allows ${this.#bytesMax}${advice}`,
+    )
   }
 
   async #sendAll(): Promise<void> {

@@ -29,7 +29,7 @@ export class StoredHeader {
       partition.start === 0 ? (await recordsOf(partition, 0, 1).next()).value : undefined
     const header = first === undefined ? null : decodeHeader(first)
     if (header === null) {
-      const why = `topic '${partition.topic.name}' does not begin with the header of a log`
+      const why = `topic '${partition.topic.name}' does not begin with the header of a log. If it was trimmed, delete the log and restore a backup`
       throw unsuitable(name, why)
     }
     if (header.format > FORMAT) {
@@ -76,9 +76,11 @@ export class StoredHeader {
 
 /** Says why no program may use a log, and what to do. */
 export function describeState(name: string, move: Move): string {
-  if (move.state === 'left') return `it has moved, or is moving, to the directory ${move.path}`
+  if (move.state === 'left') {
+    return `it has moved, or is moving, to the directory ${move.path}. If that move was interrupted, run 'highwater log move' again on that machine, or with --cancel`
+  }
   if (move.state !== 'cancelled') {
     return `its move from a directory is not complete. Run 'highwater log move' again`
   }
-  return `its move from a directory was cancelled. Delete the topics '${name}' and '${name}.meta'`
+  return `its move from a directory was cancelled. Remove the unfinished copy with 'highwater log delete ${name}'`
 }

@@ -96,7 +96,7 @@ async function setUpOnce(
   } else if (!(await existsAtController(client, name))) {
     throw unsuitable(
       name,
-      `its topic has been deleted. Restore it, or delete '${metaName}' too and begin anew`,
+      `its topic has been deleted. Remove the rest with 'highwater log delete ${name}'. Then restore the log from a backup, or begin anew`,
     )
   }
   // A broker hears of a new topic a little after the controller.
@@ -180,7 +180,7 @@ async function checkTopic(
   for (const [key, wanted, danger] of LOG_SETTINGS) {
     const found = valueOf(key) ?? wanted
     if (found.toLowerCase() === wanted) continue
-    const advice = `Run 'highwater config set topic ${name} ${key}=${wanted}'`
+    const advice = `Run 'highwater config set topic ${name} ${key}=${wanted}', as a user with ALTER_CONFIGS on that topic`
     throw unsuitable(logName, `topic '${name}' has ${key}=${found}, so ${danger}. ${advice}`)
   }
   const minInsyncReplicas = Number(valueOf('min.insync.replicas') ?? 1)

@@ -1,0 +1,117 @@
+/**
+ * Lets an operation of several steps refuse before its first, by the operations that a broker says
+ * the caller is authorized for (KIP-430). If a broker does not say, the steps find out themselves.
+ */
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+  DescribeGroupsRequest,
+  DescribeGroupsResponse,
+  errorCodes,
+  MetadataRequest,
+  MetadataResponse,
+} from '../../protocol/index.ts'
+import { withRetries } from '../backoff.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { KafkaError } from '../errors.ts'
+import { askCoordinator } from './groups.ts'
+import { createTopics } from './topics.ts'
+
+/** Kafka's codes of the operations. Importing those of `security/acls` would load the authorizer. */
+const BITS = {
+  READ: 3,
+  WRITE: 4,
+  DELETE: 6,
+  ALTER: 7,
+  DESCRIBE: 8,
+  DESCRIBE_CONFIGS: 10,
+  ALTER_CONFIGS: 11,
+}
+type Right = keyof typeof BITS
+
+/** From version 6 on, DescribeGroups answers only for classic groups. */
+const ANY_GROUP_VERSION = 5
+
+/**
+ * Throws KafkaError TOPIC_AUTHORIZATION_FAILED with all that is missing. The topics need not exist.
+ *
+ * @param action follows "Cannot"
+ */
+export async function checkTopicRights(
+  client: ClusterClient,
+  action: string,
+  names: readonly string[],
+  rights: readonly Right[],
+): Promise<void> {
+  const { topics } = await withRetries(client, () =>
+    client.send(MetadataRequest, MetadataResponse, {
+      topics: names.map((name) => ({ name })),
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: true,
+    }),
+  )
+  const { TOPIC_AUTHORIZATION_FAILED } = errorCodes
+  const lacks = topics.flatMap(({ name, errorCode, topicAuthorizedOperations: bits }) => {
+    const missing =
+      errorCode === TOPIC_AUTHORIZATION_FAILED ? rights : rights.filter((it) => isMissing(it, bits))
+    return missing.length === 0 ? [] : [`${missing.join(', ')} on topic '${name}'`]
+  })
+  if (lacks.length > 0) throw refusal(TOPIC_AUTHORIZATION_FAILED, action, lacks.join(', and '))
+}
+
+/** As {@link checkTopicRights}, but by a trial, because CREATE on the cluster is enough too. */
+export async function checkMayCreateTopics(
+  client: ClusterClient,
+  action: string,
+  names: readonly string[],
+): Promise<void> {
+  const topics = names.map((name) => ({ name }))
+  const trials = await withRetries(client, () =>
+    createTopics(client, topics, { validateOnly: true }),
+  )
+  const denied = trials.find((it) => it.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED)
+  if (denied !== undefined)
+    throw refusal(denied.errorCode, action, `CREATE on topic '${denied.name}'`)
+}
+
+/** Throws KafkaError GROUP_AUTHORIZATION_FAILED. */
+export async function checkGroupRight(
+  client: ClusterClient,
+  action: string,
+  group: string,
+  right: Right,
+): Promise<void> {
+  const request = { groups: [group], includeAuthorizedOperations: true }
+  const { groups } = await askCoordinator(client, group, (node) =>
+    node.send(DescribeGroupsRequest, DescribeGroupsResponse, request, {
+      versionMax: ANY_GROUP_VERSION,
+    }),
+  )
+  const { GROUP_AUTHORIZATION_FAILED } = errorCodes
+  for (const { errorCode, authorizedOperations } of groups) {
+    if (errorCode === GROUP_AUTHORIZATION_FAILED || isMissing(right, authorizedOperations))
+      throw refusal(GROUP_AUTHORIZATION_FAILED, action, `${right} on group '${group}'`)
+  }
+}
+
+/** Throws KafkaError CLUSTER_AUTHORIZATION_FAILED. */
+export async function checkMayAlterCluster(client: ClusterClient, action: string): Promise<void> {
+  const { clusterAuthorizedOperations: bits } = await withRetries(client, () =>
+    client.send(DescribeClusterRequest, DescribeClusterResponse, {
+      includeClusterAuthorizedOperations: true,
+    }),
+  )
+  // ALTER implies DESCRIBE, without which a caller is shown no operations.
+  if (bits === 0 || isMissing('ALTER', bits))
+    throw refusal(errorCodes.CLUSTER_AUTHORIZATION_FAILED, action, 'ALTER on the cluster')
+}
+
+/** Whoever gets a description may describe, so bits without DESCRIBE say nothing. */
+function isMissing(right: Right, bits: number): boolean {
+  const has = (it: Right): boolean => (bits & (1 << BITS[it])) !== 0
+  return has('DESCRIBE') && !has(right)
+}
+
+function refusal(errorCode: number, action: string, lacks: string): KafkaError {
+  return new KafkaError(errorCode, action, `this user lacks ${lacks}. Nothing was changed`)
+}

@@ -1,0 +1,166 @@
+/**
+ * An operation of several steps checks its rights before the first.
+ *
+ * @module-tag ci
+ */
+import { expect, test } from 'vitest'
+import { describeTopics } from '../client/admin/index.ts'
+import { listStartAndEndOffsets } from '../client/offsets/index.ts'
+import { openStateMachine } from '../log/embedded/index.ts'
+import { deleteQueue } from '../queue/admin/queues.ts'
+import { layoutOf } from '../queue/storage/layout.ts'
+import { LIST } from './log-world.fixture.ts'
+import { moveToCluster, moveToDirectory } from './move/move.ts'
+import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
+
+interface Operation {
+  readonly title: string
+  /** As the manual lists them. */
+  readonly rights: (name: string) => string[]
+  /** Resolves with the operation itself. */
+  readonly prepare: (world: RightsWorld, name: string) => Promise<() => Promise<unknown>>
+  readonly hasBackup?: boolean
+}
+
+async function fill(list: {
+  commit(item: string): Promise<unknown>
+  snapshot(): Promise<unknown>
+  openReader(name: string): Promise<unknown>
+  close(): Promise<void>
+}) {
+  for (const item of ['a', 'b', 'c']) await list.commit(item).then(() => list.snapshot())
+  await list.openReader('reader')
+  await list.close()
+}
+
+async function finishOneJob(world: RightsWorld, name: string): Promise<void> {
+  await using queue = await world.open(name)
+  await queue.add('job')
+  await new Promise((resolve) => queue.work(resolve))
+}
+
+const queueTopics = (name: string): string[] => [name, `${name}.delayed`, `dlq.${name}`]
+const queueRights = (name: string, onGroups: string): string[] => [
+  ...onTopics('DESCRIBE DESCRIBE_CONFIGS DELETE', ...queueTopics(name)),
+  `DESCRIBE_CONFIGS GROUP ${name}`,
+  ...[name, `${name}.delayed`].flatMap((it) => [`DESCRIBE GROUP ${it}`, `${onGroups} GROUP ${it}`]),
+]
+
+const OPERATIONS: readonly Operation[] = [
+  {
+    title: 'log move --to',
+    rights: programRights,
+    async prepare(world, name) {
+      const { io, path } = world.moveOptions(`/${name}`)
+      await fill(await openStateMachine(path, { ...LIST, io, journalBytes: 0 }))
+      return () => moveToCluster(world.moveOptions(path, name))
+    },
+  },
+  {
+    title: 'log move --from',
+    rights: (name) => [...programRights(name), ...onTopics('ALTER_CONFIGS', name)],
+    async prepare(world, name) {
+      await fill(await world.openList({}, name))
+      return () => moveToDirectory(world.moveOptions(`/${name}`, name))
+    },
+  },
+  {
+    title: 'log delete',
+    rights: programRights,
+    async prepare(world, name) {
+      await world.commit('a', name)
+      return () => world.deleteLog(name)
+    },
+  },
+  {
+    title: "a machine's erase",
+    rights: programRights,
+    async prepare(world, name) {
+      await world.commit('a', name)
+      return async () => {
+        const list = await world.openList({}, name)
+        await list.erase()
+        await list.close()
+      }
+    },
+  },
+  {
+    title: 'backup restore --log',
+    rights: restoreRights,
+    hasBackup: true,
+    async prepare(world, name) {
+      await world.commit('a', name)
+      const timeMs = await world.backedUpMs()
+      await world.deleteLog(name)
+      return () => world.restoreLog(timeMs, name)
+    },
+  },
+  {
+    title: 'queue delete',
+    rights: (name) => [...queueRights(name, 'DELETE'), `ALTER_CONFIGS GROUP ${name}`],
+    async prepare(world, name) {
+      await finishOneJob(world, name)
+      return () => deleteQueue(world.client('alice'), layoutOf(name))
+    },
+  },
+  {
+    title: "a queue's erase",
+    rights: (name) => [
+      ...queueRights(name, 'READ'),
+      ...onTopics('WRITE', ...queueTopics(name)),
+      ...onTopics('READ', name, `${name}.delayed`),
+      ...onTopics('READ', ...['', '.meta', '.history'].map((it) => `${name}.queue-state${it}`)),
+    ],
+    async prepare(world, name) {
+      await finishOneJob(world, name)
+      return async () => {
+        await using queue = await world.open(name, {}, world.client('alice'))
+        await queue.erase()
+      }
+    },
+  },
+]
+
+/** The topics of a log or a queue with their offsets, and the marker of a move. */
+async function footprint(world: RightsWorld, name: string): Promise<unknown[]> {
+  const client = world.client()
+  const topics = (await describeTopics(client, null)).filter((it) => it.name.includes(name))
+  const offsets = await listStartAndEndOffsets(
+    client,
+    topics.flatMap((it) => it.partitions),
+  )
+  await client.end()
+  const hasMarker = world.host.process('look').io.disk.exists(`/${name}/highwater.move`)
+  return [world.node(1).running.metadata.image.topics.size, offsets, hasMarker]
+}
+
+test.for(OPERATIONS)(
+  'without any one of its rights, $title succeeds or changes nothing, and with all it succeeds',
+  ({ rights, prepare, hasBackup = false }) =>
+    RightsWorld.with(
+      async (world) => {
+        let count = 0
+        const begin = async () => {
+          const name = `log-${count++}-`
+          await world.allowOnly(programRights(name))
+          return { name, operate: await prepare(world, name), before: await footprint(world, name) }
+        }
+        let scene = await begin()
+        // Other rights imply DESCRIBE, so leaving it out shows nothing.
+        for (const [index, right] of rights('log').entries()) {
+          if (right.startsWith('DESCRIBE ')) continue
+          await world.allowOnly(rights(scene.name).toSpliced(index, 1))
+          const failure = await scene.operate().then(() => null, String)
+          if (failure === null) scene = await begin()
+          else {
+            expect(failure, right).toMatch(/AUTHORIZATION_FAILED|rights/)
+            expect(await footprint(world, scene.name), `${right}: ${failure}`).toEqual(scene.before)
+          }
+        }
+        await world.allowOnly(rights(scene.name))
+        await scene.operate()
+        expect(await footprint(world, scene.name)).not.toEqual(scene.before)
+      },
+      { hasBackup },
+    )(),
+)

@@ -1,0 +1,114 @@
+/** One simulated node with an authorizer and a backup, whose user `alice` has exactly the rights that a test gives. */
+import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { ArchiveReader } from '../archive/index.ts'
+import { restoreTopics } from '../backup/topic/index.ts'
+import { QueueWorld } from '../queue/queue-world.fixture.ts'
+import { ANY, patternTypes } from '../security/acls/index.ts'
+import { SimStore } from '../world/index.ts'
+import type { MachineSettings } from './api.ts'
+import { ReplicatedMachine } from './index.ts'
+import { deleteLog, findLog } from './inspect/index.ts'
+import { LIST } from './log-world.fixture.ts'
+import type { List } from './log-world.fixture.ts'
+import type { MoveOptions } from './move/move.ts'
+
+/** Each operation on each topic, as `READ TOPIC name`. */
+export function onTopics(operations: string, ...topics: string[]): string[] {
+  return topics.flatMap((topic) => operations.split(' ').map((it) => `${it} TOPIC ${topic}`))
+}
+
+/** What the manual gives a program. */
+export function programRights(name = 'log'): string[] {
+  return onTopics('CREATE READ WRITE DELETE DESCRIBE_CONFIGS', name, `${name}.meta`)
+}
+
+/** What the manual asks for a restore. */
+export function restoreRights(name = 'log'): string[] {
+  const operations = 'CREATE READ WRITE DESCRIBE_CONFIGS ALTER_CONFIGS'
+  return ['ALTER CLUSTER kafka-cluster', ...onTopics(operations, name, `${name}.meta`)]
+}
+
+export class RightsWorld extends QueueWorld {
+  /** The machine with the directories. */
+  readonly host = this.world.machine('host', { disk: { mayStopLoops: true } })
+  readonly #store = new SimStore(this.io.clock)
+
+  /** Runs a test in simulated time. Alice begins with a program's rights on the log `log`. */
+  static with(test: (world: RightsWorld) => Promise<void>, { hasBackup = false } = {}) {
+    return (): Promise<void> => {
+      const world = new RightsWorld()
+      const node = world.node(1)
+      node.openStore = () => Promise.resolve(world.#store.handle(node.process.io.clock))
+      const backup = { 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' }
+      return world.run(async () => {
+        await world.start(1, hasBackup ? backup : {})
+        await world.allowOnly(programRights())
+        await test(world)
+      })
+    }
+  }
+
+  async allowOnly(rights: readonly string[]): Promise<void> {
+    const admin = await this.admin()
+    const all = {
+      resourceTypeFilter: ANY,
+      patternTypeFilter: ANY,
+      operation: ANY,
+      permissionType: ANY,
+      resourceNameFilter: null,
+      principalFilter: null,
+      hostFilter: null,
+    }
+    await ask(admin, 'DeleteAcls', { filters: [all] })
+    const creations = rights.map((right) =>
+      grant('alice', right, {
+        resourceName: right.split(' ')[2],
+        resourcePatternType: patternTypes.LITERAL,
+      }),
+    )
+    await ask(admin, 'CreateAcls', { creations })
+    admin.close()
+    await this.sleep(100)
+  }
+
+  openList(settings: Partial<MachineSettings<List, string, number>> = {}, name = 'log') {
+    return ReplicatedMachine.open(this.client('alice'), name, {
+      ...LIST,
+      onEvent() {},
+      ...settings,
+    })
+  }
+
+  /** One run of the program. Resolves with all items. */
+  async commit(item: string, name = 'log'): Promise<readonly string[]> {
+    await using list = await this.openList({}, name)
+    await list.commit(item)
+    return list.state.items
+  }
+
+  moveOptions(path: string, name = 'log'): MoveOptions {
+    return { client: this.client('alice'), name, io: this.host.process('move').io, path }
+  }
+
+  async deleteLog(name = 'log'): Promise<void> {
+    const client = this.client('alice')
+    await deleteLog(client, await findLog(client, name), () => Promise.resolve(true))
+    await this.sleep(100)
+  }
+
+  /** A time at which the backup has all that was done so far. */
+  async backedUpMs(): Promise<number> {
+    await this.sleep(3_000)
+    const timeMs = this.io.clock.wallMs()
+    await this.sleep(1_000)
+    return timeMs
+  }
+
+  async restoreLog(timeMs?: number, name = 'log'): Promise<void> {
+    const reader = await ArchiveReader.open(this.io, this.#store, {})
+    await restoreTopics(this.client('alice'), reader, [], {
+      owners: [{ kind: 'log', name }],
+      timeMs,
+    })
+  }
+}
