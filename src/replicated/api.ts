@@ -1,23 +1,25 @@
 /** The public types of `highwater/log/replicated`. docs/guides/replicated-log.md is the manual. */
 import type { ConnectionOptions } from '../client/options/index.ts'
 import type {
+  AnyStateMachine,
+  CallOptions,
+  CommitOptions,
   LogEvent,
   LogRecord,
-  MachineHistory,
   MachineOptions,
   ReadOptions as EmbeddedReadOptions,
   RecordInput,
   SaveSnapshotOptions as EmbeddedSaveSnapshotOptions,
   StateAt,
-  EraseOptions as EmbeddedEraseOptions,
-  UpgradeOptions as EmbeddedUpgradeOptions,
 } from '../log/embedded/machine/index.ts'
 import type { Codec } from '../records/index.ts'
 
-export interface CallOptions {
-  /** Rejects the call with LogError ABORTED. What it has sent may still take effect. */
-  readonly signal?: AbortSignal | undefined
-}
+export type {
+  CallOptions,
+  CommitOptions,
+  EraseOptions,
+  UpgradeOptions,
+} from '../log/embedded/machine/index.ts'
 
 /** The options that do not concern the connection. */
 export interface LogSettings extends CallOptions {
@@ -42,11 +44,9 @@ export interface LogSettings extends CallOptions {
   readonly onEvent?: ((event: LogEvent) => void) | undefined
 }
 
-export interface OpenLogOptions extends ConnectionOptions, LogSettings {}
-
-export interface CommitOptions extends CallOptions {
-  /** Stores only if the log ends at this offset, and otherwise rejects with CONFLICT. Needs Highwater. */
-  readonly ifEnd?: number | undefined
+export interface OpenLogOptions extends ConnectionOptions, LogSettings {
+  /** With `true`, you get a log that can only be read: see `ReadOnlyOptions`. */
+  readonly readOnly?: false | undefined
 }
 
 export interface ReadOptions extends EmbeddedReadOptions, CallOptions {}
@@ -150,11 +150,7 @@ export interface StateMachineOptions<
   Previous = State,
   Input = Change,
 >
-  extends ConnectionOptions, MachineSettings<State, Change, Result, Previous, Input> {}
-
-export interface EraseOptions extends EmbeddedEraseOptions, CallOptions {}
-
-export interface UpgradeOptions extends EmbeddedUpgradeOptions, CallOptions {}
+  extends OpenLogOptions, MachineOptions<State, Change, Result, Previous, Input> {}
 
 /**
  * State in memory that any number of programs share. Made by `openStateMachine`.
@@ -165,55 +161,12 @@ export interface UpgradeOptions extends EmbeddedUpgradeOptions, CallOptions {}
  *
  * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.
  */
-export interface StateMachine<State extends object, Change, Result = void, Stored = unknown>
-  extends MachineHistory<Stored>, AsyncDisposable {
-  /**
-   * The live state: read it, but change it only in `apply`. It may lag: see {@link sync}. It becomes
-   * another object with a snapshot or an upgrade. Throws LogError if the machine has stopped.
-   */
-  readonly state: Readonly<State>
-  /** The state includes exactly the changes below this offset. */
-  readonly appliedEnd: number
-  /** The version of the log at {@link appliedEnd}, and so of `state`. */
-  readonly version: number
+export interface StateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Stored = unknown,
+> extends AnyStateMachine<State, Change, Result, Stored> {
   /** For reading. Never commit to it or truncate it. */
   readonly log: Log
-  /**
-   * Stores the change once, applies it after all that came before, and resolves with the result of
-   * `apply`. Rejects as `Log.commit` does: see the error's `mayBeStored`. OUT_OF_RANGE means that the
-   * change is stored, but its result is unknown, because this copy had to load a later snapshot.
-   */
-  commit(change: Change, options?: CommitOptions): Promise<Result>
-  /** Resolves when the state has every change that was confirmed to any copy before the call. */
-  sync(options?: CallOptions): Promise<void>
-  /**
-   * Resolves when `condition` holds, however long that takes. It is asked now, and after each group of
-   * changes that arrives.
-   */
-  waitFor(condition: (state: Readonly<State>) => boolean, options?: CallOptions): Promise<void>
-  /**
-   * Stores the state, with at least the changes that were applied before the call. Then removes the
-   * records that the previous snapshot covers, unless `keepChangesMs` or a reader keeps them.
-   * Commits go on meanwhile. Other copies do not compare
-   * their state with this snapshot; a difference shows at the next one that is due.
-   */
-  snapshot(options?: CallOptions): Promise<void>
-  /**
-   * Leaves only the present state on disk. It stores and verifies a snapshot twice, deletes all
-   * earlier changes and snapshots, and removes them from every broker's disk. Commits go on meanwhile.
-   *
-   * Rejects with LogError BUSY if `keepChangesMs`, a named reader or a dispute holds those changes.
-   * After any failure the state is whole, and you can call it again. See docs/operations/erase.md.
-   */
-  erase(options?: EraseOptions): Promise<void>
-  /**
-   * Upgrades the log to the program's version, unless it has that already. Copies with that version
-   * follow, and their commits only wait. Older ones stop with OUTDATED. Rejects as {@link commit}
-   * does, and with INVALID if `migrate` throws. It is safe to call again.
-   */
-  upgrade(options?: UpgradeOptions): Promise<void>
-  /** Finishes the commits and snapshots that have begun, and disconnects. */
-  close(): Promise<void>
-  /** `await using machine = await openStateMachine(...)` closes it. */
-  [Symbol.asyncDispose](): Promise<void>
 }

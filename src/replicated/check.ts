@@ -1,16 +1,13 @@
 /** Replays into a scratch state: for `checkStateMachine`, and to compare with copies that have closed. */
-import { CONNECT_MS, waitForCluster } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import {
   AppliedState,
   differsFrom,
-  LogError,
   MachineDefinition,
   RuleCheck,
   RUNNING,
 } from '../log/embedded/machine/index.ts'
 import type { Fingerprint, MachineCheck } from '../log/embedded/machine/index.ts'
-import { errorCodes } from '../protocol/index.ts'
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
@@ -26,7 +23,7 @@ export async function checkMachine<State>(
   try {
     const definition = new MachineDefinition(`'${name}'`, settings)
     const applied = await abortable(settings.signal, async () =>
-      replay(await openExisting(client, name, settings), definition),
+      replay(await openStore(client, name, { ...settings, readOnly: true }), definition),
     )
     const isCurrent = applied.version === definition.version
     if (!isCurrent && definition.autoUpgrade)
@@ -38,27 +35,6 @@ export async function checkMachine<State>(
   } finally {
     void client.end()
   }
-}
-
-async function openExisting(
-  client: ClusterClient,
-  name: string,
-  settings: LogSettings,
-): Promise<Store> {
-  await waitForCluster(client, Math.min(CONNECT_MS, settings.timeoutMs ?? Infinity))
-  const { topics } = await client.patient.metadata([name])
-  if (topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
-    throw new LogError(
-      'NOT_FOUND',
-      `Cannot check the log '${name}': the cluster has none of that name`,
-    )
-  }
-  return openStore(client, name, {
-    ...settings,
-    exclusive: false,
-    mustExist: true,
-    keepsReaders: true,
-  })
 }
 
 async function replay(store: Store, definition: MachineDefinition): Promise<AppliedState> {

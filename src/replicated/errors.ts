@@ -6,10 +6,11 @@ import {
   isRetriable,
   AuthenticationError,
 } from '../client/index.ts'
-import { unlessAborted } from '../io/index.ts'
 import { LogError } from '../log/embedded/machine/index.ts'
 import type { LogErrorCode } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+
+export { abortable, aborted, ofCommit } from '../log/embedded/machine/index.ts'
 
 const CODES = new Map<number, LogErrorCode>([
   [errorCodes.TOPIC_AUTHORIZATION_FAILED, 'NOT_ALLOWED'],
@@ -27,7 +28,7 @@ const CODES = new Map<number, LogErrorCode>([
 ])
 
 const RIGHTS =
-  'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time'
+  'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta'
 
 const FULL_DISK =
   "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them"
@@ -66,22 +67,6 @@ export function hasCode(error: unknown, code: LogErrorCode): boolean {
   return error instanceof LogError && error.code === code
 }
 
-/** The same error, for a commit whose fate is known this far. */
-export function ofCommit({ code, message, cause }: LogError, mayBeStored: boolean): LogError {
-  const fate = mayBeStored ? 'The commit may be stored' : 'The commit is not stored'
-  return new LogError(code, `${message.replace(/\.$/, '')}. ${fate}`, cause, mayBeStored)
-}
-
 export function closed(name: string): LogError {
   return new LogError('CLOSED', `Cannot use the log '${name}': it is closed`, undefined, false)
-}
-
-export function aborted(signal: AbortSignal): LogError {
-  return new LogError('ABORTED', 'The call was aborted', signal.reason)
-}
-
-/** Rejects with LogError ABORTED when the signal fires. Work that has begun goes on. */
-export function abortable<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  if (signal?.aborted) return Promise.reject(aborted(signal))
-  return unlessAborted(signal, work, aborted)
 }

@@ -24,7 +24,7 @@ export interface Place {
 }
 
 /** Commits each letter, and takes a snapshot after it. Unhindered, only the last letter stays. */
-export async function fill(machine: Machine, letters: string): Promise<void> {
+export async function fill(machine: Omit<Machine, 'log'>, letters: string): Promise<void> {
   for (const letter of letters) {
     await machine.commit(letter)
     await machine.snapshot()

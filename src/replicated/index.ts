@@ -5,4 +5,5 @@ export {
   moveToCluster,
   moveToDirectory,
 } from './move/move.ts'
+export { ReadOnlyMachine } from './read-only/state-machine.ts'
 export { ReplicatedMachine } from './state-machine.ts'

@@ -1,7 +1,12 @@
 /** Implements {@link Log}, where the members are documented. */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { LogError, outOfRangeError, CoalescingTask } from '../log/embedded/machine/index.ts'
+import {
+  disableWriteMethods,
+  LogError,
+  outOfRangeError,
+  CoalescingTask,
+} from '../log/embedded/machine/index.ts'
 import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
 import type {
   CallOptions,
@@ -29,6 +34,8 @@ import type { SnapshotFilter } from './storage/snapshots.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 
+const WRITE_METHODS = ['commit', 'commitAll', 'truncateBefore', 'erase', 'saveSnapshot']
+
 export class ReplicatedLog implements Log {
   readonly name: string
   readonly #store: Store
@@ -43,13 +50,14 @@ export class ReplicatedLog implements Log {
     this.name = store.records.topic.name
     this.#store = store
     this.#syncs = new CoalescingTask(() => sync(store.records))
+    if (store.records.topic.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
   }
 
   /** The log owns the client, which has all its seams, and ends it. Rejects with LogError. */
   static async open(
     client: ClusterClient,
     name: string,
-    settings: LogSettings = {},
+    settings: LogSettings & { readonly readOnly?: boolean | undefined } = {},
   ): Promise<ReplicatedLog> {
     return new ReplicatedLog(await openStore(client, name, settings))
   }

@@ -8,14 +8,19 @@ import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
 import {
   AppliedState,
+  CALL_OPTIONS,
+  COMMIT_OPTIONS,
   CommitQueue,
   countFailedSnapshot,
+  ERASE_OPTIONS,
   History,
   LogError,
   MachineDefinition,
+  MachineStatus,
   NOT_APPLIED,
   RuleCheck,
   SnapshotEncoder,
+  UPGRADE_OPTIONS,
   upgradeOf,
   versionAt,
 } from '../log/embedded/machine/index.ts'
@@ -35,12 +40,12 @@ import type {
   StateMachine,
   UpgradeOptions,
 } from './api.ts'
-import { CALL_OPTIONS, COMMIT_OPTIONS, ERASE_OPTIONS, UPGRADE_OPTIONS } from './call-options.ts'
 import { eraseMachine } from './erasure.ts'
-import { abortable, aborted, closed, ofCommit } from './errors.ts'
+import { abortable, ofCommit } from './errors.ts'
+import { Follower } from './follower.ts'
 import { Fingerprinter } from './fingerprinter.ts'
 import { ReplicatedLog } from './log.ts'
-import { Reader } from './partition/reader.ts'
+import type { Batch } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { StopReporter } from './stop-reporter.ts'
 import type { DueSnapshot } from './snapshotter.ts'
@@ -63,6 +68,8 @@ export class ReplicatedMachine<
   readonly log: ReplicatedLog
   readonly #store: Store
   readonly #applied: AppliedState
+  readonly #status: MachineStatus
+  readonly #follower: Follower
   readonly #commits: CommitQueue<CommitOptions>
   readonly #history: History<Stored>
   readonly #encoder: SnapshotEncoder
@@ -72,11 +79,8 @@ export class ReplicatedMachine<
   #stops: StopReporter | null = null
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
-  #reader: Reader | null = null
   /** By the offsets of this copy's commits: takes the result of `apply`. */
   readonly #ownChanges = new Map<number, (result: unknown) => void>()
-  /** Called when the state has changed, or the machine has stopped. */
-  readonly #waiters = new Set<() => void>()
   /** Commits wait for these: an upgrade, the pause for one, and the snapshot after one. None rejects. */
   readonly #holds = new Set<Promise<unknown>>()
   /** Resolves when the calls of `upgrade` so far have ended, in whichever way. */
@@ -88,15 +92,20 @@ export class ReplicatedMachine<
   #hasReplayed = false
   /** Set while trusted rules replay the log. */
   #deferred: { isSnapshotDue: boolean } | null = null
-  /** Why the state may differ from that of the other copies; null while it does not. */
-  #failure: LogError | null = null
-  #closing: Promise<void> | null = null
-  #isClosed = false
 
   private constructor(store: Store, definition: MachineDefinition) {
     this.log = new ReplicatedLog(store)
     this.#store = store
     this.#applied = new AppliedState(definition)
+    this.#status = new MachineStatus(definition.path, store.records.client.io.clock)
+    this.#follower = new Follower(store, {
+      status: this.#status,
+      applied: this.#applied,
+      loadSnapshot: () => this.#loadSnapshot(),
+      apply: (batches) => this.#applyAll(batches),
+      fail: (error) => this.#fail(error),
+      isBusy: () => this.#encoder.isRunning,
+    })
     this.#encoder = new SnapshotEncoder(this.#applied, store.records.client.io.clock, store.report)
     this.#snapshotter = new Snapshotter(store, this.#applied, (error) => this.#fail(error))
     this.#fingerprinter = new Fingerprinter(store, this.#applied, this.#encoder)
@@ -106,7 +115,7 @@ export class ReplicatedMachine<
         applied: this.#applied,
         checkOptions: store.checkOptions,
         sync: () => this.sync(),
-        waitFor: (offset, signal) => this.#until(() => this.appliedEnd > offset, signal),
+        waitFor: (offset, signal) => this.#status.until(() => this.appliedEnd > offset, signal),
       },
       store.retention,
     )
@@ -148,7 +157,7 @@ export class ReplicatedMachine<
   }
 
   get state(): Readonly<State> {
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     return this.#applied.state as State
   }
 
@@ -162,16 +171,16 @@ export class ReplicatedMachine<
 
   commit(change: Change, options: CommitOptions = {}): Promise<Result> {
     this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
-    if (this.#failure !== null) return Promise.reject(ofCommit(this.#failure, false))
-    if (this.#closing !== null) return Promise.reject(closed(this.log.name))
+    const refusal = this.#status.commitRefusal()
+    if (refusal !== null) return Promise.reject(refusal)
     const { signal, ifEnd } = options
     return this.#commits.add(change, { signal, ifEnd }) as Promise<Result>
   }
 
   async sync(options: CallOptions = {}): Promise<void> {
-    this.#checkOpen()
+    this.#status.checkOpen()
     await this.log.sync(options)
-    await this.#reach(this.log.end, options.signal)
+    await this.#follower.reach(this.log.end, options.signal)
   }
 
   async waitFor(
@@ -179,14 +188,14 @@ export class ReplicatedMachine<
     options: CallOptions = {},
   ): Promise<void> {
     this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
-    this.#checkOpen()
-    await this.#until(() => condition(this.state), options.signal)
+    this.#status.checkOpen()
+    await this.#status.until(() => condition(this.state), options.signal)
   }
 
   snapshot(options: CallOptions = {}): Promise<void> {
     this.#store.checkOptions('snapshot', options, CALL_OPTIONS)
     return abortable(options.signal, async () => {
-      this.#checkOpen()
+      this.#status.checkOpen()
       await this.#snapshotForCaller()
     })
   }
@@ -205,7 +214,7 @@ export class ReplicatedMachine<
   upgrade(options: UpgradeOptions = {}): Promise<void> {
     this.#store.checkOptions('upgrade', options, UPGRADE_OPTIONS)
     return abortable(options.signal, async () => {
-      this.#checkOpen()
+      this.#status.checkOpen()
       const { version } = this.#applied.definition
       const upgrade = this.#upgraded.then(() => this.#upgradeTo(version, options.force === true))
       this.#upgraded = this.#holdCommits(upgrade)
@@ -230,7 +239,7 @@ export class ReplicatedMachine<
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close())
+    return (this.#status.closing ??= this.#close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -241,12 +250,11 @@ export class ReplicatedMachine<
     await this.#history.close()
     await this.#upgraded
     await this.#commits.idle()
-    this.#isClosed = true
+    this.#status.markClosed()
     this.#fingerprinter.stop()
-    this.#reader?.close()
-    this.#wake()
+    this.#follower.close()
     while (this.#encoder.isRunning) await this.#encoder.ended()
-    const isSound = (): boolean => this.#hasReplayed && this.#failure === null
+    const isSound = (): boolean => this.#hasReplayed && this.#status.failure === null
     const fingerprint = isSound() ? this.#applied.check?.atClose(this.#applied) : null
     await this.#snapshotter.close()
     if (fingerprint && isSound()) {
@@ -258,13 +266,8 @@ export class ReplicatedMachine<
     await this.log.close()
   }
 
-  #checkOpen(): void {
-    if (this.#closing !== null) throw closed(this.log.name)
-    if (this.#failure !== null) throw this.#failure
-  }
-
   #blocker(): Promise<unknown> | null {
-    if (this.#failure !== null) return Promise.reject(this.#failure)
+    if (this.#status.failure !== null) return Promise.reject(this.#status.failure)
     if (this.#holds.size > 0) return Promise.all(this.#holds)
     return this.#applied.mustSnapshotFirst ? this.#snapshotForCaller() : null
   }
@@ -284,7 +287,7 @@ export class ReplicatedMachine<
     const onStored = (at: number) => this.#ownChanges.set(at, (applied) => (result = applied))
     try {
       offset = await this.#store.writer.commit([record], { signal, ifEnd, onStored })
-      if (result === NOT_APPLIED) await this.#reach(offset + 1, signal)
+      if (result === NOT_APPLIED) await this.#follower.reach(offset + 1, signal)
     } catch (error) {
       failure = offset >= 0 && error instanceof LogError ? ofCommit(error, true) : error
     }
@@ -307,10 +310,8 @@ export class ReplicatedMachine<
       )
     }
     await this.#loadSnapshot()
-    const { end } = this.log
     if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
-    void this.#follow()
-    await this.#reach(end, undefined)
+    await this.#follower.start()
     if (!areRulesTrusted) await this.#fingerprinter.afterReplay()
     this.#hasReplayed = true
     if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
@@ -326,7 +327,7 @@ export class ReplicatedMachine<
         this.#applied.tryUpgrade(version)
       }
       await this.#store.fenceOthers()
-      await this.#reach(this.log.end, undefined)
+      await this.#follower.reach(this.log.end)
     }
     await this.#upgradeTo(version, false)
     this.#applied.check?.afterOpening(this.#applied)
@@ -338,7 +339,7 @@ export class ReplicatedMachine<
     const endBefore = applied.end
     const catchUp = async (): Promise<void> => {
       await this.log.sync()
-      await this.#reach(this.log.end, undefined)
+      await this.#follower.reach(this.log.end)
     }
     const onStored = (at: number) => this.#ownChanges.set(at, () => this.#ownChanges.delete(at))
     try {
@@ -356,47 +357,25 @@ export class ReplicatedMachine<
     if (applied.lacksSnapshot) await this.#snapshotOrReport(true)
   }
 
-  /** Applies the log until the machine stops. */
-  async #follow(): Promise<void> {
-    let isBehindStart = false
-    while (!this.#isClosed && this.#failure === null) {
-      try {
-        if (isBehindStart) await this.#loadSnapshot()
-        isBehindStart = false
-        await this.#applyNext()
-      } catch (error) {
-        if (!(error instanceof LogError)) throw error
-        if (error.code === 'OUT_OF_RANGE') isBehindStart = true
-        else if (error.code !== 'UNAVAILABLE' && !this.#isClosed) this.#fail(error)
-      }
-    }
-  }
-
   async #loadSnapshot(): Promise<void> {
     const snapshot = await this.#store.snapshots.load()
     while (this.#encoder.isRunning) await this.#encoder.ended()
-    if (snapshot === null || this.#isClosed) return
+    if (snapshot === null || this.#status.hasStopped) return
     this.#applied.load(snapshot)
     this.#applied.lastEpoch = snapshot.lastEpoch
     this.#appliedBytes = snapshot.appliedBytes
     this.#snapshotter.noteSize(snapshot.data.length)
-    this.#reader = null
-    this.#wake()
   }
 
-  async #applyNext(): Promise<void> {
-    const from = { offset: this.#applied.end, lastEpoch: this.#applied.lastEpoch }
-    const { ownBatchAt } = this.#store.writer
-    this.#reader ??= new Reader(this.#store.records, from, { ownBatchAt })
-    if (this.#isClosed) return
-    for (const { header, records } of await this.#reader.wait()) {
-      if (this.#isClosed || this.#failure !== null) return
+  async #applyAll(batches: readonly Batch[]): Promise<void> {
+    for (const { header, records } of batches) {
+      if (this.#status.hasStopped) return
       this.#store.writer.sender.recognize(header)
       for (const record of records) {
         while (this.#encoder.isRunning) {
-          this.#wake()
+          this.#status.wake()
           await this.#encoder.ended()
-          if (this.#isClosed || this.#failure !== null) return
+          if (this.#status.hasStopped) return
         }
         this.#applied.lastEpoch = header.leaderEpoch
         this.#apply(record)
@@ -404,7 +383,6 @@ export class ReplicatedMachine<
     }
     this.#stops?.applied()
     this.#fingerprinter.applied()
-    this.#wake()
   }
 
   #apply(record: LogRecord): void {
@@ -436,14 +414,14 @@ export class ReplicatedMachine<
     } else if (upgrade !== null) {
       this.#lastAttemptOffset = record.offset
       const isUpgraded = (): boolean => this.version >= upgrade.version
-      void this.#holdCommits(this.#until(isUpgraded, undefined, upgrade.pauseMs))
+      void this.#holdCommits(this.#status.until(isUpgraded, undefined, upgrade.pauseMs))
     }
   }
 
   #snapshotOrReport(isOwn: boolean): Promise<unknown> {
     return this.#takeSnapshot(isOwn).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
-      if (this.#failure !== null) return
+      if (this.#status.failure !== null) return
       countFailedSnapshot(this.log.name, error)
       this.#stops?.snapshotFailed(this.#applied.end, error)
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
@@ -464,7 +442,7 @@ export class ReplicatedMachine<
 
   /** Of the state at the call. */
   async #takeSnapshot(isOwn: boolean): Promise<DueSnapshot> {
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     const applied = this.#applied
     const position = {
       offset: applied.end,
@@ -481,10 +459,10 @@ export class ReplicatedMachine<
 
   /** An idle copy has no call that could reject, so the operator is told too. */
   #fail(error: LogError): void {
-    if (this.#failure !== null) return
-    this.#failure = error
+    if (this.#status.failure !== null) return
+    this.#status.failure = error
     this.#fingerprinter.stop()
-    this.#reader?.close()
+    this.#follower.close()
     const report = (): void =>
       this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
     // The program may exit as soon as it hears of the failure, so waiting calls reject once it is
@@ -492,49 +470,7 @@ export class ReplicatedMachine<
     const stored = this.#stops?.stopped(this.#applied.end, error)
     if (stored && !this.#hasReplayed) void stored.then(report)
     else report()
-    if (stored) void stored.then(() => this.#wake())
-    else this.#wake()
-  }
-
-  #wake(): void {
-    for (const check of this.#waiters) check()
-  }
-
-  /** Waits until the changes below `offsetEnd` are applied, as long as any arrive within the timeout. */
-  async #reach(offsetEnd: number, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#failure !== null) throw this.#failure
-    const { timeoutMs } = this.#store.records
-    while (this.#applied.end < offsetEnd) {
-      const before = this.#applied.end
-      if (await this.#until(() => this.#applied.end > before, signal, timeoutMs)) continue
-      if (this.#encoder.isRunning || this.#failure !== null) continue
-      const message = `Cannot read offset ${before} of '${this.log.name}' within ${timeoutMs} ms`
-      throw new LogError('UNAVAILABLE', message)
-    }
-  }
-
-  /** Resolves with false if the time passes first. Rejects if the machine stops, or `isSo` throws. */
-  #until(isSo: () => boolean, signal?: AbortSignal, timeoutMs?: number): Promise<boolean> {
-    const { promise, resolve, reject } = Promise.withResolvers<boolean>()
-    const check = (): void => {
-      try {
-        if (this.#failure !== null) throw this.#failure
-        if (signal?.aborted) throw aborted(signal)
-        if (isSo()) resolve(true)
-        else if (this.#isClosed) throw closed(this.log.name)
-      } catch (error) {
-        reject(error)
-      }
-    }
-    const { clock } = this.#store.records.client.io
-    const timer = timeoutMs === undefined ? null : clock.after(timeoutMs, () => resolve(false))
-    this.#waiters.add(check)
-    signal?.addEventListener('abort', check)
-    check()
-    return promise.finally(() => {
-      timer?.cancel()
-      this.#waiters.delete(check)
-      signal?.removeEventListener('abort', check)
-    })
+    if (stored) void stored.then(() => this.#status.wake())
+    else this.#status.wake()
   }
 }

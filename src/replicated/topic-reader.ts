@@ -4,17 +4,12 @@
  */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import {
-  CoalescingTask,
-  splitSnapshot,
-  upgradeOf,
-  versionAt,
-  versionOf,
-} from '../log/embedded/machine/index.ts'
-import type { LogRecord, ReaderPosition, Upgrade } from '../log/embedded/machine/index.ts'
+import { CoalescingTask, upgradeOf, versionOf } from '../log/embedded/machine/index.ts'
+import type { LogRecord, ReaderPosition } from '../log/embedded/machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
+import { KEEP_HEADER, LogVersions } from './read-only/log-versions.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 
@@ -33,15 +28,16 @@ export class TopicReader {
   /** The stored position at the opening. */
   readonly #first: ReaderPosition
   #storedOffset: number
-  /** All below `#scannedEnd`, which is -1 until a snapshot is loaded. */
-  #upgrades: Upgrade[] = []
-  #scannedEnd = -1
+  /** Its end is -1 until a snapshot is loaded. */
+  readonly #versions: LogVersions
   #wantedEnd = 0
 
   private constructor(store: Store, position: ReaderPosition) {
     this.topicId = store.records.topicId
     this.openedAtMs = store.records.client.nowMs()
     this.#store = store
+    this.#versions = new LogVersions(store.records.topic.name)
+    this.#versions.end = -1
     this.#first = position
     this.#storedOffset = position.offset
   }
@@ -75,10 +71,10 @@ export class TopicReader {
     const record = { ...delivered, offset: this.#store.records.base + delivered.offset }
     if (record.offset < this.#first.offset) return false
     this.#wantedEnd = Math.max(this.#wantedEnd, record.offset)
-    if (this.#scannedEnd < record.offset) await this.#scanTask.request()
+    if (this.#versions.end < record.offset) await this.#scanTask.request()
     this.#note(record)
     return (
-      upgradeOf(record) === null && versionOf(record) >= versionAt(this.#upgrades, record.offset)
+      upgradeOf(record) === null && versionOf(record) >= this.#versions.versionAt(record.offset)
     )
   }
 
@@ -99,19 +95,19 @@ export class TopicReader {
   /** Reads the records that went to other workers, because one may be an upgrade. */
   async #scan(): Promise<void> {
     const { records: partition } = this.#store
-    while (this.#scannedEnd < this.#wantedEnd) {
-      if (this.#scannedEnd < partition.start) {
+    while (this.#versions.end < this.#wantedEnd) {
+      if (this.#versions.end < partition.start) {
         await this.#loadSnapshot()
         continue
       }
-      const offset = this.#scannedEnd
+      const offset = this.#versions.end
       try {
         for (const { records } of await new Reader(partition, { offset, lastEpoch: -1 }).read()) {
           for (const record of records) this.#note(record)
         }
       } catch (error) {
         // No machine gets past damage, but the jobs behind it must still run.
-        if (hasCode(error, 'CORRUPT')) this.#scannedEnd += 1
+        if (hasCode(error, 'CORRUPT')) this.#versions.end += 1
         else if (!hasCode(error, 'OUT_OF_RANGE')) throw error
       }
     }
@@ -119,20 +115,16 @@ export class TopicReader {
 
   async #loadSnapshot(): Promise<void> {
     const { records, snapshots } = this.#store
-    const snapshot = await snapshots.load().catch((error: unknown) => {
+    const snapshot = await snapshots.load(Infinity, KEEP_HEADER).catch((error: unknown) => {
       // A plain log may be truncated without a snapshot.
       if (hasCode(error, 'CORRUPT')) return null
       throw error
     })
-    if (snapshot !== null) this.#upgrades = [...splitSnapshot(snapshot.data).upgrades]
-    this.#scannedEnd = Math.max(snapshot?.offset ?? records.start, this.#wantedEnd - LOOKBACK_MAX)
+    if (snapshot !== null) this.#versions.load(snapshot)
+    this.#versions.end = Math.max(snapshot?.offset ?? records.start, this.#wantedEnd - LOOKBACK_MAX)
   }
 
   #note(record: LogRecord): void {
-    const { offset } = record
-    if (offset !== this.#scannedEnd) return
-    const upgrade = upgradeOf(record)
-    if (upgrade?.at === offset) this.#upgrades.push({ version: upgrade.version, offset })
-    this.#scannedEnd += 1
+    if (record.offset === this.#versions.end) this.#versions.applyRecord(record)
   }
 }

@@ -36,8 +36,14 @@ export type {
   StateMachine,
   StateMachineOptions,
   StateOf,
-  UpgradeOptions,
 } from './machine/contracts.ts'
+export type {
+  AnyStateMachine,
+  CallOptions,
+  CommitOptions,
+  ReadableStateMachine,
+  UpgradeOptions,
+} from './machine/interface.ts'
 export { checkStateMachine, openStateMachine } from './machine/open.ts'
 export type {
   ChangeReader,

@@ -11,6 +11,7 @@ export type {
 } from '../../log/embedded/index.ts'
 export { LogError } from '../../log/embedded/machine/index.ts'
 export type {
+  AnyStateMachine,
   Bytes,
   ChangeReader,
   ChangesOptions,
@@ -21,6 +22,7 @@ export type {
   MachineCheck,
   MachineVersion,
   OpenReaderOptions,
+  ReadableStateMachine,
   ReaderStatus,
   RecordInput,
   RecordParts,
@@ -42,4 +44,12 @@ export type {
   TailOptions,
   UpgradeOptions,
 } from '../api.ts'
+export type {
+  ReadOnlyHistory,
+  ReadOnlyHistoryOptions,
+  ReadOnlyLog,
+  ReadOnlyMachineOptions,
+  ReadOnlyOptions,
+  ReadOnlyStateMachine,
+} from '../read-only/api.ts'
 export { checkStateMachine, openLog, openStateMachine } from './open.ts'

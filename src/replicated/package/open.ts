@@ -8,27 +8,64 @@ import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { checkMachine } from '../check.ts'
 import { ReplicatedLog } from '../log.ts'
+import type {
+  ReadOnlyHistory,
+  ReadOnlyHistoryOptions,
+  ReadOnlyLog,
+  ReadOnlyMachineOptions,
+  ReadOnlyOptions,
+  ReadOnlyStateMachine,
+} from '../read-only/api.ts'
+import { hasRules, ReadOnlyMachine } from '../read-only/state-machine.ts'
 import { ReplicatedMachine } from '../state-machine.ts'
-import { checkOptions, LOG_OPTIONS, MACHINE_OPTIONS } from './options.ts'
+import { checkOptions, HISTORY_OPTIONS, LOG_OPTIONS, MACHINE_OPTIONS } from './options.ts'
 
 /** A call outlasts several requests that get no answer. */
 const REQUEST_TIMEOUT_MS = 10_000
 
+/** Opens a log that exists, and writes nothing. Also rejects with LogError NOT_FOUND. */
+export function openLog(name: string, options: ReadOnlyOptions): Promise<ReadOnlyLog>
 /**
  * Opens the log `name` in a cluster, and creates its topics `name` and `name.meta` if it is new.
  *
  * Rejects with LogError INVALID (options), UNAVAILABLE, NOT_ALLOWED, UNSUITABLE (a topic could lose
  * records), FENCED (another exclusive writer has come meanwhile), ABORTED.
  */
-export async function openLog(name: string, options: OpenLogOptions): Promise<Log> {
+export function openLog(name: string, options: OpenLogOptions): Promise<Log>
+export async function openLog(
+  name: string,
+  options: OpenLogOptions | ReadOnlyOptions,
+): Promise<ReadOnlyLog> {
   checkOptions(name, options, LOG_OPTIONS)
   const log = await withProcessKeptAlive(() =>
     ReplicatedLog.open(clientFor(options), name, options),
   )
   void withProcessKeptAlive(() => log.closed)
-  return instrumentCommits(log, 'commitAll', name, 'client')
+  return options.readOnly ? log : instrumentCommits(log, 'commitAll', name, 'client')
 }
 
+/**
+ * Follows the state of a log that exists. It never upgrades the log, and stores nothing but the positions
+ * of its named readers. Also rejects with LogError NOT_FOUND.
+ */
+export function openStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+  AutoUpgrade extends boolean = true,
+>(
+  name: string,
+  options: ReadOnlyMachineOptions<State, Change, Result, Previous, Input> & {
+    readonly autoUpgrade?: AutoUpgrade | undefined
+  },
+): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change>>
+/** The same without `initial` and `apply`: gives changes and named readers, and no state. */
+export function openStateMachine<Change = unknown>(
+  name: string,
+  options: ReadOnlyHistoryOptions<Change>,
+): Promise<ReadOnlyHistory<Change>>
 /**
  * Opens the log `name` as {@link openLog} does. Then loads its newest undamaged snapshot, applies the
  * changes after it, upgrades the log if the program has a newer version, and goes on applying the
@@ -39,7 +76,7 @@ export async function openLog(name: string, options: OpenLogOptions): Promise<Lo
  * DIVERGED if the rules have changed within a version, and INVALID if `migrate` throws or `previous`
  * is missing. Nothing is removed then.
  */
-export async function openStateMachine<
+export function openStateMachine<
   State extends object,
   Change,
   Result = void,
@@ -51,18 +88,25 @@ export async function openStateMachine<
   options: StateMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result, Change>> {
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result, Change>>
+export async function openStateMachine(
+  name: string,
+  options: StateMachineOptions<object, unknown, unknown> | ReadOnlyOptions,
+): Promise<ReadOnlyHistory> {
+  if (options?.readOnly === true) return openReadOnly(name, options)
   checkOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
   void withProcessKeptAlive(() => machine.log.closed)
-  instrumentCommits(machine, 'commit', name, 'client')
-  return machine as StateMachine<object, Input, Result> as StateMachine<
-    StateOf<State, Previous, AutoUpgrade>,
-    Input,
-    Result,
-    Change
-  >
+  return instrumentCommits(machine, 'commit', name, 'client')
+}
+
+async function openReadOnly(name: string, options: ReadOnlyOptions): Promise<ReadOnlyHistory> {
+  checkOptions(name, options, hasRules(options) ? MACHINE_OPTIONS : HISTORY_OPTIONS)
+  const client = clientFor(options)
+  const machine = await withProcessKeptAlive(() => ReadOnlyMachine.open(client, name, options))
+  void withProcessKeptAlive(() => machine.log.closed)
+  return machine
 }
 
 /**
@@ -84,7 +128,7 @@ export async function checkStateMachine<
 }
 
 /** Connects to nothing yet. */
-function clientFor(options: OpenLogOptions & WithTestClock): ClusterClient {
+function clientFor(options: (OpenLogOptions | ReadOnlyOptions) & WithTestClock): ClusterClient {
   const io = nodeClientIo()
   const clock = options[TEST_CLOCK] ?? io.clock
   const timeoutMs = Math.min(options.timeoutMs ?? Infinity, REQUEST_TIMEOUT_MS)

@@ -3,6 +3,7 @@ import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options
 import type { Rule, Rules } from '../../client/options/index.ts'
 import { LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
+import type { ReadOnlyHistoryOptions, ReadOnlyOptions } from '../read-only/api.ts'
 
 const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
 /** Kafka allows 249 characters, and `.meta` takes five. */
@@ -13,6 +14,7 @@ const CHECKED_LATER: Rule = { expected: '', isValid: () => true }
 export const LOG_OPTIONS: Rules<OpenLogOptions> = {
   ...CONNECTION_OPTIONS,
   signal: { expected: 'an AbortSignal', isValid: (value) => 'aborted' in Object(value) },
+  readOnly: ofType('boolean'),
   exclusive: ofType('boolean'),
   timeoutMs: integerBetween(100, 3_600_000),
   batchBytesMax: integerBetween(128, 64 * 1024 * 1024),
@@ -41,13 +43,25 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   readerLagMax: CHECKED_LATER,
 }
 
+export const HISTORY_OPTIONS: Rules<Omit<ReadOnlyHistoryOptions<unknown>, 'apply'>> = {
+  ...LOG_OPTIONS,
+  changeFormat: {
+    expected: 'an object with the function decode',
+    isValid: (value) => typeof Reflect.get(Object(value) as object, 'decode') === 'function',
+  },
+  skip: {
+    expected: 'an array of offsets',
+    isValid: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
+  },
+}
+
 /**
  * Throws LogError INVALID. It quotes no value, because one may be a secret. An unknown option is only
  * a warning, so that a program may keep those of the embedded log.
  */
 export function checkOptions(
   name: string,
-  options: OpenLogOptions,
+  options: OpenLogOptions | ReadOnlyOptions,
   rules: Readonly<Record<string, Rule>>,
 ): void {
   const invalid = (why: string): LogError => new LogError('INVALID', `Cannot open a log: ${why}`)

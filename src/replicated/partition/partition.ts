@@ -1,4 +1,5 @@
 /** One partition as a client sees it: who leads it, how to ask again, and what is known of its ends. */
+import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { deleteRecordsAt } from '../../client/admin/index.ts'
 import { watchLog } from '../../client/consumer/index.ts'
@@ -20,6 +21,8 @@ export interface Topic {
   readonly brokers: ReadonlyMap<number, Address>
   readonly minInsyncReplicas: number
   readonly batchBytesMax: number
+  /** The log was opened with `readOnly`. */
+  readonly isReadOnly?: boolean
 }
 
 /** A partition in one broker's metadata. */
@@ -187,6 +190,7 @@ export class Partition {
 
   /** Removes the records below `offset`, which must be committed. Rejects with LogError. */
   async trim(offset: number): Promise<void> {
+    assert(!this.topic.isReadOnly, 'A read-only instance deletes nothing')
     if (offset <= this.#start) return
     const cut = { topic: this.topic.name, partition: this.index, newStart: offset - this.base }
     await this.retry('truncate', async () => {

@@ -1,8 +1,9 @@
 /** Opens what a log has in the cluster. */
-import { CONNECT_MS } from '../../client/index.ts'
+import { CONNECT_MS, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { DEFAULTS, emitOrWarn, optionCheckFor } from '../../log/embedded/machine/index.ts'
+import { DEFAULTS, emitOrWarn, LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
 import type { LogEvent, OptionCheck, Retention } from '../../log/embedded/machine/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
 import { Fence } from '../partition/fence.ts'
@@ -30,6 +31,8 @@ interface StoreSettings extends LogSettings {
   readonly mustExist?: boolean
   /** Leaves the readers of a restored log to the next program that opens it. */
   readonly keepsReaders?: boolean
+  /** As both of these, but with NOT_FOUND for a missing log. It fences nobody. */
+  readonly readOnly?: boolean | undefined
 }
 
 export interface Store {
@@ -82,7 +85,8 @@ async function open(
   }
   // A command tells its user at once that no broker answers.
   const connectMs = forMove === undefined ? Math.min(CONNECT_MS, timeoutMs) : 0
-  const { mustExist = false } = settings
+  const { readOnly = false, mustExist = readOnly, keepsReaders = readOnly } = settings
+  if (readOnly) await checkExists(client, name, connectMs)
   const topics = await setUpTopics(client, name, {
     timeoutMs,
     connectMs,
@@ -90,7 +94,7 @@ async function open(
     wasOpened,
     mustExist,
   })
-  const { meta } = topics
+  const meta = { ...topics.meta, isReadOnly: readOnly }
   if (mustExist) {
     for (let count = 0; !(await wasOpened(meta)); count++) {
       if (count === HEADER_WAIT.count) throw unsuitable(name, `topic '${meta.name}' has no header`)
@@ -104,14 +108,20 @@ async function open(
   if (forMove === undefined && move !== null && move.state !== 'here') {
     throw unsuitable(name, describeState(name, move))
   }
-  const records = new Partition(client, topics.records, 0, timeoutMs, base)
+  const records = new Partition(
+    client,
+    { ...topics.records, isReadOnly: readOnly },
+    0,
+    timeoutMs,
+    base,
+  )
   const writer = new Writer(records, settings.compression, batchBytesMax)
   const fenceOthers = (): Promise<void> => {
     const writers = part(meta, 'writers')
     const claim = async () => new Fence(writers, await new Writer(writers).commit(['{}']))
     return writer.sender.fenceOthers(claim)
   }
-  await (settings.exclusive ? fenceOthers() : sync(records))
+  await (settings.exclusive && !readOnly ? fenceOthers() : sync(records))
   // What the program's function throws is an uncaught exception, as in any callback.
   const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
@@ -120,7 +130,7 @@ async function open(
     report,
   )
   await storage.readHeader()
-  if (retention.hasReaders && !settings.keepsReaders) await retention.rewindToEnd()
+  if (retention.hasReaders && !keepsReaders) await retention.rewindToEnd()
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
   const fingerprints = new Fingerprints(partitions.manifests)
   return {
@@ -136,4 +146,12 @@ async function open(
     checkOptions,
     fenceOthers,
   }
+}
+
+async function checkExists(client: ClusterClient, name: string, connectMs: number): Promise<void> {
+  await waitForCluster(client, connectMs)
+  const { topics } = await client.patient.metadata([name])
+  if (topics[0]?.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return
+  const message = `Cannot read the log '${name}': the cluster has none of that name. Check the name, or first start the program that writes it`
+  throw new LogError('NOT_FOUND', message)
 }

@@ -104,4 +104,6 @@ export interface EraseOptions {
   readonly force?: boolean | undefined
   /** How long to wait for named readers to pass the changes. Default 10 s. */
   readonly waitMs?: number | undefined
+  /** Rejects the call with LogError ABORTED. An erasure that has begun goes on. */
+  readonly signal?: AbortSignal | undefined
 }

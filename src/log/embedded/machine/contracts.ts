@@ -1,8 +1,9 @@
 /** The public API of a state machine that is persisted in an embedded log. */
 import type { Log } from '../contracts.ts'
 import type { Bytes } from '../encoding.ts'
-import type { EraseOptions, HistoryOptions, MachineHistory } from '../history/contracts.ts'
+import type { HistoryOptions } from '../history/contracts.ts'
 import type { OpenLogOptions } from '../options.ts'
+import type { AnyStateMachine } from './interface.ts'
 
 /** Turns a value into bytes and back. Text is stored as UTF-8. */
 export interface Serializer<Value> {
@@ -144,14 +145,6 @@ export type StateOf<State, Previous, AutoUpgrade> = AutoUpgrade extends false
   ? State | Previous
   : State
 
-export interface UpgradeOptions {
-  /**
-   * Upgrades from version 1 even if its formats decode any bytes. A Highwater without versions would
-   * not notice the upgrade then, so none may use the log any more.
-   */
-  readonly force?: boolean | undefined
-}
-
 /** What `checkStateMachine` has found. */
 export interface MachineCheck<State> {
   /** The version that the log has, and keeps. */
@@ -170,51 +163,12 @@ export interface MachineCheck<State> {
  *
  * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.
  */
-export interface StateMachine<State extends object, Change, Result = void, Stored = unknown>
-  extends MachineHistory<Stored>, AsyncDisposable {
-  /**
-   * The live state: read it, but change it only in `apply`. An upgrade replaces the object. Throws
-   * LogError if `apply` has failed.
-   */
-  readonly state: Readonly<State>
-  /** The state includes exactly the changes below this offset. */
-  readonly appliedEnd: number
-  /** The version of the log, and so of `state`. */
-  readonly version: number
+export interface StateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Stored = unknown,
+> extends AnyStateMachine<State, Change, Result, Stored> {
   /** For `recovery`, `stats()`, reading and backups. Never append to it or truncate it. */
   readonly log: Log
-  /**
-   * Stores the change, waits until it survives a power cut, applies it, and resolves with the
-   * result of `apply`. Changes are applied in the order of the calls. `apply` gets a decoded copy,
-   * as it does in a replay.
-   *
-   * Rejects with LogError. After INVALID, TOO_LARGE, NO_SPACE, TOO_MANY_FILES or CLOSED the change
-   * was not stored. After FAILED it may have been stored: close the machine, and open it again to
-   * find out.
-   */
-  commit(change: Change): Promise<Result>
-  /**
-   * Stores a snapshot of the state, with at least the changes that were applied before the call.
-   * Then removes the records that the previous snapshot covers, unless `keepChangesMs` or a reader
-   * keeps them. Commits go on in the meantime.
-   * Rejects with LogError; nothing is lost then.
-   */
-  snapshot(): Promise<void>
-  /**
-   * Leaves only the present state on disk. It stores and verifies a snapshot twice, deletes all
-   * earlier changes and snapshots, and removes them from every file. Commits go on meanwhile.
-   *
-   * Rejects with LogError BUSY if `keepChangesMs`, a named reader or a dispute holds those changes.
-   * After any failure the state is whole, and you can call it again. See docs/operations/erase.md.
-   */
-  erase(options?: EraseOptions): Promise<void>
-  /**
-   * Upgrades the log to the program's version, unless it has that already. Later commits wait for it.
-   * Rejects as {@link commit} does, and with INVALID if `migrate` throws.
-   */
-  upgrade(options?: UpgradeOptions): Promise<void>
-  /** Finishes the commits and snapshots that have begun, and closes the log as `Log.close` does. */
-  close(): Promise<void>
-  /** `await using machine = await openStateMachine(...)` closes it. */
-  [Symbol.asyncDispose](): Promise<void>
 }

@@ -31,6 +31,8 @@ export { ioOf, openIgnoringMoveMarker } from '../open-log.ts'
 export { DEFAULTS } from '../options.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
 export type { LogEvent, LogIo, StateAt } from '../options.ts'
+export { shownStateOf } from '../read-only/shown-state.ts'
+export type { ShownState } from '../read-only/shown-state.ts'
 export { outOfRangeError } from '../reading.ts'
 export type { LogRecord } from '../reading.ts'
 export { SnapshotStore } from '../snapshot-store.ts'
@@ -38,6 +40,17 @@ export { emitOrWarn, optionCheckFor } from '../warnings.ts'
 export type { OptionCheck, OptionNames } from '../warnings.ts'
 export { countFailedSnapshot, instrumentCommits, measureSnapshot } from '../instruments.ts'
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
+export {
+  abortable,
+  aborted,
+  CALL_OPTIONS,
+  checkCommitOptions,
+  COMMIT_OPTIONS,
+  disableWriteMethods,
+  ERASE_OPTIONS,
+  ofCommit,
+  UPGRADE_OPTIONS,
+} from './calls.ts'
 export { CommitQueue } from './commit-queue.ts'
 export type { Commit } from './commit-queue.ts'
 export type {
@@ -46,8 +59,14 @@ export type {
   MachineVersion,
   Serializer,
   StateOf,
-  UpgradeOptions,
 } from './contracts.ts'
+export type {
+  AnyStateMachine,
+  CallOptions,
+  CommitOptions,
+  ReadableStateMachine,
+  UpgradeOptions,
+} from './interface.ts'
 export { MachineDefinition } from './definition.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
@@ -65,3 +84,4 @@ export { differsFrom, RuleCheck } from './rule-check.ts'
 export type { ListedFingerprint } from './rule-check.ts'
 export type { EncodedChange } from './rules.ts'
 export { ENCODE_IN_PARTS, TAKES_EARLIER_CHANGE } from './rules.ts'
+export { MachineStatus } from './status.ts'

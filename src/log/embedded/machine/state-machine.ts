@@ -7,42 +7,50 @@
  * together in one synchronous step, and neither changes while a snapshot is encoded.
  */
 import type { StopKind } from '../../../base/index.ts'
+import { nextTurn } from '../../../io/index.ts'
 import type { Clock, Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { isDiskFull, LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
-import { COMMIT_OPTIONS } from '../call-options.ts'
 import type { ChangesOptions, EraseOptions, OpenReaderOptions } from '../history/contracts.ts'
 import { History } from '../history/history.ts'
 import { countFailedSnapshot } from '../instruments.ts'
 import type { OpenedLog } from '../log.ts'
 import { ioOf } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
-import { ChangeWaiters } from '../reader.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
-import type { OptionCheck, OptionNames } from '../warnings.ts'
+import type { OptionCheck } from '../warnings.ts'
 import type { AppliedState } from './applied-state.ts'
+import {
+  abortable,
+  aborted,
+  CALL_OPTIONS,
+  checkCommitOptions,
+  COMMIT_OPTIONS,
+  ERASE_OPTIONS,
+  ofCommit,
+  UPGRADE_OPTIONS,
+} from './calls.ts'
 import { CommitQueue } from './commit-queue.ts'
 import type { Commit } from './commit-queue.ts'
-import type { StateMachine, UpgradeOptions } from './contracts.ts'
+import type { StateMachine } from './contracts.ts'
 import { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 import { writeFingerprint } from './fingerprint-file.ts'
 import { encodeUpgrade } from './format.ts'
+import type { CallOptions, CommitOptions, UpgradeOptions } from './interface.ts'
 import type { EncodedChange } from './rules.ts'
+import { MachineStatus } from './status.ts'
 import { removeStop, writeStop } from './stop-file.ts'
 
-const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { force: true }
-const ERASE_OPTIONS: OptionNames<EraseOptions> = { force: true, waitMs: true }
 const NO_OPTIONS = {}
 const REPLAY_READ = { maxBytes: 64 * 1024 }
 
 export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   readonly log: OpenedLog
   readonly #applied: AppliedState
-  readonly #commits: CommitQueue<object>
+  readonly #commits: CommitQueue<CommitOptions>
   readonly #history: History<unknown>
-  /** Woken when a change is applied, or the machine fails. */
-  readonly #waiters = new ChangeWaiters()
+  readonly #status: MachineStatus
   readonly #disk: Disk
   readonly #clock: Clock
   readonly #onEvent: OpenLogOptions['onEvent']
@@ -54,9 +62,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #bytesSinceSnapshot = 0
   /** Resolves when the running upgrade has ended, in whichever way. */
   #upgrading: Promise<unknown> | null = null
-  /** Set once the state may differ from what a replay would produce. */
-  #failure: LogError | null = null
-  #closing: Promise<void> | null = null
+  /** The commits that the log has got, and that are neither applied nor rejected yet. */
+  #storingCount = 0
 
   /** Call {@link start} next. */
   constructor(log: OpenedLog, applied: AppliedState, options: OpenLogOptions) {
@@ -64,6 +71,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const io = ioOf(options)
     this.log = log
     this.#applied = applied
+    this.#status = new MachineStatus(log.path, io.clock)
     this.#disk = log.reserve.disk
     this.#clock = io.clock
     this.#onEvent = onEvent
@@ -74,11 +82,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
         log,
         applied,
         checkOptions: this.#checkOptions,
-        sync: async () => this.#checkOpen('read'),
-        waitFor: async (_, signal) => {
-          this.#checkOpen('read')
-          await this.#waiters.wait(signal)
-        },
+        sync: async () => this.#status.checkOpen(),
+        waitFor: (offset, signal) => this.#status.until(() => applied.end > offset, signal),
       },
       log.retention,
     )
@@ -90,7 +95,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   }
 
   get state(): object {
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     return this.#applied.state
   }
 
@@ -126,25 +131,44 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     removeStop(this.#disk, path)
   }
 
-  commit(change: unknown, options?: unknown): Promise<unknown> {
+  commit(change: unknown, options?: CommitOptions): Promise<unknown> {
     try {
       this.#checkOptions('commit', options, COMMIT_OPTIONS)
-      this.#checkOpen('commit to')
+      const refusal = this.#status.commitRefusal()
+      if (refusal !== null) throw refusal
+      if (!options) return this.#commits.add(change, NO_OPTIONS)
+      checkCommitOptions(options)
+      return this.#commits.add(change, { signal: options.signal, ifEnd: options.ifEnd })
     } catch (error) {
       return Promise.reject(error)
     }
-    return this.#commits.add(change, NO_OPTIONS)
   }
 
-  async snapshot(): Promise<void> {
-    this.#checkOpen('take a snapshot of')
-    await this.#snapshotTask.request()
+  async sync(options?: CallOptions): Promise<void> {
+    this.#checkOptions('sync', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    // The state has all that is confirmed. But a caller's loop must let the commits go on.
+    await abortable(options?.signal, () => nextTurn(this.#clock))
+  }
+
+  async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
+    this.#checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    await this.#status.until(() => condition(this.state), options?.signal)
+  }
+
+  async snapshot(options?: CallOptions): Promise<void> {
+    this.#checkOptions('snapshot', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    await abortable(options?.signal, () => this.#snapshotTask.request())
   }
 
   async erase(options: EraseOptions = {}): Promise<void> {
     this.#checkOptions('erase', options, ERASE_OPTIONS)
-    this.#checkOpen('erase')
-    await this.log.retention.withRoomToErase(options, () => this.#erase(options))
+    this.#status.checkOpen()
+    await abortable(options.signal, () =>
+      this.log.retention.withRoomToErase(options, () => this.#erase(options)),
+    )
   }
 
   async #erase(options: EraseOptions): Promise<void> {
@@ -159,12 +183,14 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   async upgrade(options: UpgradeOptions = {}): Promise<void> {
     this.#checkOptions('upgrade', options, UPGRADE_OPTIONS)
-    this.#checkOpen('upgrade')
-    while (this.#upgrading !== null) await this.#upgrading
-    const upgrade = this.#upgradeTo(this.#applied.definition.version, options.force === true)
-    const end = (): null => (this.#upgrading = null)
-    this.#upgrading = upgrade.then(end, end)
-    await upgrade
+    this.#status.checkOpen()
+    await abortable(options.signal, async () => {
+      while (this.#upgrading !== null) await this.#upgrading
+      const upgrade = this.#upgradeTo(this.#applied.definition.version, options.force === true)
+      const end = (): null => (this.#upgrading = null)
+      this.#upgrading = upgrade.then(end, end)
+      await upgrade
+    })
   }
 
   changes(options?: ChangesOptions) {
@@ -184,7 +210,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close())
+    return (this.#status.closing ??= this.#close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -198,22 +224,16 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       await this.#commits.idle()
       await this.#snapshotTask.idle()
       // This throws if the program has closed the log, and so given up the directory's lock.
-      if (this.#failure !== null || this.log.stats().failure !== null) return
+      if (this.#status.failure !== null || this.log.stats().failure !== null) return
       const fingerprint = this.#applied.check?.atClose(this.#applied)
       if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
     } catch (error) {
       // Without the fingerprint, the next opening checks as much as after a crash.
       if (!(error instanceof LogError)) throw error
     } finally {
+      this.#status.markClosed()
       await this.log.close()
     }
-  }
-
-  #checkOpen(action: string): void {
-    if (this.#closing !== null) {
-      throw new LogError('CLOSED', `Cannot ${action} ${this.log.path}: it is closed`)
-    }
-    if (this.#failure !== null) throw this.#failure
   }
 
   async #replay(): Promise<void> {
@@ -233,30 +253,59 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   }
 
   #blocker(): Promise<unknown> | null {
-    if (this.#failure !== null) return Promise.reject(this.#failure)
+    if (this.#status.failure !== null) return Promise.reject(this.#status.failure)
     return (
       this.#upgrading ?? (this.#applied.mustSnapshotFirst ? this.#snapshotTask.request() : null)
     )
   }
 
-  #send(commit: Commit<object>, change: EncodedChange): void {
-    this.log.commit(change.record).then(
+  #send(commit: Commit<CommitOptions>, change: EncodedChange): void {
+    const { ifEnd, signal } = commit.options
+    if (ifEnd !== undefined && ifEnd !== this.log.end) return void this.#refuseConflict(commit)
+    this.#storingCount += 1
+    const stored = this.log.commit(change.record).then(
       (offset) => this.#apply(commit, change, offset),
-      (error: unknown) => this.#commits.reject(commit, this.#onRefused(error)),
+      (error: unknown) => {
+        this.#storingCount -= 1
+        this.#commits.reject(commit, this.#onRefused(error))
+        this.#status.wake()
+      },
     )
+    // Only the caller stops waiting. The change is still applied.
+    if (signal)
+      abortable(signal, () => stored).catch(() => commit.reject(ofCommit(aborted(signal), true)))
+  }
+
+  /** Waits for the changes that came first, so that the caller can decide again at once. */
+  async #refuseConflict(commit: Commit<CommitOptions>): Promise<void> {
+    const { path, end } = this.log
+    const message = `Cannot commit to ${path} at offset ${commit.options.ifEnd}: it ends at ${end}`
+    let refusal = new LogError('CONFLICT', message)
+    try {
+      await nextTurn(this.#clock)
+      await this.#status.until(() => this.appliedEnd >= end || this.#storingCount === 0)
+      // No retry could succeed if they are never applied.
+      if (this.appliedEnd < end) await this.log.flush().then(() => this.#checkNext(end))
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      refusal = error
+    }
+    this.#commits.reject(commit, ofCommit(refusal, false))
   }
 
   /** Returns the error for the program. */
   #onRefused(error: unknown): unknown {
-    if (!(error instanceof LogError && isDiskFull(error)) || this.#closing !== null) return error
+    if (!(error instanceof LogError && isDiskFull(error)) || this.#status.closing !== null)
+      return error
     this.log.retention.onDiskFull()
     const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them`
     return new LogError(error.code, message, error.cause)
   }
 
-  #apply(commit: Commit<object>, change: EncodedChange, offset: number): void {
+  #apply(commit: Commit<CommitOptions>, change: EncodedChange, offset: number): void {
     if (this.#encoder.isRunning)
       return this.#encoder.defer(this.#apply.bind(this, commit, change, offset))
+    this.#storingCount -= 1
     let result: unknown
     try {
       this.#checkNext(offset)
@@ -267,24 +316,26 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
     this.#maybeSnapshot()
     this.#commits.resolve(commit, result)
-    this.#waiters.wake()
+    this.#status.wake()
   }
 
   /** After one failure the machine applies nothing more. */
   #checkNext(offset: number): void {
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     if (offset === this.appliedEnd) return
     const message = `Cannot apply offset ${offset} in ${this.log.path}: ${this.appliedEnd} is next. Only the state machine may change its log`
     throw new LogError('FAILED', message)
   }
 
   #fail(error: unknown): LogError {
-    this.#waiters.wake()
-    if (this.#failure !== null) return this.#failure
+    if (this.#status.failure !== null) return this.#status.failure
     const isFailure = error instanceof LogError && error.code === 'FAILED'
-    this.#failure = isFailure ? error : new LogError('FAILED', (error as Error).message, error)
-    this.#note('stopped', this.#failure)
-    return this.#failure
+    this.#status.failure = isFailure
+      ? error
+      : new LogError('FAILED', (error as Error).message, error)
+    this.#note('stopped', this.#status.failure)
+    this.#status.wake()
+    return this.#status.failure
   }
 
   #note(kind: StopKind, { code, message }: LogError): void {
@@ -307,6 +358,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       }
       await this.log.commit(encodeUpgrade({ version, at: applied.end, pauseMs: 0 }))
       await this.#replay().catch((error: unknown) => Promise.reject(this.#fail(error)))
+      this.#status.wake()
     }
     if (applied.lacksSnapshot) await this.#snapshotOrReport()
   }
@@ -317,7 +369,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
    */
   #maybeSnapshot(): void {
     const thresholdBytes = Math.max(this.#applied.definition.snapshotBytes, this.#lastSnapshotBytes)
-    if (this.#bytesSinceSnapshot < thresholdBytes || this.#closing !== null) return
+    if (this.#bytesSinceSnapshot < thresholdBytes || this.#status.closing !== null) return
     this.#bytesSinceSnapshot = 0
     void this.#snapshotOrReport()
   }
@@ -341,7 +393,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     // If `apply` itself has requested the snapshot, wait until it has returned, so that the state
     // is not half changed.
     await Promise.resolve()
-    if (this.#failure !== null) throw this.#failure
+    this.#status.throwIfFailed()
     const applied = this.#applied
     const fingerprint = applied.check?.beforeSnapshot(applied)
     this.#bytesSinceSnapshot = 0

@@ -1,7 +1,7 @@
 /** The public API for read-only access to an embedded log and its state machine. */
 import type { ReadOptions } from '../contracts.ts'
-import type { MachineHistory } from '../history/contracts.ts'
 import type { MachineOptions } from '../machine/contracts.ts'
+import type { ReadableStateMachine } from '../machine/interface.ts'
 import type { OpenLogOptions, StateAt } from '../options.ts'
 import type { LogRecord } from '../reading.ts'
 
@@ -74,25 +74,12 @@ export interface ReadOnlyLog extends AsyncDisposable {
 
 /**
  * The state of a state machine that another process may be writing. It changes only during
- * {@link sync} and `changes`.
+ * `sync`, `changes` and `waitFor`, which polls every 50 ms.
  */
-export interface ReadOnlyStateMachine<State extends object, Change = unknown>
-  extends Pick<MachineHistory<Change>, 'changes'>, AsyncDisposable {
-  /**
-   * Do not keep a reference: if the writer has deleted changes that this reader has not applied
-   * yet, {@link sync} replaces the object with one decoded from a snapshot.
-   */
-  readonly state: Readonly<State>
-  /** The state includes exactly the changes below this offset. */
-  readonly appliedEnd: number
-  /**
-   * The version of `state`. If the log has an older one than the program, `state` is a migrated copy,
-   * which each {@link sync} makes anew. With `autoUpgrade: false` it is the log's own state.
-   */
-  readonly version: number
+export interface ReadOnlyStateMachine<
+  State extends object,
+  Change = unknown,
+> extends ReadableStateMachine<State, Change> {
+  /** The records, as they are stored. */
   readonly log: ReadOnlyLog
-  /** Resolves when `state` has every change whose commit had resolved before the call. */
-  sync(): Promise<void>
-  close(): Promise<void>
-  [Symbol.asyncDispose](): Promise<void>
 }

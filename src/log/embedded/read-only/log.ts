@@ -22,6 +22,7 @@ import {
   sizeOfRecord,
 } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
+import { disableWriteMethods } from '../machine/calls.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
 import type { ReadOnlyLog } from './contracts.ts'
@@ -295,18 +296,5 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
       offsetEnd: offset + 1,
       reason: 'they are damaged or missing',
     })
-  }
-}
-
-/**
- * Defines stubs that throw LogError INVALID. The types omit these methods, but a JavaScript caller
- * gets a clear error instead of a TypeError.
- */
-export function disableWriteMethods(target: object, names: readonly string[]): void {
-  for (const name of names) {
-    const value = (): never => {
-      throw new LogError('INVALID', `Cannot call ${name}: the log was opened with readOnly`)
-    }
-    Object.defineProperty(target, name, { value })
   }
 }

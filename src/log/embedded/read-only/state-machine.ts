@@ -8,9 +8,12 @@ import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { ChangeFeed } from '../history/changes.ts'
 import type { ChangesOptions } from '../history/contracts.ts'
 import type { AppliedState } from '../machine/applied-state.ts'
+import { abortable, CALL_OPTIONS, disableWriteMethods } from '../machine/calls.ts'
+import type { CallOptions } from '../machine/interface.ts'
 import { optionCheckFor } from '../warnings.ts'
 import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
-import { disableWriteMethods } from './log.ts'
+import { shownStateOf } from './shown-state.ts'
+import type { ShownState } from './shown-state.ts'
 
 export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   readonly log: ReadOnlyLog
@@ -18,7 +21,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   readonly #feed: ChangeFeed<unknown>
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
   /** The applied state, or a migrated copy if the program is ahead of the log. */
-  #shown: Pick<AppliedState, 'state' | 'end' | 'version'>
+  #shown: ShownState
   /** True at the start, and when the writer has deleted changes that were not applied here yet. */
   #needsSnapshot = true
   /** Set when a record could not be applied, so that the state may be half changed. */
@@ -35,10 +38,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
       applied,
       checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
       sync: () => this.sync(),
-      waitFor: async (offset, signal) => {
-        await log.tail(offset, { signal }).next()
-        await this.sync()
-      },
+      waitFor: (offset, signal) => this.#awaitRecord(offset, signal),
       // The time index belongs to the writer.
       async offsetAt(timeMs) {
         const { end } = applied
@@ -52,6 +52,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
       'erase',
       'upgrade',
       'openReader',
+      'readers',
       'removeReader',
     ])
   }
@@ -69,8 +70,15 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
     return this.#shown.version
   }
 
-  sync(): Promise<void> {
-    return this.#syncTask.request()
+  sync(options?: CallOptions): Promise<void> {
+    this.#feed.source.checkOptions('sync', options, CALL_OPTIONS)
+    return abortable(options?.signal, () => this.#syncTask.request())
+  }
+
+  async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
+    this.#feed.source.checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#feed.throwIfOver(options?.signal)
+    while (!condition(this.state)) await this.#awaitRecord(this.appliedEnd, options?.signal)
   }
 
   changes(options?: ChangesOptions) {
@@ -86,15 +94,20 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
     return this.close()
   }
 
+  async #awaitRecord(offset: number, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.log.tail(offset, signal && { signal }).next()
+    } catch (error) {
+      // If the writer has deleted that record, the sync loads a snapshot.
+      if (!(error instanceof LogError && error.code === 'OUT_OF_RANGE')) throw error
+    }
+    await this.sync({ signal })
+  }
+
   async #catchUp(): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     await this.#replay()
-    const applied = this.#applied
-    const { end, versionAtOpening: version } = applied
-    if (version === applied.version) this.#shown = applied
-    else if (this.#shown === applied || this.#shown.end < end) {
-      this.#shown = { state: applied.tryUpgrade(version), end, version }
-    }
+    this.#shown = shownStateOf(this.#applied, this.#shown)
   }
 
   async #replay(): Promise<void> {

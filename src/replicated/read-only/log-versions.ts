@@ -1,0 +1,85 @@
+/** Tells which of a log's records are changes, and of which version. That needs no rules and no state. */
+import { assert } from '../../base/index.ts'
+import {
+  LogError,
+  splitSnapshot,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from '../../log/embedded/machine/index.ts'
+import type { LogRecord, StateAt, Upgrade } from '../../log/embedded/machine/index.ts'
+import type { SnapshotFilter } from '../storage/snapshots.ts'
+import type { ReadOnlyHistoryOptions } from './api.ts'
+
+const HEADER_BYTES_MAX = 4 * 1024 * 1024
+
+/** Keeps a snapshot up to its first line break, where the header ends if it has one. */
+export const KEEP_HEADER: SnapshotFilter = async () => {
+  let roomBytes = HEADER_BYTES_MAX
+  return (chunk) => {
+    if (roomBytes <= 0) return Buffer.of()
+    roomBytes = chunk.includes('\n') ? 0 : roomBytes - chunk.length
+    return chunk
+  }
+}
+
+export type DecodeOptions = Pick<ReadOnlyHistoryOptions<unknown>, 'changeFormat' | 'skip'>
+
+/** It is fed as an `AppliedState` is. Its methods throw LogError. */
+export class LogVersions {
+  /** The upgrades below this offset are known. */
+  end = 0
+  lastEpoch = -1
+  upgrades: readonly Upgrade[] = []
+  readonly #name: string
+  readonly #format: DecodeOptions['changeFormat']
+  readonly #skip: ReadonlySet<number>
+
+  constructor(name: string, { changeFormat, skip }: DecodeOptions = {}) {
+    this.#name = name
+    this.#format = changeFormat
+    this.#skip = new Set(skip)
+  }
+
+  get version(): number {
+    return this.versionAt(this.end)
+  }
+
+  versionAt(offset: number): number {
+    return versionAt(this.upgrades, offset)
+  }
+
+  /** It needs only what {@link KEEP_HEADER} keeps. */
+  load({ offset, data }: StateAt): void {
+    this.upgrades = splitSnapshot(data).upgrades
+    this.end = offset
+  }
+
+  applyRecord(record: LogRecord): void {
+    const { offset } = record
+    assert(offset === this.end, 'No record is passed over, because it may be an upgrade')
+    const upgrade = upgradeOf(record)
+    if (upgrade?.at === offset && upgrade.version > this.version)
+      this.upgrades = [...this.upgrades, { version: upgrade.version, offset }]
+    this.end += 1
+  }
+
+  /** Decodes a record below {@link end}. Null if no `apply` has got it. */
+  changeOf(record: LogRecord): { readonly version: number; readonly change: unknown } | null {
+    const { offset, value } = record
+    const version = this.versionAt(offset)
+    if (upgradeOf(record) !== null || versionOf(record) !== version || this.#skip.has(offset))
+      return null
+    try {
+      // The value is a view on a large read buffer, which the change must not keep alive.
+      const bytes = Buffer.from(value ?? [])
+      return {
+        version,
+        change: this.#format ? this.#format.decode(bytes) : JSON.parse(String(bytes)),
+      }
+    } catch (cause) {
+      const message = `Cannot decode the change at offset ${offset} in '${this.#name}': ${String(cause)}. Pass the writer's changeFormat and skip`
+      throw new LogError('FAILED', message, cause)
+    }
+  }
+}

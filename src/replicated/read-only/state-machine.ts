@@ -1,0 +1,194 @@
+/**
+ * Implements {@link ReadOnlyStateMachine}, where the members are documented, and without rules
+ * `ReadOnlyHistory`. It has none of the parts that store snapshots, upgrades, fingerprints or stops.
+ */
+import type { ClusterClient } from '../../client/index.ts'
+import {
+  AppliedState,
+  CALL_OPTIONS,
+  disableWriteMethods,
+  History,
+  LogError,
+  MachineDefinition,
+  MachineStatus,
+  RuleCheck,
+  shownStateOf,
+} from '../../log/embedded/machine/index.ts'
+import type {
+  ChangesOptions,
+  OpenReaderOptions,
+  ShownState,
+} from '../../log/embedded/machine/index.ts'
+import type { CallOptions, LogSettings, MachineSettings } from '../api.ts'
+import { abortable } from '../errors.ts'
+import { Follower } from '../follower.ts'
+import { ReplicatedLog } from '../log.ts'
+import type { Batch } from '../partition/reader.ts'
+import { openStore } from '../storage/store.ts'
+import type { Store } from '../storage/store.ts'
+import type { ReadOnlyStateMachine } from './api.ts'
+import { KEEP_HEADER, LogVersions } from './log-versions.ts'
+import type { DecodeOptions } from './log-versions.ts'
+
+export function hasRules(settings: object): boolean {
+  return ['initial', 'apply'].some((name) => Reflect.get(settings, name) !== undefined)
+}
+
+export class ReadOnlyMachine<State extends object, Change> implements ReadOnlyStateMachine<
+  State,
+  Change
+> {
+  readonly log: ReplicatedLog
+  readonly #store: Store
+  readonly #applied: AppliedState | LogVersions
+  readonly #status: MachineStatus
+  readonly #follower: Follower
+  readonly #history: History<Change>
+  #shown: ShownState | null = null
+
+  private constructor(store: Store, applied: AppliedState | LogVersions) {
+    const log = (this.log = new ReplicatedLog(store))
+    const status = new MachineStatus(`'${log.name}'`, store.records.client.io.clock)
+    this.#store = store
+    this.#applied = applied
+    this.#status = status
+    this.#follower = new Follower(store, {
+      status,
+      applied,
+      loadSnapshot: () => this.#loadSnapshot(),
+      apply: (batches) => this.#apply(batches),
+      fail: (error) => this.#fail(error),
+    })
+    this.#history = new History(
+      {
+        log,
+        applied,
+        checkOptions: store.checkOptions,
+        sync: () => this.sync(),
+        waitFor: (offset, signal) => status.until(() => applied.end > offset, signal),
+      },
+      store.retention,
+    )
+    disableWriteMethods(this, ['commit', 'snapshot', 'erase', 'upgrade', 'removeReader'])
+  }
+
+  /** The machine owns the client, which has all its seams, and ends it. Rejects with LogError. */
+  static async open<State extends object, Change, Result = void, Previous = State, Input = Change>(
+    client: ClusterClient,
+    name: string,
+    settings:
+      | MachineSettings<State, Change, Result, Previous, Input>
+      | (LogSettings & DecodeOptions),
+  ): Promise<ReadOnlyMachine<State, Change>> {
+    const applied = hasRules(settings)
+      ? new AppliedState(new MachineDefinition(`'${name}'`, settings))
+      : new LogVersions(name, settings)
+    const store = await openStore(client, name, { ...settings, readOnly: true })
+    const machine = new ReadOnlyMachine<State, Change>(store, applied)
+    try {
+      await abortable(settings.signal, () => machine.#replay())
+      return machine
+    } catch (error) {
+      await machine.close()
+      throw error
+    }
+  }
+
+  get state(): Readonly<State> {
+    const applied = this.#applied
+    this.#status.throwIfFailed()
+    if (applied instanceof LogVersions) {
+      const message = `Cannot read the state of '${this.log.name}': it was opened without initial and apply. Pass the writer's rules`
+      throw new LogError('INVALID', message)
+    }
+    this.#shown = shownStateOf(applied, this.#shown ?? applied)
+    return this.#shown.state as State
+  }
+
+  get appliedEnd(): number {
+    return this.#applied.end
+  }
+
+  get version(): number {
+    const applied = this.#applied
+    return applied instanceof AppliedState ? applied.versionAtOpening : applied.version
+  }
+
+  async sync(options: CallOptions = {}): Promise<void> {
+    this.#status.checkOpen()
+    await this.log.sync(options)
+    await this.#follower.reach(this.log.end, options.signal)
+  }
+
+  async waitFor(
+    condition: (state: Readonly<State>) => boolean,
+    options: CallOptions = {},
+  ): Promise<void> {
+    this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    await this.#status.until(() => condition(this.state), options.signal)
+  }
+
+  changes(options?: ChangesOptions) {
+    return this.#history.changes(options)
+  }
+
+  openReader(name: string, options?: OpenReaderOptions) {
+    return this.#history.openReader(name, options)
+  }
+
+  readers() {
+    return this.#history.readers()
+  }
+
+  close(): Promise<void> {
+    return (this.#status.closing ??= this.#close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    await this.#history.close()
+    this.#status.markClosed()
+    this.#follower.close()
+    await this.log.close()
+  }
+
+  async #replay(): Promise<void> {
+    const applied = this.#applied
+    const { fingerprints, report } = this.#store
+    if (applied instanceof AppliedState) {
+      const { definition } = applied
+      applied.check = await fingerprints.checkNew((all) => new RuleCheck(definition, all, report))
+    }
+    await this.#loadSnapshot()
+    await this.#follower.start()
+    if (applied instanceof LogVersions) return
+    applied.check?.afterReplay('opening')
+    // A `migrate` that throws fails the opening, as it does a writer's.
+    this.#shown = shownStateOf(applied, applied)
+  }
+
+  async #loadSnapshot(): Promise<void> {
+    const filter = this.#applied instanceof LogVersions ? KEEP_HEADER : undefined
+    const snapshot = await this.#store.snapshots.load(Infinity, filter)
+    if (snapshot === null || this.#status.hasStopped) return
+    this.#applied.load(snapshot)
+    this.#applied.lastEpoch = snapshot.lastEpoch
+  }
+
+  #apply(batches: readonly Batch[]): void {
+    for (const { header, records } of batches) {
+      this.#applied.lastEpoch = header.leaderEpoch
+      for (const record of records) this.#applied.applyRecord(record)
+    }
+  }
+
+  #fail(error: LogError): void {
+    this.#status.failure = error
+    this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
+    this.#status.wake()
+  }
+}
