@@ -1,0 +1,72 @@
+/** What a story needs of a version of Highwater, so that it runs on a released commit and on the sources. */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+import type * as backup from '../../src/archive/embedded/index.ts'
+import type * as io from '../../src/io/index.ts'
+import type * as log from '../../src/log/embedded/index.ts'
+import type * as embeddedNode from '../../src/node/embedded/index.ts'
+import type * as node from '../../src/node/index.ts'
+import type * as queue from '../../src/queue/package/index.ts'
+import type * as replicatedClasses from '../../src/replicated/client/index.ts'
+import type * as replicated from '../../src/replicated/package/index.ts'
+
+interface Modules {
+  'archive/embedded': typeof backup
+  io: typeof io
+  'log/embedded': typeof log
+  node: typeof node
+  'node/embedded': typeof embeddedNode
+  'queue/package': typeof queue
+  'replicated/client': typeof replicatedClasses
+  'replicated/package': typeof replicated
+}
+
+export interface Scene {
+  /** The number of the release that writes the sample, or has written it. README.md lists them. */
+  readonly format: number
+  /** Where the sample's files lie. */
+  readonly folder: string
+  /** The `src` of the version that runs. */
+  readonly sources: string
+  /** Runs that version's `highwater`, and resolves with its output. */
+  readonly command: (...args: string[]) => Promise<string>
+}
+
+export interface Story {
+  /** The first format that has it. */
+  readonly since: number
+  write(scene: Scene): Promise<void>
+  /** Reads the sample, goes on writing, and reads again. The result is JSON, and the same in each run. */
+  ask(scene: Scene): Promise<object>
+}
+
+export function load<Room extends keyof Modules>(scene: Scene, room: Room): Promise<Modules[Room]> {
+  return import(pathToFileURL(join(scene.sources, room, 'index.ts')).href)
+}
+
+/** Every sample is written at this time, and opened an hour later, so nothing in it ever expires. */
+export const WRITTEN_MS = Date.UTC(2024, 0, 15, 12)
+export const OPENED_MS = WRITTEN_MS + 3_600_000
+
+/** Lets this thread's wall clock run on from `nowMs`. Returns the function that undoes it. */
+export function setClock(nowMs: number): () => void {
+  const { now } = Date
+  const shiftMs = nowMs - now()
+  Date.now = () => now() + shiftMs
+  return () => (Date.now = now)
+}
+
+export async function listOf<T, U>(items: AsyncIterable<T>, pick: (item: T) => U): Promise<U[]> {
+  const all: U[] = []
+  for await (const item of items) all.push(pick(item))
+  return all
+}
+
+/** The code with which a call is refused. */
+export function refusalOf(call: Promise<{ close(): Promise<void> } | void>): Promise<string> {
+  return call.then(
+    async (opened) => (await opened?.close(), 'not refused'),
+    (error: { code: string }) => error.code,
+  )
+}

@@ -1,0 +1,35 @@
+import { join } from 'node:path'
+import { beforeAll, describe, expect, test } from 'vitest'
+
+import { present } from '../../src/base/index.ts'
+import { projectRoot, temporaryFolder } from '../harness/processes.ts'
+import { callHere } from '../harness/cli.ts'
+import { listReleases, readSamples, unpack } from './files.ts'
+import { OPENED_MS, setClock } from './release.ts'
+import { STORIES } from './stories/index.ts'
+
+beforeAll(() => setClock(OPENED_MS))
+
+async function command(...args: string[]): Promise<string> {
+  const { stdout, stderr } = await callHere(args, {})
+  if (stdout === '') throw new Error(stderr)
+  return stdout
+}
+
+describe.each(Object.entries(STORIES))('%s', (title, story) => {
+  const releases = listReleases().filter(({ format }) => format >= story.since)
+
+  test.concurrent.for(releases)(
+    'of $name gives the answers that it gave then',
+    async ({ name, format }) => {
+      const { files, answers } = readSamples(name)
+      const folder = temporaryFolder('sample')
+      unpack(present(files[title], 'The release has this sample'), folder)
+      const given = await story.ask({ format, folder, sources: join(projectRoot, 'src'), command })
+      // An answer may have gained fields since.
+      expect(JSON.parse(JSON.stringify(given))).toMatchObject(
+        present(answers[title], 'It has answers'),
+      )
+    },
+  )
+})

@@ -1,0 +1,102 @@
+/** Archives are restored, and the log or cluster that wrote one continues it. */
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+
+import { eventually } from '../../harness/eventually.ts'
+import { pack } from '../files.ts'
+import { withNode } from '../node.ts'
+import type { SampleNode } from '../node.ts'
+import { load } from '../release.ts'
+import type { Scene, Story } from '../release.ts'
+import { contentsOf, fillLog } from './logs.ts'
+
+const encryptionKey = '5a'.repeat(32)
+
+const storeOf = ({ folder }: Scene) => join(folder, 'store')
+const urlOf = (scene: Scene) => pathToFileURL(storeOf(scene)).href
+
+export const logBackup: Story = {
+  since: 3,
+  async write(scene) {
+    mkdirSync(storeOf(scene))
+    const log = await (await load(scene, 'log/embedded')).openLog(join(scene.folder, 'log'))
+    const { startBackup } = await load(scene, 'archive/embedded')
+    await fillLog(log)
+    const backup = await startBackup(log, { url: urlOf(scene), encryptionKey })
+    await backup.archiveNow()
+    await log.commit('in the second point')
+    await backup.close()
+    await log.close()
+  },
+  async ask(scene) {
+    const { openLog } = await load(scene, 'log/embedded')
+    const { listPoints, restoreLog, startBackup, verifyArchive } = await load(
+      scene,
+      'archive/embedded',
+    )
+    const store = { url: urlOf(scene), encryptionKey }
+    const restore = async (name: string) => {
+      await restoreLog(join(scene.folder, name), store)
+      const log = await openLog(join(scene.folder, name))
+      const contents = await contentsOf(log)
+      await log.close()
+      return contents
+    }
+    const points = await listPoints(store)
+    const { problems } = await verifyArchive(store)
+    const restored = await restore('first')
+    const log = await openLog(join(scene.folder, 'log'))
+    const backup = await startBackup(log, store)
+    await log.commit('new')
+    await backup.close()
+    await log.close()
+    return { points, problems, restored, continued: await restore('second') }
+  },
+}
+
+/** Runs a node until its backup has `value` in the topic `orders`. */
+function archive(scene: Scene, value: string, prepare?: (node: SampleNode) => Promise<void>) {
+  const settings = { 'backup.url': urlOf(scene), 'backup.interval.ms': '1000' }
+  const work = async (node: SampleNode) => {
+    await prepare?.(node)
+    await node.client.mustWrite('orders', value)
+    await eventually(`a pack with "${value}"`, () => {
+      return (
+        Object.values(pack(storeOf(scene))).some((file) => file?.[1].includes(value)) || undefined
+      )
+    })
+  }
+  return withNode(scene, settings, work, { hasFixedId: true })
+}
+
+export const clusterBackup: Story = {
+  since: 3,
+  async write(scene) {
+    mkdirSync(storeOf(scene))
+    if (scene.format >= 4) {
+      await archive(scene, 'in the first line', ({ client }) => client.createTopic('orders'))
+      rmSync(join(scene.folder, 'data'), { recursive: true })
+    }
+    await archive(scene, 'not yet read', async ({ client, cli }) => {
+      await client.createTopic('orders')
+      await client.mustWrite('orders', 'read')
+      await cli('consume orders --group billing --count 1')
+    })
+  },
+  async ask(scene) {
+    const line = readdirSync(storeOf(scene)).sort().at(-1) ?? ''
+    const data = join(scene.folder, 'restored')
+    const chosen = scene.format >= 4 ? ['--archive', line] : []
+    await scene.command('backup', 'restore', '--from', urlOf(scene), '--data', data, ...chosen)
+    const restored = await withNode(scene, { 'log.dirs': data }, async ({ client, cli }) => {
+      await client.mustWrite('orders', 'new')
+      return {
+        orders: await client.read('orders'),
+        unread: await cli('consume orders --group billing --exit'),
+      }
+    })
+    await archive(scene, 'continued')
+    return { restored, lines: readdirSync(storeOf(scene)).sort() }
+  },
+}
