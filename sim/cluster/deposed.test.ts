@@ -82,6 +82,8 @@ describe('a group coordinator that is cut off', () => {
       const list = [kafka.ListGroupsRequest, kafka.ListGroupsResponse] as const
       const unavailable = { errorCode: COORDINATOR_NOT_AVAILABLE }
       expect(await ask(scene, old, find, { key: 'g' }, 3)).toMatchObject(unavailable)
+      // librdkafka would ask this node again, and then hang.
+      await expect(ask(scene, old, find, { key: 'g' }, 2)).rejects.toThrow('got no answer')
       expect(await ask(scene, old, list, {}, 4)).toMatchObject(unavailable)
       await commit(scene, 2)
       expect(await offsetAt(scene, old)).toMatchObject({ errorCode: NOT_COORDINATOR })

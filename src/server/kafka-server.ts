@@ -245,6 +245,11 @@ export class KafkaServer {
       io,
       limits: limitsOf(this.#node, address, this.#connectionRates),
       admission: this.admission,
+      aliveBrokerIds: () =>
+        this.#node
+          .image()
+          .cluster.aliveBrokers()
+          .map(({ id }) => id),
       buffers,
       unsupportedRequestLog,
       createRequestDispatcher: (client) => {

@@ -98,8 +98,11 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'controller.wrote': [
     'The controller wrote metadata for a request. `name` is the API or the task, and `principal` who asked.',
   ],
+  'connection.transaction_stalled': [
+    'After a broker was fenced, a producer has added offsets to its transaction and then been silent for 3 s. The node closes its connection, which ends a hang of librdkafka. The transaction stays open.',
+  ],
   'connection.leader_in_doubt': [
-    "A write has timed out on a node that has lost contact with its followers and the controller. The node closes the producer's connection, so that it asks the other nodes who leads.",
+    "A write has timed out, or a client has asked for a group's coordinator, on a node that has lost contact with its followers and the controller. The node closes the client's connection, so that it asks the other nodes who leads.",
   ],
   'coordinator.append.failed': [
     'A coordinator could not write to its partition of an internal topic. Clients get an error. At level info another node leads now.',

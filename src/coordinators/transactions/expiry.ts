@@ -1,10 +1,15 @@
 /** Aborts transactions that have timed out, and deletes transactional ids that nobody uses. */
 import { present } from '../../base/index.ts'
+import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import { awaitDecisions } from './completion.ts'
 import { abortAndFence } from './end.ts'
 import { transactionTombstone } from './records.ts'
 import type { TransactionStep } from './state.ts'
 import { isPrepared } from './transaction.ts'
+
+/** For the hangs that `server/connections/hung-producers.ts` does not notice. */
+const HANG_ADVICE =
+  '. If it hangs in send_offsets_to_transaction of librdkafka, set connections.max.idle.ms=3000 and metadata.recovery.strategy=none in the producer'
 
 /** The check runs only while there are Ongoing transactions. */
 export function scheduleTimeoutCheck(step: TransactionStep): void {
@@ -24,7 +29,8 @@ function onCheckTimeouts(step: TransactionStep): void {
     if (ageMs <= txn.timeoutMs) continue
     abortAndFence(step, id, txn)
     aborted.push(id)
-    const message = `Aborting the transaction of '${id}': it has exceeded its timeout of ${txn.timeoutMs} ms`
+    const advice = txn.partitions.some(({ topic }) => topic === OFFSETS_TOPIC) ? HANG_ADVICE : ''
+    const message = `Aborting the transaction of '${id}': it has exceeded its timeout of ${txn.timeoutMs} ms${advice}`
     step.note('info', 'transaction.timed.out', message, { transactionalId: id })
   }
   step.isDivisible = true

@@ -10,7 +10,12 @@
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Connection, TimeSliceScheduler } from '../../io/index.ts'
-import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
+import {
+  AddOffsetsToTxnRequest,
+  EndTxnRequest,
+  JoinGroupRequest,
+  SyncGroupRequest,
+} from '../../protocol/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, SaslConnection } from '../sasl/authenticator.ts'
@@ -79,6 +84,8 @@ export class ClientConnection implements ResponseOwner {
   readonly stream: RequestStream
   /** Monotonic time of the last byte in either direction. */
   lastActiveMs: number
+  /** True from an AddOffsetsToTxn until the next EndTxn. */
+  isSendingOffsets = false
   readonly #options: ClientConnectionOptions
   readonly #connection: Connection
   readonly #startRequest: StartRequest
@@ -374,6 +381,8 @@ export class ClientConnection implements ResponseOwner {
     this.#wasLastRequestHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
     this.#wasLastRequestFetch = isFetch(apiKey)
+    if (apiKey === AddOffsetsToTxnRequest.key) this.isSendingOffsets = true
+    else if (apiKey === EndTxnRequest.key) this.isSendingOffsets = false
     this.#lastFrameBytes = frame.length
     const memory = new ResponseMemory(this)
     const request = new InFlightRequest(

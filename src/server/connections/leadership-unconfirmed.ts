@@ -5,12 +5,11 @@
  * librdkafka resends the records to the same node, where they queue behind its earlier requests.
  * After a disconnect, every client refreshes its metadata from the other nodes.
  *
- * Either way the client does not know whether its records were stored, and retries.
+ * Either way the client does not know whether its records were stored, and retries. FindCoordinator
+ * throws it too, for a similar reason.
  */
 export class LeadershipUnconfirmedError extends Error {
-  constructor() {
-    super(
-      'A write has timed out, and this node has lost contact with its followers and the controller',
-    )
+  constructor(what = 'A write has timed out') {
+    super(`${what}, and this node has lost contact with its followers and the controller`)
   }
 }

@@ -10,6 +10,7 @@ import type { ListenerSecurity } from '../../security/index.ts'
 import { UnwritableError, WireError } from '../../wire/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
+import { HungProducers } from './hung-producers.ts'
 import { LeadershipUnconfirmedError } from './leadership-unconfirmed.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Admission, CallerKind } from '../admission/admission.ts'
@@ -91,6 +92,8 @@ export interface ListenerOptions {
   readonly limits: ListenerLimits
   readonly admission: Admission
   readonly isControllerListener: boolean
+  /** The brokers that are not fenced. */
+  readonly aliveBrokerIds: () => readonly number[]
   readonly buffers: BufferPool
   readonly unsupportedRequestLog: UnsupportedRequestLog
   /** Creates, for one connection, the function that dispatches its requests. */
@@ -107,6 +110,7 @@ export class Listener {
   /** Connections accepted beyond the connection limit, because they may come from a broker. */
   readonly #overflow = new OverflowConnections()
   readonly #countByHost = new Map<string, number>()
+  readonly #hungProducers = new HungProducers()
   readonly #log: LogLimiter
   readonly #delayedConnections: DelayedConnections
   #serverSocket: NetworkListener | null = null
@@ -330,8 +334,7 @@ export class Listener {
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
-    // A Produce has timed out while the leader lease is expired. The disconnect makes the client
-    // refresh its metadata.
+    // The leader lease is expired. The disconnect makes the client ask the other nodes.
     if (problem instanceof LeadershipUnconfirmedError)
       return this.#log.log('info', 'connection.leader_in_doubt', message, { listener: this.name })
     // An UnwritableError means that the broker failed to encode its own message.
@@ -369,12 +372,14 @@ export class Listener {
     const { clock } = this.#options.io
     this.#sweepTimer = clock.after(SWEEP_MS, () => {
       const nowMs = clock.monotonicMs()
+      this.#hungProducers.observe(this.#options.aliveBrokerIds(), nowMs)
       for (const [client, previousStall] of this.#clients) {
         const { awaitedResource } = client
         if (awaitedResource !== null) this.#options.admission.saturation.record(awaitedResource)
         const stall = updateStall(client, previousStall)
         const reason = this.#evictionReason(client, nowMs, stall)
         if (reason !== null) this.#evict(client, reason)
+        else if (this.#hungProducers.seemsHung(client, nowMs)) this.#wake(client)
         else if (stall !== previousStall) this.#clients.set(client, stall)
       }
       this.handshakes?.rateLimiter.prune()
@@ -402,6 +407,12 @@ export class Listener {
     }
     if (client.throttle.hasActiveDelay) client.lastActiveMs = nowMs
     return nowMs - client.lastActiveMs > limits.idleMsMax ? '' : null
+  }
+
+  #wake(client: ClientConnection): void {
+    const message = `Closing the connection from ${client.remoteHost}:${client.remotePort}: its transaction has stalled after a broker was fenced`
+    this.#log.log('info', 'connection.transaction_stalled', message, { listener: this.name })
+    client.destroy()
   }
 
   /** Closes the connection, and logs a warning unless `reason` is empty. */

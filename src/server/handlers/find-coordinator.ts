@@ -9,6 +9,7 @@ import { errorCodes, errorMessage, FindCoordinatorApi } from '../../protocol/ind
 import type { FindCoordinatorResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { LeadershipUnconfirmedError } from '../connections/leadership-unconfirmed.ts'
 import { defineHandler } from '../handler.ts'
 import { serveAuthorizedItems } from '../authorization.ts'
 import type { Broker } from '../services.ts'
@@ -23,6 +24,8 @@ const SHARE_KEY = /.:[\w-]{22}:\d{1,10}$/s
 const INVALID_SHARE_KEY_MESSAGE = `Key type ${SHARE} needs version ${SHARE_SINCE}, and a key such as group:topicId:partition`
 /** From this version on, a request has many keys and each gets its own error code. */
 const BATCHED_SINCE = 4
+/** The highest version that librdkafka 2.16 sends. */
+const LIBRDKAFKA_VERSION = 2
 
 export const findCoordinator = defineHandler(FindCoordinatorApi, {
   coalescesIdenticalRequests: true,
@@ -37,6 +40,11 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
       : authContext.refuse(request, errorCode)
   },
   async handle(broker, request, { apiVersion, session, scheduler }) {
+    // After COORDINATOR_NOT_AVAILABLE, librdkafka's producer asks the same node twice more, and then
+    // hangs: see `connections/hung-producers.ts`. After a disconnect it asks another node.
+    const mayHang = apiVersion === LIBRDKAFKA_VERSION && request.keyType === GROUP
+    if (mayHang && broker.groups.isLeadershipUnconfirmed(request.key))
+      throw new LeadershipUnconfirmedError("A client asks for a group's coordinator")
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
     const coordinators = await new Yielder(scheduler).map(keys, (key) =>
       request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
