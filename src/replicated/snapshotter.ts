@@ -18,10 +18,14 @@ const PATIENCE_MS = 10_000
 const UPLOAD_BYTES_PER_MS = 5_000
 /** Offers may come from copies that have died since. */
 const OFFERS_AWAITED_MAX = 6
+/** Commits wait for the snapshot after an upgrade, so a second upload is better than a long wait. */
+const UPGRADE_PATIENCE_MS = 1_000
 
 export interface DueSnapshot extends Snapshot {
   /** Must be stored before the snapshot, and stay as long. */
   readonly fingerprint: Fingerprint | null
+  /** It is due only to trim `NAME.meta`. */
+  readonly keepsRecords: boolean
 }
 
 export class Snapshotter {
@@ -57,6 +61,10 @@ export class Snapshotter {
     return Math.floor(bytesBefore / interval) < Math.floor(bytesAfter / interval)
   }
 
+  get intervalBytes(): number {
+    return this.#intervalBytes
+  }
+
   noteSize(sizeBytes: number): void {
     this.#intervalBytes = this.#definition.snapshotBytes
     while (this.#intervalBytes < sizeBytes) this.#intervalBytes *= 2
@@ -69,9 +77,30 @@ export class Snapshotter {
    */
   request(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     this.noteSize(snapshot.data.length)
-    this.#next = { snapshot, isOwn: isOwn || this.#next?.isOwn === true }
+    const keepsRecords = snapshot.keepsRecords && this.#next?.snapshot.keepsRecords !== false
+    this.#next = {
+      snapshot: { ...snapshot, keepsRecords },
+      isOwn: isOwn || this.#next?.isOwn === true,
+    }
     if (isOwn || !this.#isOffered) this.#patience?.abort()
     return this.#task.request()
+  }
+
+  /**
+   * For copies that find the last upgrade without a snapshot: gives those that came earlier time to store
+   * one. Resolves with false if it is this copy's turn. Rejects with LogError.
+   */
+  async awaitOtherAfterUpgrade(): Promise<boolean> {
+    const { uploaders, snapshots, records } = this.#store
+    const applied = this.#applied
+    const offset = (applied.upgrades.at(-1)?.offset ?? 0) + 1
+    const waitMs = Math.min(await uploaders.offer(offset), OFFERS_AWAITED_MAX) * UPGRADE_PATIENCE_MS
+    const patience = new AbortController()
+    const timer = records.client.io.clock.after(waitMs, () => patience.abort())
+    const found = await snapshots.awaitFrom(offset, patience.signal).finally(() => timer.cancel())
+    if (found !== null && applied.lastSnapshot.offset < offset)
+      applied.lastSnapshot = { offset, sizeBytes: found.sizeBytes }
+    return !applied.lacksSnapshot
   }
 
   /** Finishes this copy's own snapshots. */
@@ -107,7 +136,7 @@ export class Snapshotter {
     }
     // Another copy's manifest may lie between the first one and ours, and trimming goes up to there.
     if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
-    await snapshots.trimTo(snapshot.offset - 1, 'records too')
+    await snapshots.trimTo(snapshot.offset - 1, snapshot.keepsRecords ? 'snapshots' : 'records too')
   }
 
   /** False if this copy must store the snapshot, or compare it with one that has other bytes. */

@@ -4,6 +4,7 @@
  * The state changes only by what the reader returns, also for this copy's own commits. So every
  * copy applies the same changes in the same order, and only committed ones.
  */
+import { assert } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
 import {
@@ -45,6 +46,7 @@ import { abortable, ofCommit } from './errors.ts'
 import { Follower } from './follower.ts'
 import { Fingerprinter } from './fingerprinter.ts'
 import { ReplicatedLog } from './log.ts'
+import { MetaLimit } from './meta-limit.ts'
 import type { Batch } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { StopReporter } from './stop-reporter.ts'
@@ -74,6 +76,7 @@ export class ReplicatedMachine<
   readonly #history: History<Stored>
   readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
+  readonly #metaLimit: MetaLimit
   readonly #fingerprinter: Fingerprinter
   /** Null for trusted rules, whose owner reports its own errors. */
   #stops: StopReporter | null = null
@@ -108,6 +111,7 @@ export class ReplicatedMachine<
     })
     this.#encoder = new SnapshotEncoder(this.#applied, store.records.client.io.clock, store.report)
     this.#snapshotter = new Snapshotter(store, this.#applied, (error) => this.#fail(error))
+    this.#metaLimit = new MetaLimit(store.manifests)
     this.#fingerprinter = new Fingerprinter(store, this.#applied, this.#encoder)
     this.#history = new History(
       {
@@ -200,6 +204,12 @@ export class ReplicatedMachine<
     })
   }
 
+  /** No part of {@link StateMachine}. Resolves when any copy has stored one. */
+  async snapshotAfterUpgrade(): Promise<void> {
+    if (!this.#applied.lacksSnapshot || (await this.#snapshotter.awaitOtherAfterUpgrade())) return
+    await this.#takeSnapshot(true)
+  }
+
   erase(options: EraseOptions = {}): Promise<void> {
     this.#store.checkOptions('erase', options, ERASE_OPTIONS)
     const takeSnapshot = async (): Promise<DueSnapshot> => {
@@ -280,6 +290,14 @@ export class ReplicatedMachine<
   }
 
   async #send(commit: Commit<CommitOptions>, { record, version }: EncodedChange): Promise<void> {
+    assert(
+      !this.#applied.mustSnapshotFirst,
+      'No change comes between the first upgrade and its snapshot',
+    )
+    assert(
+      version === this.version,
+      'A change is sent under the version that this copy has reached',
+    )
     const { signal, ifEnd } = commit.options
     let result: unknown = NOT_APPLIED
     let offset = -1
@@ -354,7 +372,7 @@ export class ReplicatedMachine<
       throw error
     }
     await this.#awaitedSnapshot
-    if (applied.lacksSnapshot) await this.#snapshotOrReport(true)
+    if (applied.lacksSnapshot) await this.#reportFailureOf(this.snapshotAfterUpgrade())
   }
 
   async #loadSnapshot(): Promise<void> {
@@ -395,6 +413,7 @@ export class ReplicatedMachine<
     this.#appliedBytes += BATCH_HEADER_SIZE + (value?.length ?? 0)
     if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)
     const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
+    const beginsPeriod = this.#metaLimit.beginsPeriod(record.timestampMs) && this.#hasReplayed
     if (isSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
     else if (
       this.#snapshotter.isDue(bytesBefore, this.#appliedBytes) &&
@@ -402,6 +421,8 @@ export class ReplicatedMachine<
     ) {
       if (this.#deferred === null) void this.#snapshotOrReport(isOwn)
       else this.#deferred.isSnapshotDue = true
+    } else if (beginsPeriod && this.#metaLimit.isDue(this.#snapshotter.intervalBytes)) {
+      void this.#reportFailureOf(this.#takeSnapshot(isOwn, { keepsRecords: true }))
     }
   }
 
@@ -419,7 +440,11 @@ export class ReplicatedMachine<
   }
 
   #snapshotOrReport(isOwn: boolean): Promise<unknown> {
-    return this.#takeSnapshot(isOwn).catch((error: unknown) => {
+    return this.#reportFailureOf(this.#takeSnapshot(isOwn))
+  }
+
+  #reportFailureOf(snapshot: Promise<unknown>): Promise<unknown> {
+    return snapshot.catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (this.#status.failure !== null) return
       countFailedSnapshot(this.log.name, error)
@@ -441,7 +466,7 @@ export class ReplicatedMachine<
   }
 
   /** Of the state at the call. */
-  async #takeSnapshot(isOwn: boolean): Promise<DueSnapshot> {
+  async #takeSnapshot(isOwn: boolean, { keepsRecords = false } = {}): Promise<DueSnapshot> {
     this.#status.throwIfFailed()
     const applied = this.#applied
     const position = {
@@ -451,7 +476,11 @@ export class ReplicatedMachine<
       fingerprint: applied.check?.beforeSnapshot(applied) ?? null,
     }
     const data = this.#encoder.encode()
-    const snapshot = { ...position, data: data instanceof Promise ? await data : data }
+    const snapshot = {
+      ...position,
+      keepsRecords,
+      data: data instanceof Promise ? await data : data,
+    }
     await this.#snapshotter.request(snapshot, isOwn)
     applied.noteSnapshot(snapshot)
     return snapshot

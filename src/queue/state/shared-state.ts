@@ -589,5 +589,5 @@ async function upgradeMachine(machine: StateMachine): Promise<void> {
   await machine.sync()
   assert(hasRows(machine.state), 'An upgrade that is stored counts')
   // The commits of all copies wait for it.
-  await machine.snapshot()
+  await machine.snapshotAfterUpgrade()
 }

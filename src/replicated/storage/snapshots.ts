@@ -3,7 +3,7 @@
  * copies may save, load and trim at once, without a lock: the README says why that is safe.
  */
 import { constants } from 'node:buffer'
-import { crc32c, randomUuid } from '../../base/index.ts'
+import { assert, crc32c, randomUuid } from '../../base/index.ts'
 import { LogError, measureSnapshot } from '../../log/embedded/machine/index.ts'
 import type { LogEvent, LogRecord, Retention } from '../../log/embedded/machine/index.ts'
 import { hasCode } from '../errors.ts'
@@ -144,6 +144,17 @@ export class Snapshots {
     return false
   }
 
+  /** Waits for an undamaged snapshot at or after this offset. Null if the signal fires first. */
+  async awaitFrom(offsetMin: number, signal: AbortSignal): Promise<Manifest | null> {
+    for (;;) {
+      const { listed, listedEnd } = await this.#list()
+      const candidates = listed.filter(({ offset }) => offset >= offsetMin)
+      const found = await this.#newestOf(candidates, KEEP_NOTHING)
+      if (found !== null || signal.aborted) return found
+      await this.#awaitManifest(listedEnd, signal)
+    }
+  }
+
   /**
    * Removes the snapshots before the newest undamaged one up to `offsetMax`, and perhaps the records
    * that nobody needs. Does nothing if there is none. Rejects with LogError.
@@ -161,7 +172,8 @@ export class Snapshots {
     const usage = { start, snapshotOffset: kept.offset, recordBytes, freeBytes: Infinity }
     this.#retention.heldBytes.check(usage)
     const first = listed.find(({ offset }) => offset >= kept.offset)
-    if (first !== undefined) await this.#dropBefore(first)
+    const spared = listed.filter(({ offset }) => offset >= kept.offset)
+    if (first !== undefined) await this.#dropBefore(first, spared)
   }
 
   /**
@@ -190,7 +202,7 @@ export class Snapshots {
     for (const manifest of listed) {
       const isLater = manifest.offset > snapshot.offset && (await this.#isContinued(manifest))
       if (!isLater && manifest !== own[0]) continue
-      await this.#dropBefore(manifest)
+      await this.#dropBefore(manifest, own)
       break
     }
     return true
@@ -219,12 +231,21 @@ export class Snapshots {
     const { listed } = await this.#list()
     const first = listed.find(({ offset }) => offset >= start) ?? listed.at(-1)
     if (first?.isCertain !== true || !(await this.#retention.trim(0))) return
-    if (first.offset >= start) return this.#dropBefore(first)
+    if (first.offset >= start)
+      return this.#dropBefore(
+        first,
+        listed.filter(({ offset }) => offset >= start),
+      )
     const message = `Cannot erase '${this.#records.topic.name}': its last snapshot, at offset ${first.offset}, lies below its start. Save a newer one first`
     throw new LogError('INVALID', message)
   }
 
-  async #dropBefore(first: Listed): Promise<void> {
+  async #dropBefore(first: Listed, spared: readonly Listed[]): Promise<void> {
+    assert(
+      spared.length > 0 &&
+        spared.every((it) => it.listedAt >= first.listedAt && it.chunksStart >= first.chunksStart),
+      'A trim spares the manifests and the chunks of the snapshots that stay',
+    )
     await this.#retention.repeatProgress()
     await this.#manifests.trim(first.listedAt)
     await sync(this.#chunks)
@@ -304,7 +325,10 @@ export class Snapshots {
     }
   }
 
-  async #newestOf(listed: readonly Listed[], filter?: SnapshotFilter): Promise<Snapshot | null> {
+  async #newestOf(
+    listed: readonly Listed[],
+    filter?: SnapshotFilter,
+  ): Promise<(Listed & Snapshot) | null> {
     await sync(this.#records)
     // The sort is stable, so the first at an offset wins.
     for (const manifest of listed.toSorted((a, b) => b.offset - a.offset)) {

@@ -38,6 +38,7 @@ interface StoreSettings extends LogSettings {
 export interface Store {
   readonly header: StoredHeader
   readonly records: Partition
+  readonly manifests: Partition
   readonly writer: Writer
   readonly snapshots: Snapshots
   readonly fingerprints: Fingerprints
@@ -136,6 +137,7 @@ async function open(
   return {
     header,
     records,
+    manifests: partitions.manifests,
     writer,
     snapshots,
     fingerprints,
