@@ -1,7 +1,7 @@
 import type { AssertionError, TopicPartition } from '../base/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
 import { RecordsError } from '../records/index.ts'
-import { ackableOffsetOf, advanceAckableOffset } from './flush/ackable-offset.ts'
+import { ackableOffsetOf, advanceAckableOffset, whenInPageCache } from './flush/ackable-offset.ts'
 import {
   appendFollower,
   appendLeader,
@@ -357,6 +357,17 @@ export class PartitionLog {
     return this.isUsable
       ? advanceAckableOffset(this.#state)
       : Promise.reject(unusableError(this.#state))
+  }
+
+  /** False while appended records wait in memory for their write. */
+  get isInPageCache(): boolean {
+    const { logEnd } = this
+    return this.#state.pageCacheEnd.currentOffset(logEnd) >= logEnd
+  }
+
+  /** Like {@link advanceAckableOffset}, but never flushes. */
+  whenInPageCache(): Promise<void> {
+    return this.isUsable ? whenInPageCache(this.#state) : Promise.reject(unusableError(this.#state))
   }
 
   /**

@@ -18,7 +18,7 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
     {
       file: 'src/replication/follower/follower.ts',
       find: 'return log.ackableOffset < log.logEnd',
-      replace: 'return !this.flushBeforeAck && log.ackableOffset < log.logEnd',
+      replace: 'return !log.config.flushBeforeAck && log.ackableOffset < log.logEnd',
     },
   ],
 }

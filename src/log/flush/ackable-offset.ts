@@ -21,10 +21,12 @@ export function ackableOffsetOf(log: LogState): number {
  * end offset. Rejects with LogError.
  */
 export function advanceAckableOffset(log: LogState): Promise<void> {
-  const { health, writer } = log.env
-  return mustFlushBeforeAck(log)
-    ? whenDurable(log, log.offsets.logEnd)
-    : health.awaitOrTakeOffline(writer.whenQueueDrained())
+  return mustFlushBeforeAck(log) ? whenDurable(log, log.offsets.logEnd) : whenInPageCache(log)
+}
+
+/** Resolves when the queued writes have reached the page cache. Rejects with LogError. */
+export function whenInPageCache({ env: { health, writer } }: LogState): Promise<void> {
+  return health.awaitOrTakeOffline(writer.whenQueueDrained())
 }
 
 function mustFlushBeforeAck({ config, offsets, flushState }: LogState): boolean {

@@ -234,3 +234,15 @@ test.each([
     expect(follower.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
 )
+
+test('a follower of a topic that flushes waits for its disk only from the high watermark on', async () => {
+  const follower = await makeFollower()
+  const { log } = follower.replica
+  log.configure({ ...log.config, flushBeforeAck: true })
+  take(follower, recordsFrom(0).subarray(0, -1))
+  await follower.waitUntilAckable()
+  expect([log.logEnd > 0, log.durableEnd, follower.hasUnackableRecords]).toEqual([true, 0, false])
+  take(follower, recordsFrom(log.logEnd))
+  await follower.pendingLogOperation
+  expect(log.durableEnd).toBe(LOG_END)
+})

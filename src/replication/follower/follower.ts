@@ -164,11 +164,15 @@ export class Follower {
    * True if the next fetch must wait for {@link waitUntilAckable}. A fetch acknowledges all records
    * below its offset, so those records must first reach the page cache, or the disk with
    * `flush.before.ack`. The records below the log's `ackableOffset` meet this requirement.
+   *
+   * A fetch below the leader's high watermark commits nothing, and lets no replica join the ISR. So
+   * a long copy does not wait for a flush after each response.
    */
   get hasUnackableRecords(): boolean {
     if (!this.isReady) return false
     const { log } = this.replica
     try {
+      if (this.lag > 0) return !log.isInPageCache
       return log.ackableOffset < log.logEnd
     } catch (error) {
       this.#handleLogError(error)
@@ -181,9 +185,10 @@ export class Follower {
    * topic's settings demand a flush to disk, it waits only for the page cache.
    */
   waitUntilAckable(): Promise<void> {
-    return this.replica.log
-      .advanceAckableOffset()
-      .catch((error: unknown) => this.#handleLogError(error))
+    const { log } = this.replica
+    const isBehind = log.isUsable && this.lag > 0
+    const written = isBehind ? log.whenInPageCache() : log.advanceAckableOffset()
+    return written.catch((error: unknown) => this.#handleLogError(error))
   }
 
   /**
