@@ -308,6 +308,7 @@ describe('a restart', () => {
           await producer.send(flushed, `${count}`)
           await producer.sendOffset('g', FIRST, count)
           expect(await producer.end('commit')).toBe(0)
+          for (const { machine } of scene.cluster.nodes) machine.powerCut(0)
           await scene.restart('powerCut')
           await scene.sleep(20_000)
           expect(await scene.read(flushed)).toEqual(['1', '2', '3'].slice(0, count))
