@@ -23,6 +23,9 @@ export class KafkaError extends Error {
   }
 }
 
+/** A check before an operation has found that a right is missing, so no node has logged a denial. */
+export class MissingRightError extends KafkaError {}
+
 /** Throws {@link KafkaError} unless `errorCode` is 0. */
 export function checkError(errorCode: number, action: string, detail?: string | null): void {
   if (errorCode !== 0) throw new KafkaError(errorCode, action, detail)

@@ -10,6 +10,7 @@ export {
   errorsPerAddress,
   isAuthenticationFailure,
   KafkaError,
+  MissingRightError,
   isRetriable,
   AuthenticationError,
   UnreachableError,

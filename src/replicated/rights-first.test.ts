@@ -4,6 +4,7 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import { describeTopics } from '../client/admin/index.ts'
 import { listStartAndEndOffsets } from '../client/offsets/index.ts'
 import { openStateMachine } from '../log/embedded/index.ts'
@@ -134,7 +135,7 @@ async function footprint(world: RightsWorld, name: string): Promise<unknown[]> {
   return [world.node(1).running.metadata.image.topics.size, offsets, hasMarker]
 }
 
-test.for(OPERATIONS)(
+test.for(OPERATIONS.slice(0, byDepth(4, 4, Infinity)))(
   'without any one of its rights, $title succeeds or changes nothing, and with all it succeeds',
   ({ rights, prepare, hasBackup = false }) =>
     RightsWorld.with(

@@ -1,5 +1,5 @@
 /** Adds advice to the errors that a secured cluster causes. */
-import { KafkaError, AuthenticationError } from '../../client/index.ts'
+import { KafkaError, AuthenticationError, MissingRightError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes, SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
@@ -7,7 +7,9 @@ import { NodeConnection, RpcError } from '../../rpc/index.ts'
 /** Returns the error to report for a failed command. */
 export async function withSecurityAdvice(error: unknown, client: ClusterClient): Promise<unknown> {
   const sasl = client.security?.sasl
-  if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')) {
+  if (error instanceof MissingRightError) {
+    error.message += "\nAn administrator can grant that with 'highwater acl create'."
+  } else if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')) {
     const who = sasl?.user ? `User:${sasl.user}` : 'Your user'
     error.message += `\n${who} lacks a right. The node's log names it, and an administrator can grant it with 'highwater acl create'.`
   }

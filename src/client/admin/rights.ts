@@ -13,7 +13,7 @@ import {
 } from '../../protocol/index.ts'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError } from '../errors.ts'
+import { MissingRightError } from '../errors.ts'
 import { askCoordinator } from './groups.ts'
 import { createTopics } from './topics.ts'
 
@@ -112,6 +112,6 @@ function isMissing(right: Right, bits: number): boolean {
   return has('DESCRIBE') && !has(right)
 }
 
-function refusal(errorCode: number, action: string, lacks: string): KafkaError {
-  return new KafkaError(errorCode, action, `this user lacks ${lacks}. Nothing was changed`)
+function refusal(errorCode: number, action: string, lacks: string): MissingRightError {
+  return new MissingRightError(errorCode, action, `this user lacks ${lacks}. Nothing was changed`)
 }

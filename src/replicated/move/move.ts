@@ -91,6 +91,7 @@ export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
 
 export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
   const { client, name, io, path } = options
+  const { clusterId, store } = await openExisting(options)
   await checkRights(options)
   await checkTopicRights(
     client,
@@ -98,7 +99,6 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     [name],
     ['ALTER_CONFIGS'],
   )
-  const { clusterId, store } = await openExisting(options)
   return withDirectory(options, async (log) => {
     let mark = ownMark(options, clusterId, 'arriving')
     if (mark === null && (log.end > 0 || log.stats().snapshotOffset !== null)) {
