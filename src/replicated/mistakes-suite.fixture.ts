@@ -1,6 +1,7 @@
 /** Programs that bend a rule or have a bug, and their ways back. versions.test.ts runs it on both machines. */
 import * as v from 'valibot'
 import { expect } from 'vitest'
+import { allOf } from './history-suite.fixture.ts'
 import { failureOf } from './log-world.fixture.ts'
 import type { LogWorld } from './log-world.fixture.ts'
 import { expectRefusal, run, V1, V2, WAITING } from './versions-suite.fixture.ts'
@@ -67,7 +68,9 @@ function mends(spoil: (state: Table) => unknown) {
 }
 
 export const MISTAKE_STORIES: Stories = {
-  'lets a new version mend a NaN': mends(() => NaN),
+  async 'lets a new version mend a NaN'(place) {
+    await mends(() => NaN)(place)
+  },
   'lets a new version mend a shared object': mends((state) => state['plan']),
   'lets a new version mend a cycle': mends((state) => state),
   'lets a new version mend classes, functions and built-in objects': mends(() => [
@@ -117,6 +120,40 @@ export const MISTAKE_STORIES: Stories = {
     expect(place.events).toMatchObject([
       { message: expect.stringContaining('begins at version 2') },
     ])
+  },
+
+  async 'lets a projection go on when only upgrades are deleted, but not past a change'(place) {
+    await run(place, V1, 50, 60)
+    await run(place, V2)
+    const shop = await place.open({ ...V2, version: 3, previous: V2 })
+    await shop.commit(70)
+    await shop.snapshot()
+    expect(shop.log.start).toBe(4)
+    await expectRefusal(shop.openReader('sql', { after: { offset: 0 } }), 'OUT_OF_RANGE', /1 to 3/)
+    const reader = await shop.openReader('sql', { after: { offset: 1, timestampMs: 1 } })
+    for (const changes of [reader.changes(), shop.changes({ from: 2 })])
+      expect(await allOf(changes)).toMatchObject([{ offset: 4, change: 70 }])
+  },
+
+  async 'lets a new projection begin when only the first upgrade is deleted'(place) {
+    await run(place, V2, 50, 'snapshot')
+    const shop = await place.open(V2)
+    const reader = await shop.openReader('sql', { after: null })
+    expect([shop.log.start, await allOf(reader.changes())]).toMatchObject([1, [{ change: 50 }]])
+  },
+
+  async 'lets a projection go on when other records that it has passed over are deleted'(place) {
+    await run(place, V1, 50, 60)
+    // A skipped change stands for them all: an overtaken upgrade, or a change that came too late.
+    const before = await place.open({ ...V2, skip: [1], keepChangesMs: Infinity })
+    const reader = await before.openReader('sql', { after: null })
+    for await (const { offset } of reader.changes()) reader.ack(offset)
+    await before.close()
+    await run(place, { ...V2, keepChangesMs: 0 }, 70, 'snapshot')
+    const shop = await place.open(V2)
+    await expectRefusal(shop.openReader('sql', { after: null }), 'OUT_OF_RANGE', /0 to 2/)
+    const again = await shop.openReader('sql', { after: { offset: 0 } })
+    expect(await allOf(again.changes())).toMatchObject([{ offset: 3, change: 70 }])
   },
 
   async 'decodes no state but the live one for a program without a version'(place) {

@@ -9,9 +9,11 @@ import type { TestContext } from 'vitest'
 import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
 import * as embedded from '../../src/log/embedded/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
+import { spoiledBy } from '../../src/replicated/mistakes-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from '../../src/replicated/snapshot-suite.fixture.ts'
 import {
   expectRefusal,
+  payUpTo,
   ROLLING_STORIES,
   run,
   UNNAMED,
@@ -68,6 +70,40 @@ describe('a replicated state machine', () => {
     const tags = title in ROLLING_STORIES ? 'ci' : 'long'
     test(title, { tags }, (context) => story(newLog('replicated', context)))
   }
+})
+
+describe('the replicated library of 31dded0b', { tags: 'long' }, () => {
+  const EDITED = { ...V1, apply: payUpTo(500) }
+
+  test('ignores the fingerprints of running instances, and leaves those that a rollback needs', async (context) => {
+    const log = newLog('replicated', context)
+    const old = log.by(await released('31dded0b', 'replicated'))
+    const [before, edited] = [await old.open(V1), await log.open(EDITED)]
+    await edited.commit(300)
+    const checked = () => log.check(V1).catch((error: unknown) => error)
+    await expect
+      .poll(checked, { timeout: 30_000, interval: 1000 })
+      .toMatchObject({ code: 'DIVERGED' })
+    expect([(await old.check(V1)).state, log.events]).toEqual([{ paid: [] }, []])
+    await edited.close()
+    await before.commit(5)
+    await before.close()
+    expect(await run(log, V1, 'snapshot')).toEqual({ paid: [5] })
+    expect(await run(old, V1, 6, 'snapshot')).toEqual({ paid: [5, 6] })
+  })
+
+  test('follows an upgrade that mends its state, and takes over a reader', async (context) => {
+    const log = newLog('replicated', context)
+    const { v1, v2 } = spoiledBy(() => NaN)
+    const old = log.by(await released('31dded0b', 'replicated'))
+    await run(old, v1, 1)
+    const waiting = await old.open({ ...v2, autoUpgrade: false })
+    const reader = await (await log.open(v2)).openReader('sql')
+    for await (const { offset } of reader.changes()) reader.ack(offset)
+    await reader.close()
+    await waiting.commit(1)
+    expect([waiting.state, await waiting.readers()]).toMatchObject([{ north: 0 }, [{ offset: 2 }]])
+  })
 })
 
 describe.each(['embedded', 'replicated'] as const)(

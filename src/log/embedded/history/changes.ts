@@ -16,6 +16,7 @@ export interface ChangeSource {
   readonly log: { readonly start: number; read(offset: number): Promise<LogRecord[]> }
   readonly applied: {
     readonly end: number
+    readonly upgrades: ReadonlyArray<{ readonly offset: number }>
     /** Null for a record that `apply` has not got. */
     changeOf(record: LogRecord): Pick<StoredChange<unknown>, 'change' | 'version'> | null
   }
@@ -64,6 +65,11 @@ export class ChangeFeed<Change> {
           await this.#call(signal, follow, (stop) => source.waitFor(next, stop))
           continue
         }
+        if (this.isUpgrade(next)) {
+          onPassed?.(next)
+          next += 1
+          continue
+        }
         for (const record of await this.#call(signal, follow, () => this.#recordsAt(next))) {
           const { offset, timestampMs } = record
           if (offset >= Math.min(offsetEnd, applied.end)) break
@@ -79,6 +85,11 @@ export class ChangeFeed<Change> {
       const isEnd = error instanceof LogError && ['CLOSED', 'ABORTED'].includes(error.code)
       if (!(isEnd && follow)) throw error
     }
+  }
+
+  /** Snapshots list the upgrades, so this is known of a deleted record too. */
+  isUpgrade(offset: number): boolean {
+    return this.source.applied.upgrades.some((upgrade) => upgrade.offset === offset)
   }
 
   /** Rejects with LogError, such as INVALID. */

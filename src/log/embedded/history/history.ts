@@ -100,10 +100,20 @@ export class History<Change> implements MachineHistory<Change> {
       // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
       if (foundMs !== after?.timestampMs && (foundMs !== undefined || offset > start))
         throw notInLog(`the log has another change at offset ${offset - 1}`)
-      if (offset >= start) return offset
+      const needed = this.#firstNeeded(name, offset, start)
+      if (needed >= start) return needed
       const advice = `. To go on without them, open it with after: { offset: ${start - 1} }`
-      throw deletedError(label, offset, start, advice)
+      throw deletedError(label, needed, start, advice)
     })
+  }
+
+  /** Passes over the deleted records from `offset` on, as far as they are known to be no changes. */
+  #firstNeeded(name: string, offset: number, start: number): number {
+    if (offset >= start) return offset
+    const passed = this.#retention.storage.table.readers.get(name)?.passed
+    if (passed && passed.start <= offset && offset < passed.end)
+      return this.#firstNeeded(name, passed.end, start)
+    return this.#feed.isUpgrade(offset) ? this.#firstNeeded(name, offset + 1, start) : offset
   }
 
   /** Undefined if the log has no record there. */

@@ -19,6 +19,7 @@ export class NamedReader<Change> implements ChangeReader<Change> {
   #stored: ReaderPosition
   #offset: number
   #yieldedEnd: number
+  #passed: ReaderPosition['passed']
   #timer: Timer | null = null
   /** A series of failures is reported once. */
   #isFailing = false
@@ -37,6 +38,7 @@ export class NamedReader<Change> implements ChangeReader<Change> {
     this.#retention = retention
     this.#onClosed = onClosed
     this.#stored = position
+    this.#passed = position.passed
     this.#offset = this.#yieldedEnd = position.offset
   }
 
@@ -50,7 +52,10 @@ export class NamedReader<Change> implements ChangeReader<Change> {
     checkIsObject('changes', options)
     this.#feed.source.checkOptions('changes', options, FOLLOW_OPTIONS)
     const onPassed = (offset: number): void => {
-      if (offset === this.#offset) this.#advance(offset + 1)
+      if (offset !== this.#offset) return
+      const start = this.#passed?.end === offset ? this.#passed.start : offset
+      this.#passed = { start, end: offset + 1 }
+      this.#advance(offset + 1)
     }
     try {
       for await (const change of this.#feed.read({ ...options, from: this.#offset }, onPassed)) {
@@ -101,7 +106,8 @@ export class NamedReader<Change> implements ChangeReader<Change> {
   }
 
   async #store(): Promise<void> {
-    const position = { ...this.#stored, offset: this.#offset }
+    const passed = this.#passed
+    const position = { ...this.#stored, offset: this.#offset, ...(passed && { passed }) }
     if (position.offset === this.#stored.offset || this.#failure !== null) return
     if (await this.#retention.advance(position)) {
       this.#stored = position

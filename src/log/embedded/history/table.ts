@@ -11,6 +11,11 @@ export interface ReaderPosition {
   /** Random, and new whenever the reader is created or moved back. */
   readonly id: string
   readonly offset: number
+  /**
+   * The last records that it has passed over, because they are no changes. A projection knows only
+   * its last change, so it asks for them again, perhaps after they were deleted.
+   */
+  readonly passed?: { readonly start: number; readonly end: number }
 }
 
 /**
@@ -65,12 +70,13 @@ export class RetentionTable {
       if (known?.id === entry.replaces) this.readers.delete(entry.name)
       return
     }
-    const { name, id, offset } = entry
+    const { name, id, offset, passed } = entry
     if (typeof name !== 'string' || typeof id !== 'string' || !Number.isSafeInteger(offset)) return
     const counts =
       entry.type === 'reader'
         ? entry.replaces === (known?.id ?? null)
         : entry.type === 'progress' && known?.id === id && offset > known.offset
-    if (counts) this.readers.set(name, { name, id, offset })
+    const hasPassed = passed && Number.isSafeInteger(passed.end) && passed.end <= offset
+    if (counts) this.readers.set(name, { name, id, offset, ...(hasPassed && { passed }) })
   }
 }
