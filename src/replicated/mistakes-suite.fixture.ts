@@ -7,7 +7,9 @@ import type { LogWorld } from './log-world.fixture.ts'
 import { expectRefusal, run, V1, V2, WAITING } from './versions-suite.fixture.ts'
 import type { Place } from './versions-suite.fixture.ts'
 
-type Stories = Readonly<Record<string, (place: Place, world: LogWorld) => Promise<void>>>
+type Stories = Readonly<
+  Record<string, (place: Place, world: Pick<LogWorld, 'io' | 'sleep'>) => Promise<void>>
+>
 type Table = Record<string, unknown>
 
 /** A program without a version whose `decode` builds an index, through which `apply` pays. */

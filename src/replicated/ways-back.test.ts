@@ -18,6 +18,7 @@ import {
   moveToDirectory,
 } from './move/move.ts'
 import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
+import { MISTAKE_STORIES } from './mistakes-suite.fixture.ts'
 import { openStore } from './storage/store.ts'
 import {
   expectRefusal,
@@ -61,11 +62,15 @@ async function configure(world: RightsWorld, name: string, value: string): Promi
 }
 
 const citedTitles = Array.from(page.matchAll(/<!-- \S+: (.+?) -->/g), ([, title = '']) => title)
-for (const [title, story] of Object.entries({ ...VERSION_STORIES, ...ROLLING_STORIES })) {
+for (const [title, story] of Object.entries({
+  ...VERSION_STORIES,
+  ...ROLLING_STORIES,
+  ...MISTAKE_STORIES,
+})) {
   if (!citedTitles.some((it) => title.startsWith(it))) continue
   test(
     `with a program's rights, a machine ${title}`,
-    RightsWorld.with((world) => story(placeOf(world))),
+    RightsWorld.with((world) => story(placeOf(world), world)),
   )
 }
 

@@ -82,7 +82,8 @@ export interface MachineVersion<
   readonly migrate?: ((state: NoInfer<Previous>) => NoInfer<State>) | undefined
   /**
    * Any Standard Schema, such as zod's or valibot's. `commit` rejects a change that does not match
-   * with INVALID, and otherwise stores the schema's output. A replay does not use it.
+   * with INVALID, and otherwise stores the schema's output. A replay does not use it. An asynchronous
+   * one has 30 seconds to answer.
    */
   readonly schema?: ChangeSchema<Input, Change> | undefined
   /** Makes the state before the first change. */
@@ -103,7 +104,8 @@ export interface MachineVersion<
   readonly changeFormat?: Serializer<NoInfer<Change>>
   /**
    * For snapshots. Default: JSON, as for changes. It also rejects a state with two references to
-   * the same object.
+   * the same object. If you name a `version`, copies are decoded too, so `decode` must have no side
+   * effect.
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
 }
@@ -120,7 +122,7 @@ export interface MachineOptions<
   /**
    * By default, opening upgrades the log to `version`, and older programs get OUTDATED from then on.
    * With false, the machine runs the log's version, with its state and its results, until an
-   * instance calls `upgrade`.
+   * instance calls `upgrade`. A new log then begins at the oldest version, with a warning.
    */
   readonly autoUpgrade?: boolean | undefined
   /**
