@@ -38,13 +38,14 @@ function Details(detail: LogDetail) {
   const answer = useAnswer(
     async (wanted, signal) => (wanted ? read('logChanges', wanted, signal) : undefined),
     hidden === null ? query : null,
-    `${start} ${end} ${stop?.atMs}`,
+    `${start} ${end} ${stop?.atMs} ${detail.growth.length}`,
   )
   return (
     <>
       <Summary {...detail} cause={answer.value?.cause} />
       <Figures {...detail} />
       <Unknown reasons={[...new Set([...detail.unknown, ...(answer.value?.unknown ?? [])])]} />
+      <Growth {...detail} cause={answer.value?.snapshotCause} />
       <div class="columns">
         <Readers {...detail} />
         <Snapshots {...detail} />
@@ -107,6 +108,21 @@ function Figures({ start, end, sizeBytes, version }: LogDetail) {
         </div>
       ))}
     </dl>
+  )
+}
+
+function Growth({ growth, cause }: LogDetail & { cause: string | null | undefined }) {
+  if (growth.length === 0) return null
+  return (
+    <section>
+      <h2>Why it grows</h2>
+      {growth.map(({ kind, text, advice }) => (
+        <p key={text}>
+          <strong>{text}.</strong> {kind === 'snapshots' && cause && `${cause}. `}
+          {advice}
+        </p>
+      ))}
+    </section>
   )
 }
 

@@ -41,12 +41,14 @@ const HARMLESS = refusedFor([])
 const ON_GROUPS = { on: GROUPS, refused: GROUPS }
 const ON_WORKERS = { on: GROUPS, refused: ['mails'], done: ['mails.delayed'] }
 const OF_QUEUE = { done: ['mails'] }
+/** Dead letters may be trimmed, which has a test of its own. */
+const TRIM = { ...refusedFor(NEEDED), on: allBut('dlq.mails') }
 const PRODUCE = refusedFor([...LOGS, HISTORY])
 
 /** In the order in which they run. */
 const COMMANDS: Readonly<Record<string, Attempt>> = {
   'topic create @': {},
-  'topic trim @ -o end --execute': refusedFor(NEEDED),
+  'topic trim @ -o end --execute': TRIM,
   'topic trim @ -o end': HARMLESS,
   'produce @ -p 0': { ...PRODUCE, stdin: '"extra"' },
   'topic add-partitions @ --by 1': refusedFor(LOGS),
@@ -89,6 +91,8 @@ const COMMANDS: Readonly<Record<string, Attempt>> = {
   'queue erase @ --force': OF_QUEUE,
   'queue retry @ --all': OF_QUEUE,
   'queue delete-dead @ --all': OF_QUEUE,
+  'log remove-reader @ none': { refused: allBut('shop') },
+  'log trim @ --force': { refused: allBut('shop'), done: ['shop'] },
   'log delete @': { on: allBut('shop'), refused: TOPICS },
   'queue delete @': { on: allBut('mails') },
   'topic delete @': refusedFor(NEEDED),
@@ -124,7 +128,7 @@ const OTHER_COMMANDS = {
 const ACTIONS: Readonly<Record<keyof Changes, (Attempt & { query?: object }) | null>> = {
   createTopic: {},
   addPartitions: { ...refusedFor(LOGS), query: { partitions: 21 } },
-  purge: refusedFor(NEEDED),
+  purge: TRIM,
   configure: { ...refusedFor(NEEDED), query: { key: 'retention.bytes', value: '1' } },
   produce: { ...PRODUCE, query: { acks: 'all', key: null, value: btoa('"extra"'), headers: [] } },
   flush: HARMLESS,
@@ -313,3 +317,11 @@ test(
     await expectOwnersIntact(brokers)
   },
 )
+
+test('dead letters can be trimmed, and their queue goes on', { tags: 'ci' }, async () => {
+  const { brokers, ok } = await startScene()
+  await ok('topic trim dlq.mails -o end --execute')
+  const mails = await openMails(brokers)
+  await mails.retryDeadLetters()
+  expect(await mails.counts()).toMatchObject({ dead: 0, waiting: 1 })
+})

@@ -22,7 +22,10 @@ test('a stopped state machine is found from the overview, with its cause and cha
   }
   const shop = await openStateMachine('shop', options)
   await shop.openReader('mailer')
-  for (let count = 0; count < 25; count++) await shop.commit({ item: `cup ${count}` })
+  for (let count = 0; count < 25; count++) {
+    if (count === 10) await shop.snapshot()
+    await shop.commit({ item: `cup ${count}` })
+  }
   await shop.snapshot()
   await assert.rejects(shop.commit({ item: ITEM }))
   await shop.close()
@@ -35,6 +38,7 @@ test('a stopped state machine is found from the overview, with its cause and cha
   await admin.use('See why', 'link')
   await admin.sees('The state machine of shop has stopped at offset 25.')
   await admin.sees(`${ITEM} has no price`)
+  await admin.sees("The reader 'mailer' holds back 10 changes")
   assert.deepEqual(await admin.cells('Named readers'), [['mailer', '0', '26']])
   assert.deepEqual((await admin.cells('Changes'))[0]?.slice(0, 2), ['25', 'stopped here'])
   await admin.assertAccessible()

@@ -1,5 +1,6 @@
 /** An embedded log's ways back from a full disk: on a simulated one, and on a real ext4. */
 import { describe, expect, test } from 'vitest'
+import type { TestContext } from 'vitest'
 import { World } from '../../sim/index.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import type { Io } from '../../src/io/index.ts'
@@ -43,101 +44,118 @@ class Scene {
 
 type Shop = Awaited<ReturnType<Scene['open']>>
 
-const STORIES: Record<string, (scene: Scene) => Promise<void>> = {
-  async 'a forgotten reader is reported in time, and removing it lets commits go on, even after restarts'(
-    scene,
-  ) {
-    let shop = await scene.open()
-    await shop.openReader('forgotten')
-    await scene.fill(shop)
-    expect(scene.events[0]?.message).toMatch(/reader 'forgotten' .* keeps about .* free/)
-    await expect(shop.commit(SALE)).rejects.toThrow(`highwater log describe ${scene.path}`)
-    for (let starts = 0; starts < 3; starts++) {
-      await shop.close()
-      fillUp(scene.io.disk, scene.folder)
-      shop = await scene.open()
+type Story = (scene: Scene) => Promise<void>
+
+function stories(on: (story: Story) => (context: TestContext) => Promise<void>): void {
+  test(
+    'a forgotten reader is reported in time, and removing it lets commits go on, even after restarts',
+    on(async (scene) => {
+      let shop = await scene.open()
+      await shop.openReader('forgotten')
       await scene.fill(shop)
-    }
-    expect(scene.io.disk.stat(`${scene.path}/highwater.reserve`)?.sizeBytes).toBeGreaterThan(
-      200_000,
-    )
-    expect(shop.log.start).toBe(0)
-    await shop.removeReader('forgotten')
-    await scene.expectGoesOn(shop)
-  },
+      expect(scene.events[0]?.message).toMatch(/reader 'forgotten' .* keeps about .* free/)
+      await expect(shop.commit(SALE)).rejects.toThrow(`highwater log describe ${scene.path}`)
+      for (let starts = 0; starts < 3; starts++) {
+        await shop.close()
+        fillUp(scene.io.disk, scene.folder)
+        shop = await scene.open()
+        await scene.fill(shop)
+      }
+      expect(scene.io.disk.stat(`${scene.path}/highwater.reserve`)?.sizeBytes).toBeGreaterThan(
+        200_000,
+      )
+      expect(shop.log.start).toBe(0)
+      await shop.removeReader('forgotten')
+      await scene.expectGoesOn(shop)
+    }),
+  )
 
-  async 'a reader can be removed from a log that has no reserve'(scene) {
-    const shop = await scene.open()
-    await shop.openReader('forgotten')
-    scene.io.disk.removeFile(`${scene.path}/highwater.reserve`)
-    await scene.fill(shop)
-    await shop.removeReader('forgotten')
-    await scene.expectGoesOn(shop)
-  },
+  test(
+    'a reader can be removed from a log that has no reserve',
+    on(async (scene) => {
+      const shop = await scene.open()
+      await shop.openReader('forgotten')
+      scene.io.disk.removeFile(`${scene.path}/highwater.reserve`)
+      await scene.fill(shop)
+      await shop.removeReader('forgotten')
+      await scene.expectGoesOn(shop)
+    }),
+  )
 
-  async 'a reader that catches up frees its changes'(scene) {
-    const shop = await scene.open()
-    const reader = await shop.openReader('late')
-    await scene.fill(shop)
-    for await (const { offset } of reader.changes()) reader.ack(offset)
-    await reader.close()
-    for (let tries = 0; shop.log.start === 0 && tries < 500; tries++) {
-      await shop.commit(SALE).catch(() => {})
-      await new Promise<void>((resolve) => void scene.io.clock.after(20, resolve))
-    }
-    await shop.readers()
-    await scene.expectGoesOn(shop)
-  },
+  test(
+    'a reader that catches up frees its changes',
+    on(async (scene) => {
+      const shop = await scene.open()
+      const reader = await shop.openReader('late')
+      await scene.fill(shop)
+      for await (const { offset } of reader.changes()) reader.ack(offset)
+      await reader.close()
+      for (let tries = 0; shop.log.start === 0 && tries < 500; tries++) {
+        await shop.commit(SALE).catch(() => {})
+        await new Promise<void>((resolve) => void scene.io.clock.after(20, resolve))
+      }
+      await shop.readers()
+      await scene.expectGoesOn(shop)
+    }),
+  )
 
-  async 'a lower keepChangesMs lets commits go on'(scene) {
-    const shop = await scene.open({ keepChangesMs: Infinity })
-    await scene.fill(shop)
-    await shop.close()
-    await scene.expectGoesOn(await scene.open({ keepChangesMs: 0 }))
-  },
+  test(
+    'a lower keepChangesMs lets commits go on',
+    on(async (scene) => {
+      const shop = await scene.open({ keepChangesMs: Infinity })
+      await scene.fill(shop)
+      await shop.close()
+      await scene.expectGoesOn(await scene.open({ keepChangesMs: 0 }))
+    }),
+  )
 
-  async 'erase frees the kept changes only by force'(scene) {
-    const shop = await scene.open({ keepChangesMs: Infinity })
-    await scene.fill(shop)
-    await expect(shop.erase()).rejects.toMatchObject({ code: 'BUSY' })
-    expect(shop.log.start).toBe(0)
-    await shop.erase({ force: true })
-    await scene.expectGoesOn(shop)
-  },
+  test(
+    'erase frees the kept changes only by force',
+    on(async (scene) => {
+      const shop = await scene.open({ keepChangesMs: Infinity })
+      await scene.fill(shop)
+      await expect(shop.erase()).rejects.toMatchObject({ code: 'BUSY' })
+      expect(shop.log.start).toBe(0)
+      await shop.erase({ force: true })
+      await scene.expectGoesOn(shop)
+    }),
+  )
 
-  async 'a plain log with one segment can truncate'({ io, path, folder }) {
-    await using log = await openLog(path, { io })
-    await commitUntilFull(log)
-    fillUp(io.disk, folder)
-    expect(log.stats().segments).toBe(1)
-    expect(await log.truncateBefore(5)).toBe(5)
-    const start = await log.truncateBefore(log.end)
-    for (let count = 0; count < 20; count++) expect(await log.commit(SALE)).toBe(start + count)
-  },
+  test(
+    'a plain log with one segment can truncate',
+    on(async ({ io, path, folder }) => {
+      await using log = await openLog(path, { io })
+      await commitUntilFull(log)
+      fillUp(io.disk, folder)
+      expect(log.stats().segments).toBe(1)
+      expect(await log.truncateBefore(5)).toBe(5)
+      const start = await log.truncateBefore(log.end)
+      for (let count = 0; count < 20; count++) expect(await log.commit(SALE)).toBe(start + count)
+    }),
+  )
 }
 
-describe('on a full simulated disk', () => {
-  test.each(Object.entries(STORIES))('%s', async (_, story) => {
+describe('on a full simulated disk', () =>
+  stories((story) => () => {
     const world = new World({ seed: 1 })
-    const machine = world.machine('a', {
-      disk: { capacityBytes: DISK_MIB << 20, mayStopLoops: true },
-    })
-    await world.settle(story(new Scene(machine.process('shop').io, '/disk')))
-  })
+    const disk = { capacityBytes: DISK_MIB << 20, mayStopLoops: true }
+    return world.settle(story(new Scene(world.machine('a', { disk }).process('shop').io, '/disk')))
+  }))
 
-  test('a log on a large disk gets its reserve once it has something to free', async () => {
-    const world = new World({ seed: 1 })
-    const { io } = world.machine('a').process('shop')
-    const log = await world.settle(openLog('/log', { io }))
-    await world.settle(log.commit(SALE))
-    expect(io.disk.exists('/log/highwater.reserve')).toBe(false)
-    await world.settle(log.commit(SALE.repeat(5)))
-    expect(io.disk.exists('/log/highwater.reserve')).toBe(true)
-  })
-})
+describe('on a full ext4', { tags: 'ci' }, () =>
+  stories(
+    (story) =>
+      ({ skip }) =>
+        onExt4(DISK_MIB + 2, skip, (folder) => story(new Scene(nodeIo(), folder))),
+  ),
+)
 
-describe('on a full ext4', { tags: 'ci' }, () => {
-  test.for(Object.entries(STORIES))('%s', ([, story], { skip }) =>
-    onExt4(DISK_MIB + 2, skip, (folder) => story(new Scene(nodeIo(), folder))),
-  )
+test('a log on a large disk gets its reserve once it has something to free', async () => {
+  const world = new World({ seed: 1 })
+  const { io } = world.machine('a').process('shop')
+  const log = await world.settle(openLog('/log', { io }))
+  await world.settle(log.commit(SALE))
+  expect(io.disk.exists('/log/highwater.reserve')).toBe(false)
+  await world.settle(log.commit(SALE.repeat(5)))
+  expect(io.disk.exists('/log/highwater.reserve')).toBe(true)
 })

@@ -20,7 +20,7 @@ const DESTRUCTIVE = {
   quorum: 'remove-voter unregister',
   reassign: 'cancel start',
   feature: 'downgrade',
-  log: 'delete strays',
+  log: 'delete remove-reader strays trim',
   context: 'delete',
 }
 

@@ -1,6 +1,3 @@
-import { existsSync } from 'node:fs'
-import { resolve, sep } from 'node:path'
-import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
@@ -11,7 +8,6 @@ import {
   countArgument,
   examples,
   noteMissing,
-  note,
   printJson,
   printTable,
   printText,
@@ -24,6 +20,7 @@ import { UsageError } from '../failure.ts'
 import { oneLine } from '../output.ts'
 import { indented } from '../text/findings.ts'
 import type { Column } from '../text/table.ts'
+import { directoryOf, LOG_HELP, offsetArgument } from './log-argument.ts'
 
 interface DescribeOptions extends CommonOptions {
   readonly changes: number
@@ -39,9 +36,9 @@ export function registerDescribe(log: Command): void {
   const command = log
     .command('describe')
     .description(
-      "Show a log's offsets, version, snapshots, readers and changes, and why its state machine has stopped",
+      "Show a log's offsets, version, snapshots, readers and changes, and why it grows or its state machine has stopped",
     )
-    .argument('<log>', "a replicated log's name, or an embedded log's directory with a slash in it")
+    .argument('<log>', LOG_HELP)
     .option(
       '--changes <count>',
       `how many changes to show, up to ${CHANGES_MAX}`,
@@ -72,23 +69,15 @@ export function registerDescribe(log: Command): void {
     )
 }
 
-function offsetArgument(text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('It must be a whole number from 0 on.')
-}
-
 async function describe(name: string, options: DescribeOptions): Promise<Described> {
   const query = { from: options.from ?? null, count: options.changes }
   if (query.count > CHANGES_MAX)
     throw new UsageError(`Cannot show ${query.count} changes: allowed are 0 to ${CHANGES_MAX}`)
-  const path = resolve(name).replaceAll(sep, '/')
-  // No topic can have such a name.
-  if (/[/\\]|^\.\.?$/.test(name)) {
+  const path = directoryOf(name)
+  if (path !== null) {
     const found = await describeDirectory(nodeIo(), path, query)
     return { log: path, state: found.stop ? 'stopped' : 'ok', problem: null, ...found }
   }
-  if (existsSync(`${path}/log-0`))
-    note(`asking the cluster. For the embedded log in this directory, write ./${name}`)
   return useClient(options, async (client) =>
     describeLog(client, await findLog(client, name), query),
   )
@@ -121,6 +110,13 @@ async function print(described: Described): Promise<void> {
     )
     printText(indented(stop.message))
     printText(indented(`-> See ${manualPage('docs/operations/replicated-logs.md')}`))
+  }
+  if (described.growth.length > 0) printText('\nWhy it grows:')
+  for (const { kind, text, advice } of described.growth) {
+    printText(
+      indented(kind === 'snapshots' ? `${text}: ${described.snapshotFailure?.message}` : text),
+    )
+    printText(indented(`-> ${advice}`))
   }
   await printSection('Snapshots', SNAPSHOTS, described.snapshots)
   await printSection('Named readers', READERS, described.readers)

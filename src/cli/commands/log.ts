@@ -9,6 +9,7 @@ import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { registerDelete } from './log-delete.ts'
 import { registerDescribe } from './log-describe.ts'
+import { registerRemoveReader, registerTrim } from './log-free.ts'
 import { registerList } from './log-list.ts'
 import { registerMove } from './log-move.ts'
 import { registerStrays } from './log-strays.ts'
@@ -23,6 +24,8 @@ export function register(program: Command): void {
     .description('Look after replicated and embedded logs, and log directories')
   registerList(log)
   registerDescribe(log)
+  registerRemoveReader(log)
+  registerTrim(log)
   registerDelete(log)
   withFormat(
     log

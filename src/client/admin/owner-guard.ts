@@ -10,7 +10,12 @@ interface Configure {
 }
 
 type TopicChange = { readonly topic: string } & (
-  | { readonly action: 'add partitions to' | 'delete' | 'move' | 'produce to' | 'trim' }
+  | { readonly action: 'add partitions to' | 'delete' | 'move' | 'produce to' }
+  | {
+      readonly action: 'trim'
+      /** Why a log's snapshots do not allow it. Null if they do, and undefined if they were not read. */
+      readonly refusal?: string | null | undefined
+    }
   | Configure
 )
 
@@ -148,10 +153,13 @@ function harmToTopic(
     case 'move':
       return isState ? 'whose clients would lose their shared state' : null
     case 'trim':
+      if (change.refusal === null) return null
+      if (change.refusal !== undefined && kind === 'log')
+        return `which may never open again without those records: ${change.refusal}. 'highwater log trim ${name}' goes as far as is safe`
       if (isOfLog)
         return `which may never open again without those records. It trims itself after each snapshot. To remove old data now, call the ${kind}'s erase()`
-      if (role === 'history' || state.length === 0) return null
-      return `whose shared state would still list those jobs. Use 'highwater queue ${role === 'dead' ? 'delete-dead' : 'cancel'} ${name}'`
+      if (role === 'history' || role === 'dead' || state.length === 0) return null
+      return `whose shared state would still list those jobs. Use 'highwater queue cancel ${name}'`
     case 'delete': {
       // A queue makes a new history, and a new shared state if both of its topics have gone.
       const together = isState ? state : topics.filter((it) => it.role !== 'history')

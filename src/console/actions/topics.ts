@@ -19,6 +19,7 @@ import {
 import type { Cut, GroupLag, TopicState } from '../../client/admin/index.ts'
 import { afterDeletion, measureBackup } from '../../durability/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { effectsOf, planTopicTrim } from '../../replicated/inspect/index.ts'
 import type { Changes, Questions } from '../contract/index.ts'
 import { topicFacts } from '../core/cluster.ts'
 import { BadRequest, int32, natural, PartlyDone, position, topicName } from '../core/endpoint.ts'
@@ -51,7 +52,9 @@ export const planPurge: Endpoint<Questions['planPurge']> = {
     const { groups, doubts } = await readersOf(client, topic)
     const range = cuts.length === 1 ? `: ${rangeText(first)}` : ''
     const loss = `This deletes ${trimmedText(cuts)} of ${topic}${range}. It cannot be undone`
-    return { topicId, cuts, sentences: [loss, unreadText(groups, cuts), ...doubts] }
+    const plan = (await planTopicTrim(client, topic, cuts))?.plan
+    const effects = plan ? effectsOf(plan) : []
+    return { topicId, cuts, sentences: [loss, ...effects, unreadText(groups, cuts), ...doubts] }
   },
 }
 
@@ -64,7 +67,10 @@ export const purge: Endpoint<Changes['purge']> = {
   }),
   async run({ client }, { topic, topicId, cuts, force }) {
     await ordinaryTopic(client, `purge topic '${topic}'`, topic, topicId)
-    if (!force) await checkOwners(client, [{ action: 'trim', topic }])
+    if (!force) {
+      const refusal = (await planTopicTrim(client, topic, cuts))?.refusal
+      await checkOwners(client, [{ action: 'trim', topic, refusal }])
+    }
     const results = await trim(client, cuts.map((it) => ({ ...it, topic })).filter(deletesRecords))
     // After a timeout the records are gone too: only a follower's confirmation is missing.
     const purged = results.filter(

@@ -10,7 +10,12 @@ export interface LogViews {
 export interface LogCalls {
   logChanges: {
     query: { log: string; from: number | null; limit: number }
-    value: { cause: string | null; changes: readonly LogChange[]; unknown: readonly string[] }
+    value: {
+      cause: string | null
+      snapshotCause: string | null
+      changes: readonly LogChange[]
+      unknown: readonly string[]
+    }
   }
 }
 
@@ -31,6 +36,8 @@ export interface LogDetail extends LogRow {
   end: number
   version: number | null
   keepChangesMs: number
+  /** Why it is not trimmed. */
+  growth: ReadonlyArray<{ kind: string; text: string; advice: string }>
   snapshots: ReadonlyArray<{ offset: number; sizeBytes: number; storedAtMs: number }>
   unknown: readonly string[]
 }

@@ -1,3 +1,4 @@
+import type { MachineStop } from '../../base/index.ts'
 import { diagnose } from '../../durability/index.ts'
 import type { ClusterFacts } from '../../durability/index.ts'
 import type { Findings } from '../contract/index.ts'
@@ -7,8 +8,11 @@ const EVIDENCE_MAX = 4
 /** What `highwater doctor` finds, with the evidence cut to what a page shows. Pure. */
 export function findingsOf(facts: ClusterFacts): Findings {
   // An error's text may quote a change, and not every visitor may see those.
+  const hidden = (stop: MachineStop | null) => stop && { ...stop, message: 'see the page Logs' }
   const logs = (facts.logs ?? []).map((it) =>
-    it.stop === null ? it : { ...it, stop: { ...it.stop, message: 'see the page Logs' } },
+    it.readers === null
+      ? it
+      : { ...it, stop: hidden(it.stop), snapshotFailure: hidden(it.snapshotFailure) },
   )
   return {
     findings: diagnose({ ...facts, logs }).map((it) => ({

@@ -8,7 +8,15 @@ export const logChanges: Endpoint<LogCalls['logChanges']> = {
   query: v.object({ log: topicName, from: v.nullable(natural), limit: rowLimit }),
   async run({ client }, { log, from, limit: count }) {
     const owner = await findLog(client, log)
-    const { stop, changes, unknown } = await describeLog(client, owner, { from, count })
-    return { cause: stop?.message ?? null, changes, unknown }
+    const { stop, snapshotFailure, changes, unknown } = await describeLog(client, owner, {
+      from,
+      count,
+    })
+    return {
+      cause: stop?.message ?? null,
+      snapshotCause: snapshotFailure?.message ?? null,
+      changes,
+      unknown,
+    }
   },
 }

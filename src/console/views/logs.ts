@@ -40,7 +40,7 @@ export const logViews: Endpoints<LogViews> = {
     async run({ client }, { log }) {
       const owner = await findLog(client, log)
       const { changes: _, ...found } = await describeLog(client, owner, { from: null, count: 0 })
-      return { ...found, stop: withoutText(found.stop) }
+      return { ...found, ...withoutTexts(found) }
     },
   },
   stoppedLogs: {
@@ -68,9 +68,13 @@ async function rowsOf(client: ClusterClient, logs: readonly Owner[]): Promise<Lo
   const [statuses, sizes] = await Promise.all([statusesOf(client, logs), sizesOf(client, logs)])
   return statuses.map((it, index) => ({
     ...it,
-    stop: withoutText(it.stop),
+    ...withoutTexts(it),
     sizeBytes: sizes[index] ?? null,
   }))
+}
+
+function withoutTexts({ stop, snapshotFailure }: LogStatus) {
+  return { stop: withoutText(stop), snapshotFailure: withoutText(snapshotFailure) }
 }
 
 function withoutText(stop: LogStatus['stop']): LogRow['stop'] {

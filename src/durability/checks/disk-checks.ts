@@ -55,7 +55,8 @@ function space(brokers: readonly BrokerFacts[]): Finding[] {
   )
   const between = (from: number, to: number): string[] =>
     volumes.filter(({ share }) => share >= from && share < to).map(({ text }) => text)
-  const advice = 'Shorten retention (retention.ms, retention.bytes), move replicas, or add space'
+  const advice =
+    "Shorten retention (retention.ms, retention.bytes), move replicas, or add space. For a replicated log, see 'highwater log describe <log>'"
   return [
     ...findingOf(between(0, FULL), {
       check: 'disk-full',

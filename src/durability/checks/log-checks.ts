@@ -10,6 +10,16 @@ export function checkLogs({ logs = [] }: ClusterFacts): Finding[] {
     state === 'stopped' && stop !== null ? [`${log}: ${stopText(stop)}`] : [],
   )
   const diverged = logs.filter(({ state }) => state === 'diverged').map(({ log }) => log)
+  const failing = logs.flatMap(({ log, snapshotFailure: failure }) =>
+    failure
+      ? [`${log}: at offset ${failure.offset}, with ${failure.code}: ${failure.message}`]
+      : [],
+  )
+  const held = logs.flatMap(({ log, growth }) =>
+    (growth ?? [])
+      .filter(({ kind }) => kind === 'reader' || kind === 'history')
+      .map(({ text }) => `${log}: ${text}`),
+  )
   return [
     ...findingOf(stopped, {
       check: 'state-machine-stopped',
@@ -22,7 +32,22 @@ export function checkLogs({ logs = [] }: ClusterFacts): Finding[] {
       severity: 'warning',
       problem:
         'Instances of these replicated logs have had different states, so the logs are not trimmed',
-      advice: "Correct the state, and then call removeReader('highwater.diverged') in the program",
+      advice:
+        "Correct the state, and then run 'highwater log remove-reader <log> highwater.diverged'",
+    }),
+    ...findingOf(failing, {
+      check: 'snapshots-failing',
+      severity: 'warning',
+      problem: 'The last snapshots of these replicated logs have failed, so the logs grow',
+      advice: `${manualPage('docs/operations/troubleshooting.md')} says what to do`,
+    }),
+    // A program may want that, and the disks have checks of their own.
+    ...findingOf(held, {
+      check: 'log-held-back',
+      severity: 'note',
+      problem: 'These replicated logs keep changes that their snapshots cover',
+      advice:
+        "If you need the space, run 'highwater log remove-reader <log> <reader>' or 'highwater log trim <log>'",
     }),
   ]
 }

@@ -37,10 +37,10 @@ const FREE_BYTES_MIN = 64 * 1024 * 1024
 
 /** The free disk space that new segments may take. Throws DiskError. */
 export function roomForRewrite({ env, config }: LogState): number {
-  return Math.max(
-    0,
-    env.disk.space(env.path).freeBytes - Math.min(FREE_BYTES_MIN, config.segmentBytes),
-  )
+  const { freeBytes, totalBytes } = env.disk.space(env.path)
+  // A small disk never has that much free, and could erase nothing.
+  const spareBytes = Math.min(FREE_BYTES_MIN, config.segmentBytes, Math.floor(totalBytes / 4))
+  return Math.max(0, freeBytes - spareBytes)
 }
 
 export class CleanedSegment {

@@ -2,3 +2,5 @@
 export type { ChangeRow, LogDescription } from '../../log/embedded/description/index.ts'
 export { deleteLog, describeLog, findLog, listLogs, sizesOf, statusesOf } from './logs.ts'
 export type { LogStatus } from './logs.ts'
+export { operateLog, planTopicTrim } from './operated-log.ts'
+export { effectsOf } from '../../log/embedded/description/index.ts'

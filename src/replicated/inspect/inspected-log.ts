@@ -1,17 +1,17 @@
 /**
- * Reads a log for an operator. Unlike `openStore`, it writes nothing, needs only READ, and also takes
+ * Reads a log for an operator. Unlike `openStore`, this writes nothing, needs only READ, and also takes
  * a log that no program may open, because it has moved or has unsafe settings.
  */
 import { minInsyncReplicas } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { describeRecords } from '../../log/embedded/description/index.ts'
+import { describeRecords, growthOf } from '../../log/embedded/description/index.ts'
 import type {
   ChangesQuery,
   LogDescription,
   LogSummary,
 } from '../../log/embedded/description/index.ts'
-import { Retention } from '../../log/embedded/machine/index.ts'
+import type { Retention } from '../../log/embedded/machine/index.ts'
 import { asLogError } from '../errors.ts'
 import { Partition } from '../partition/partition.ts'
 import type { Topic } from '../partition/partition.ts'
@@ -20,8 +20,8 @@ import { sync } from '../partition/sync.ts'
 import { FORMAT } from '../storage/format.ts'
 import type { Move } from '../storage/format.ts'
 import { StoredHeader } from '../storage/header.ts'
-import { ClusterRetention } from '../storage/retention.ts'
-import { Snapshots } from '../storage/snapshots.ts'
+import { openHistory } from '../storage/history.ts'
+import type { Snapshots } from '../storage/snapshots.ts'
 import { StoredStops } from '../storage/stops.ts'
 import { META } from '../storage/topics.ts'
 
@@ -31,6 +31,9 @@ const RETRY_MS = 2_000
 export interface InspectedLog {
   readonly summary: LogSummary
   readonly move: Move | null
+  readonly records: Partition
+  readonly retention: Retention
+  readonly snapshots: Snapshots
   describe(query: ChangesQuery): Promise<Omit<LogDescription, 'sizeBytes'>>
 }
 
@@ -39,10 +42,11 @@ export async function inspectLog<T>(
   client: ClusterClient,
   name: string,
   look: (log: InspectedLog) => T | Promise<T>,
+  retryMs = RETRY_MS,
 ): Promise<T> {
   const partitions: Partition[] = []
   const partitionOf = (topic: Topic, index: number, base = 0): Partition => {
-    const partition = new Partition(client, topic, index, RETRY_MS, base)
+    const partition = new Partition(client, topic, index, retryMs, base)
     partitions.push(partition)
     return partition
   }
@@ -71,12 +75,19 @@ async function open(
   const records = partitionOf(topic, 0, stored?.base)
   const damage: string[] = []
   const report = ({ message }: { message: string }): void => void damage.push(message)
-  const retention = new Retention(new ClusterRetention({ records, header, manifests }, report))
-  const stop = await new StoredStops(manifests).newest()
+  const { retention, snapshots } = openHistory({ records, header, manifests, chunks }, report)
+  const stops = new StoredStops(manifests)
+  const stop = await stops.newest()
   const readers = await retention.list()
-  const summary = { start: records.start, end: records.end, stop, readers }
+  const [{ table }, { snapshotFailure }] = [retention.storage, stops]
+  // A list of logs reads the snapshots only of those that may be held back.
+  const ifHeld =
+    readers.length > 0 || table.settings.keepChangesMs > 0 ? await snapshots.list() : null
+  const { start, end } = records
+  const growth = growthOf({ log: name, start, table, snapshots: ifHeld ?? [], snapshotFailure })
+  const summary = { start, end, stop, readers, snapshotFailure, growth }
   const describe: InspectedLog['describe'] = async (query) => {
-    const listed = await new Snapshots({ records, manifests, chunks }, retention, report).list()
+    const listed = ifHeld ?? (await snapshots.list())
     const source = {
       records: (offset: number, offsetEnd: number) => recordsOf(records, offset, offsetEnd),
       async newestSnapshot() {
@@ -99,7 +110,7 @@ async function open(
       unknown: [...damage, ...described.unknown],
     }
   }
-  return { summary, move: stored?.move ?? null, describe }
+  return { summary, move: stored?.move ?? null, records, retention, snapshots, describe }
 }
 
 async function findTopics(client: ClusterClient, names: readonly string[]): Promise<Topic[]> {
@@ -113,7 +124,8 @@ async function findTopics(client: ClusterClient, names: readonly string[]): Prom
       metadata: metadata as Topic['metadata'],
       brokers: new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
       minInsyncReplicas: minInsync.get(name) ?? 1,
-      batchBytesMax: 0,
+      // Enough for the removal of a reader.
+      batchBytesMax: 64 * 1024,
     }
   })
 }

@@ -36,7 +36,14 @@ interface NamedState {
 
 export type LogStatus = NamedState & (LogSummary | typeof UNREAD)
 
-const UNREAD = { start: null, end: null, stop: null, readers: null } as const
+const UNREAD = {
+  start: null,
+  end: null,
+  stop: null,
+  readers: null,
+  snapshotFailure: null,
+  growth: null,
+} as const
 
 /** Sorted by name, without the logs inside job queues. */
 export async function listLogs(client: ClusterClient): Promise<Owner[]> {

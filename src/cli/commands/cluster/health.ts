@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
-import type { Health } from '../../../client/admin/index.ts'
+import type { Health as ClusterHealth } from '../../../client/admin/index.ts'
 import { isRetriable, UnreachableError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { within } from '../../../io/index.ts'
@@ -19,6 +19,10 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import { missingLogin } from '../../security/advice.ts'
+import { findFullDisks, fullDiskText } from './full-disks.ts'
+import type { FullDisk } from './full-disks.ts'
+
+type Health = ClusterHealth & { readonly fullDisks: readonly FullDisk[] }
 
 interface HealthOptions extends CommonOptions {
   /** Milliseconds to wait; true means no limit. */
@@ -32,13 +36,15 @@ const POLL_MS = 250
 const LAST_CHECK_MS = 5_000
 /** How long the look at the state machines may delay the report of an unhealthy cluster. */
 const MACHINES_MS = 3_000
+/** The same for the look at the disks. */
+const DISKS_MS = 1_000
 
 export function register(cluster: Command): void {
   withCommon(
     cluster
       .command('health')
       .description(
-        'Exit with 0 when the cluster is healthy (a controller, every broker serving and answering, every voter fetching, every partition led and in sync), else 1',
+        'Exit with 0 when the cluster is healthy (a controller, every broker serving and answering, every voter fetching, every partition led and in sync, no disk full), else 1',
       ),
   )
     .addOption(
@@ -92,7 +98,7 @@ async function health(
     const found = await look(client, nodes, isLast)
     if (client.isEnded) return null
     if (found?.isHealthy === true || isLast) return found
-    const reason = found === null ? 'it does not answer' : problemsOf(found).join(' ')
+    const reason = found === null ? 'it does not answer' : allProblemsOf(found).join(' ')
     if (reason !== told) note(`waiting: ${reason}`)
     told = reason
     await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
@@ -102,7 +108,16 @@ async function health(
 /** Checks health once. Returns null after a retriable error, unless this is the last try. */
 async function look(client: ClusterClient, nodes: number, isLast: boolean): Promise<Health | null> {
   try {
-    return healthOf(await lookAtCluster(client), nodes)
+    const view = await lookAtCluster(client)
+    const found = healthOf(view, nodes)
+    const ids = view.metadata.brokers.map(({ nodeId }) => nodeId)
+    const answering = ids.filter((id) => !found.unreachable.includes(id))
+    const fullDisks = await findFullDisks(
+      client,
+      answering,
+      found.isHealthy ? client.timeoutMs : DISKS_MS,
+    )
+    return { ...found, isHealthy: found.isHealthy && fullDisks.length === 0, fullDisks }
   } catch (error) {
     if (isLast || !isRetriable(error)) throw error
     // A missing login looks like a lost connection, but waiting does not help.
@@ -110,6 +125,10 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
     if (refusal !== null) throw refusal
     return null
   }
+}
+
+function allProblemsOf(found: Health): string[] {
+  return [...found.fullDisks.map(fullDiskText), ...problemsOf(found)]
 }
 
 async function readLogs(client: ClusterClient) {
@@ -134,7 +153,7 @@ async function report(
   const areMachinesChecked = logs?.every(({ state }) => state !== 'unknown') ?? false
   if (format === 'json') return printJson({ ...health, stoppedMachines, areMachinesChecked })
   if (health.isHealthy) printText(`Healthy: ${health.nodes} nodes, ${health.partitions} partitions`)
-  else printText(['Not healthy.', ...problemsOf(health)].join('\n'))
+  else printText(['Not healthy.', ...allProblemsOf(health)].join('\n'))
   for (const { log, offset, code, message } of stoppedMachines) {
     const what = `the state machine of log '${log}' has stopped at offset ${offset} with ${code}`
     printText(`${health.isHealthy ? 'But' : 'Also,'} ${what}: ${oneLine(message)}`)

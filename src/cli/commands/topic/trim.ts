@@ -6,6 +6,8 @@ import {
   trim,
   trimmedText,
 } from '../../../client/admin/index.ts'
+import type { Cut } from '../../../client/admin/index.ts'
+import { nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorName } from '../../../protocol/index.ts'
 import {
@@ -22,6 +24,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { askFirst, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { oneLine } from '../../output.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
@@ -64,13 +67,14 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
   noteTimes(options.before, [spec])
   const cuts = await planTrim(client, topic, options.partitions ?? null, spec, note)
   const executes = options.execute === true && !options.dryRun
+  const { plan, refusal, effects = [] } = await checkLog(client, topic, cuts, options)
   if (options.execute && cuts.some(deletesRecords))
-    await guardOwners(client, options, [{ action: 'trim', topic }])
+    await guardOwners(client, options, [{ action: 'trim', topic, refusal }])
   if (executes) {
     await askFirst(options, () => ({
       question: 'Delete the records?',
       lines: cuts.some(deletesRecords)
-        ? [`Would delete ${trimmedText(cuts)} of topic '${topic}'`]
+        ? [`Would delete ${trimmedText(cuts)} of topic '${topic}'`, ...effects]
         : [],
     }))
   }
@@ -81,7 +85,7 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
   }))
   if (results.some(({ error }) => error !== null)) failPartly()
   if (options.format === 'json')
-    return printJson({ topic, executed: executes, partitions: results })
+    return printJson({ topic, executed: executes, partitions: results, ...(plan && { log: plan }) })
   await printTable(
     [
       { title: 'partition', align: 'right', cell: ({ partition }) => partition },
@@ -97,6 +101,20 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
     const explanation = explainTrimError(errorCode)
     if (explanation !== null) note(`${errorName(errorCode)}: ${explanation}`)
   }
+  if (results.every(({ error }) => error === null))
+    for (const effect of effects) note(oneLine(effect))
+  if (refusal && !options.force)
+    note(oneLine(`this needs --force, and the log may never open again: ${refusal}`))
   if (options.dryRun) note('nothing was deleted (--dry-run)')
   else if (!executes) note('nothing was deleted: add --execute to do it')
+}
+
+/** What the cuts do to a replicated log, if the topic has the records of one. */
+async function checkLog(client: ClusterClient, topic: string, cuts: Cut[], options: TrimOptions) {
+  // A forced trim looks for no owner, so that nothing can hold it up.
+  const isForced = options.force && options.execute && !options.dryRun
+  if (isForced || options.isKafkaScript || !cuts.some(deletesRecords)) return {}
+  const { effectsOf, planTopicTrim } = await import('../../../replicated/inspect/index.ts')
+  const { plan, refusal } = (await nullOnError(planTopicTrim(client, topic, cuts), () => {})) ?? {}
+  return { plan, refusal, effects: plan ? effectsOf(plan) : [] }
 }

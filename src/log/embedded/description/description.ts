@@ -7,6 +7,7 @@ import type { Settings } from '../history/table.ts'
 import { splitSnapshot, upgradeOf, versionAt, versionOf } from '../machine/format.ts'
 import type { Upgrade } from '../machine/format.ts'
 import type { LogRecord } from '../reading.ts'
+import type { GrowthCause } from './growth.ts'
 
 /** A snapshot follows each upgrade, so one that the newest snapshot lacks is among the last records. */
 const UPGRADE_SEARCH_RECORDS = 100
@@ -18,6 +19,9 @@ export interface LogSummary {
   /** Null unless a state machine has stopped, and none has run since. */
   readonly stop: MachineStop | null
   readonly readers: readonly ReaderStatus[]
+  /** Null unless a state machine's last automatic snapshot has failed. */
+  readonly snapshotFailure: MachineStop | null
+  readonly growth: readonly GrowthCause[]
 }
 
 export interface LogDescription extends LogSummary, Settings {

@@ -6,6 +6,7 @@ import { OpenedReadOnlyLog } from '../read-only/log.ts'
 import { snapshotOffsetOf } from '../snapshot-store.ts'
 import { describeRecords } from './description.ts'
 import type { ChangesQuery, LogDescription } from './description.ts'
+import { growthOf } from './growth.ts'
 
 /** It takes no lock and writes nothing, so the program may run. Rejects with LogError, DiskError. */
 export async function describeDirectory(
@@ -19,7 +20,6 @@ export async function describeDirectory(
   try {
     const { start, end } = log
     const table = readTable(disk, path)
-    const summary = { start, end, stop: readStop(disk, path), readers: table.statuses(start, end) }
     const files = [path, `${path}/${EMBEDDED_TOPIC}-0`].flatMap((folder) =>
       disk.list(folder).flatMap(({ name }) => {
         const stat = disk.stat(`${folder}/${name}`)
@@ -30,6 +30,11 @@ export async function describeDirectory(
       const offset = snapshotOffsetOf(name)
       return offset === null ? [] : [{ offset, sizeBytes, storedAtMs: Math.floor(modifiedMs) }]
     })
+    snapshots.sort((a, b) => b.offset - a.offset)
+    const snapshotFailure = readStop(disk, path, 'snapshotFailed')
+    const growth = growthOf({ log: path, start, table, snapshots, snapshotFailure })
+    const readers = table.statuses(start, end)
+    const summary = { start, end, stop: readStop(disk, path), readers, snapshotFailure, growth }
     const segments = files.filter(({ name }) => name.endsWith('.log'))
     const source = {
       records: (offset: number, offsetEnd: number) => log.iterate(offset, { offsetEnd }),
@@ -41,7 +46,7 @@ export async function describeDirectory(
       ...summary,
       ...table.settings,
       sizeBytes: [...segments, ...snapshots].reduce((sum, it) => sum + it.sizeBytes, 0),
-      snapshots: snapshots.sort((a, b) => b.offset - a.offset),
+      snapshots,
       ...records,
       unknown: [...damage, ...records.unknown],
     }

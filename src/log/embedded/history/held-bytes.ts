@@ -39,9 +39,9 @@ export class HeldBytes {
     const before = this.#warned
     this.#warned = new Map()
     for (const { name, id, offset } of table.readers.values()) {
-      // These have events of their own.
-      if (offset < start || name.startsWith('highwater.')) continue
-      const heldBytes = Math.round((snapshotOffset - offset) * recordBytes)
+      // A dispute has an event of its own.
+      if (name.startsWith('highwater.')) continue
+      const heldBytes = Math.round((snapshotOffset - Math.max(start, offset)) * recordBytes)
       const isTight = heldBytes > freeBytes
       if (!isTight && heldBytes < (name.includes(':') ? QUEUE_WARN_BYTES : WARN_BYTES)) continue
       const last = before.get(id)

@@ -180,7 +180,7 @@ export const segmentConfigs = {
   }),
   'file.delete.delay.ms': long(60_000, {
     min: 0,
-    doc: 'How long a deleted segment file stays on disk under another name before it is removed.',
+    doc: 'How long a deleted segment file stays on disk under another name before it is removed. With under 16 MiB free, it goes at once.',
   }),
   'flush.messages': long(INT64_MAX, {
     min: 1,

@@ -1,0 +1,104 @@
+/** A replicated state machine's ways back from full nodes, in the simulated world. */
+import { expect, test } from 'vitest'
+import { ReplicatedMachine } from '../../src/replicated/index.ts'
+import {
+  describeLog,
+  findLog,
+  operateLog,
+  planTopicTrim,
+} from '../../src/replicated/inspect/index.ts'
+import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
+import { openStore } from '../../src/replicated/storage/store.ts'
+import { RULES, SALE } from './full-disk.fixture.ts'
+
+function open(world: LogWorld, keepChangesMs?: number) {
+  const options = { ...RULES, keepChangesMs, timeoutMs: 8_000, onEvent() {} }
+  return ReplicatedMachine.open(world.client(), 'log', options)
+}
+
+type Shop = Awaited<ReturnType<typeof open>>
+
+/** The first two free what a reader holds, and the others the kept history. */
+const WAYS: Record<string, (world: LogWorld, shop: Shop) => Promise<unknown>> = {
+  removeReader: (_world, shop) => shop.removeReader('forgotten'),
+  'log remove-reader': (world) =>
+    operateLog(world.client(), 'log', (log) => log.removeReader('forgotten')),
+  'a lower keepChangesMs': (world) => open(world, 0),
+  async 'erase with force'(_world, shop) {
+    expect(await codeOf(shop.erase())).toBe('BUSY')
+    expect(shop.log.start).toBe(0)
+    await shop.erase({ force: true })
+  },
+}
+
+function story(brokerCount: 1 | 3) {
+  return ([name, takeWay]: [string, (typeof WAYS)[string]]) =>
+    LogWorld.with(brokerCount, async (world) => {
+      const ids = [1, 2, 3].slice(0, brokerCount)
+      await Promise.all(ids.map((id) => world.start(id, { 'log.dir.reserve.bytes': '262144' })))
+      const hasReader = name.includes('eader')
+      const shop = await open(world, hasReader ? 0 : Infinity)
+      if (hasReader) await shop.openReader('forgotten')
+      await world.configure('log', 'segment.bytes', '1048576')
+      for (let count = 0; count < 45; count++) await shop.commit(SALE)
+      await world.sleep(1_000)
+      for (const { volume } of ids.map((id) => world.node(id).machine))
+        volume.capacityBytes = volume.usedBytes
+      await expect(shop.commit(SALE)).rejects.toThrow('highwater log describe')
+      expect(shop.log.start).toBe(0)
+      await takeWay(world, shop)
+      expect(await shop.commit(SALE)).toBe(46)
+      expect((await open(world)).state.sold).toBe(46)
+    })()
+}
+
+test.for(Object.entries(WAYS))('a full node takes commits again after %s', story(1))
+test.for(Object.entries(WAYS))(
+  'three full nodes take commits again after %s',
+  { tags: 'long' },
+  story(3),
+)
+
+test(
+  'a topic may be trimmed up to the older snapshot of its log, unless there is none or a dispute',
+  LogWorld.with(1, async (world) => {
+    const client = world.client()
+    const refusalAt = async (newStart: number) =>
+      (await planTopicTrim(client, 'log', [{ partition: 0, newStart }]))?.refusal
+    const list = await world.openList({ keepChangesMs: Infinity })
+    for (const item of 'ab') {
+      await list.commit(item)
+      expect(await refusalAt(1)).toContain('no older snapshot')
+      await list.snapshot()
+    }
+    expect(await refusalAt(1)).toBeNull()
+    expect(await refusalAt(2)).toContain('only the offsets before 1')
+    await (await openStore(world.client(), 'log', {})).retention.holdForDispute()
+    expect(await refusalAt(1)).toContain('different states')
+    const { growth } = await describeLog(client, await findLog(client, 'log'), {
+      from: 0,
+      count: 0,
+    })
+    expect(growth.map(({ kind }) => kind)).toEqual(['dispute', 'history'])
+    await operateLog(client, 'log', (log) => log.removeReader('highwater.diverged'))
+    expect(await refusalAt(1)).toBeNull()
+  }),
+)
+
+test(
+  'a reader is reported when it holds back 64 MiB, and at each doubling',
+  LogWorld.with(1, async (world) => {
+    const list = await world.openList()
+    await list.openReader('forgotten')
+    const { snapshots } = await openStore(world.client(), 'log', {
+      onEvent: (it) => world.events.push(it),
+    })
+    for (const mib of [60, 70, 130, 150]) {
+      const offset = await list.commit('a')
+      await snapshots.save({ offset, lastEpoch: -1, appliedBytes: mib << 20, data: Buffer.of() })
+      await snapshots.trimTo(offset, 'records too')
+    }
+    const sizes = world.events.map(({ message }) => /'forgotten' .* about (\d+)/.exec(message)?.[1])
+    expect(sizes).toEqual(['70', '150'])
+  }),
+)
