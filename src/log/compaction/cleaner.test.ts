@@ -286,6 +286,7 @@ describe('compaction under faults', () => {
     async (rig) => {
       const { volume } = rig.machine
       rig.segment('a=1 a=2')
+      rig.machine.process('other').io.disk.writeFile('/other', Buffer.alloc(5_000_000))
       volume.capacityBytes = volume.usedBytes + 500_000
       await rig.sleep()
       expect(rig.log.compaction?.problem).toContain('no room')
