@@ -1,4 +1,5 @@
 /** `erase` of a replicated log and of its state machine. The README says why it loses nothing. */
+import { assert } from '../base/index.ts'
 import { checkTopicRights, eraseTopics, groupOffsets } from '../client/admin/index.ts'
 import { KafkaError, nullOnError } from '../client/index.ts'
 import { LogError } from '../log/embedded/machine/index.ts'
@@ -38,6 +39,7 @@ async function eraseAll(
     const { fingerprint } = snapshot
     const isReplaced = await snapshots.replaceEarlier(snapshot, async () => {
       if (fingerprint !== null) await fingerprints.write(fingerprint)
+      assert(snapshot.offset >= offset, 'The verified snapshot covers all records that are erased')
       await retention.trimForErasure(offset, options)
     })
     if (isReplaced && !(await snapshots.mayHaveStateBefore(offset))) return eraseFiles(store)

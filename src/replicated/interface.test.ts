@@ -125,6 +125,7 @@ describe.each([
         code: 'ABORTED',
         mayBeStored: false,
       })
+      expect(await codeOf(list.commit('a', { signal: {} as AbortSignal }))).toBe('INVALID')
       const stop = new AbortController()
       const aborted = failureOf(list.commit('b', { signal: stop.signal }))
       stop.abort()

@@ -1,5 +1,5 @@
 /** What instances leave in `NAME.meta` stays small. */
-import { expect, test, vi } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { encodeUpgrade } from '../log/embedded/machine/index.ts'
 import { inWorld } from '../queue/queue-world.fixture.ts'
 import { readTo } from './history-suite.fixture.ts'
@@ -12,6 +12,8 @@ import { openStore } from './storage/store.ts'
 const VERSION_2 = { version: 2, previous: LIST }
 /** Its changes never make a snapshot due here, but 100 positions do. */
 const SMALL = { snapshotBytes: 100 * 1024 }
+
+afterEach(() => void vi.restoreAllMocks())
 
 /** Leaves as many positions as busy readers would, and waits until the instances have seen them. */
 async function pileUp(world: LogWorld, list: ReplicatedMachine<List, string, number>) {

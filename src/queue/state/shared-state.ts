@@ -451,7 +451,9 @@ export class SharedState {
       this.layout.state,
       settings,
     )
-    await this.#upgradeIfNew(client, machine, machine.appliedEnd, () => upgradeMachine(machine))
+    await this.#upgradeIfNew(client, machine, machine.appliedEnd, () =>
+      upgradeMachine(machine, { isNew: true }),
+    )
     if (ends.summarized === 0) ends.changed = machine.appliedEnd
     const notifyAndKeepWaiting = (): boolean => {
       this.#notifyListeners()
@@ -584,10 +586,10 @@ async function appendUpgrade(log: ReplicatedLog): Promise<void> {
   await log.commit(encodeUpgrade({ version: 2, at: ANY_OFFSET, pauseMs: 0 }))
 }
 
-async function upgradeMachine(machine: StateMachine): Promise<void> {
+async function upgradeMachine(machine: StateMachine, { isNew = false } = {}): Promise<void> {
   if (machine.version < 2) await appendUpgrade(machine.log)
   await machine.sync()
   assert(hasRows(machine.state), 'An upgrade that is stored counts')
-  // The commits of all copies wait for it.
-  await machine.snapshotAfterUpgrade()
+  // The commits of all copies wait for it. All workers of a new queue get here at once.
+  await (isNew ? machine.snapshotAfterUpgrade() : machine.snapshot())
 }

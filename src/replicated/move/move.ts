@@ -2,7 +2,7 @@
  * Moves a log from a directory to a cluster, or back. The README has the steps. Each function may be
  * interrupted anywhere, and called again. All reject with LogError, DiskError or the client's errors.
  */
-import { randomUuid } from '../../base/index.ts'
+import { assert, randomUuid } from '../../base/index.ts'
 import { checkMayCreateTopics, checkTopicRights } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -60,6 +60,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
     let copied: Copied | null = null
     if (move?.state === 'arriving') {
       copied = await copyLog(directorySide(log, io), clusterSide(store))
+      assert(mark.state === 'leaving', 'The directory is closed before the cluster opens its log')
       await store.header.change({ state: 'here', id })
     }
     await writeMoveMarker(io.disk, path, { ...mark, state: 'left' })
@@ -118,6 +119,10 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     await stopCommits(store)
     await beginAt(log, io, store.records.start)
     const copied = await copyLog(clusterSide(store), directorySide(log, io))
+    assert(
+      store.header.move?.state === 'left',
+      'The cluster has closed a log before its directory opens',
+    )
     await writeMoveMarker(io.disk, path, null)
     return copied
   })

@@ -3,7 +3,7 @@
  * of writers, whose offset is its epoch. The log's leader then refuses lower epochs. It keeps that
  * only in memory, so a writer checks its epoch again before it writes to a new leader.
  */
-import { ZERO_UUID } from '../../base/index.ts'
+import { assert, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -17,6 +17,7 @@ export class Fence {
   readonly #writers: Partition
 
   constructor(writers: Partition, writerEpoch: number) {
+    assert(writerEpoch < writers.end, 'An epoch is used only once its record is committed')
     this.#writers = writers
     this.writerEpoch = writerEpoch
   }

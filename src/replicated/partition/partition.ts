@@ -192,6 +192,7 @@ export class Partition {
   async trim(offset: number): Promise<void> {
     assert(!this.topic.isReadOnly, 'A read-only instance deletes nothing')
     if (offset <= this.#start) return
+    assert(offset <= this.#end, 'Only committed records are trimmed')
     const cut = { topic: this.topic.name, partition: this.index, newStart: offset - this.base }
     await this.retry('truncate', async () => {
       const { timeoutMs } = this.client

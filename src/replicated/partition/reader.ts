@@ -1,4 +1,5 @@
 /** A cursor in a partition. It returns each committed record once, in order, and never skips one. */
+import { assert } from '../../base/index.ts'
 import { sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition, FetchPosition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
@@ -119,6 +120,10 @@ export class Reader {
     const own = await this.#options.ownBatchAt?.(this.offset)
     // Within one epoch a log only grows, so the batch continues the history that was read.
     if (own?.offset === this.offset && own.leaderEpoch === this.#position.lastEpoch) {
+      assert(
+        own.offset < this.#partition.end,
+        'A copy applies its own batch only once it is committed',
+      )
       const batch = Buffer.from(own.batch)
       stampBatch(batch, 0, own.offset - this.#partition.base, own.leaderEpoch)
       return this.#batchesIn(batch)

@@ -6,7 +6,7 @@
  * - A conditional or fenced batch can be appended at one offset only. After a lost answer, the batch
  *   at that offset tells who has won.
  */
-import { INT32_MAX, present } from '../../base/index.ts'
+import { assert, INT32_MAX, present } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
@@ -82,12 +82,14 @@ export class Sender {
       partition.atLeader((node) => sendAppendAtEnd(partition, this.#checked(node), { writerEpoch }))
     // First, because a new epoch would stop a writer that we cannot replace.
     await partition.retry('open', () => ask(-1))
+    assert(this.#flight === null, 'No batch without an epoch is on its way when a writer gets one')
     const fence = (this.#fence = await newFence())
     await this.#retry('open', async () => fence.adopt((await ask(fence.writerEpoch)).fenceId))
   }
 
   /** Resolves after `onStored`. Rejects with LogError. Call it again only after that. */
   async deliver(delivery: Delivery): Promise<void> {
+    assert(this.#flight === null, 'A log has one batch on its way, so the leader knows a retry')
     const isPlain = delivery.ifEnd === undefined && this.#fence === null
     const attempt = async (): Promise<void> => {
       const flight = (this.#flight ??= await this.#prepare(delivery))
@@ -97,7 +99,12 @@ export class Sender {
     try {
       await this.#retry('commit to', attempt, delivery.deadlineMs)
     } catch (error) {
-      if (!hasCode(error, 'CONFLICT')) this.#producer = null
+      if (hasCode(error, 'CONFLICT'))
+        assert(
+          !delivery.mayBeStored,
+          'A sequence number is used again only if its batch is not stored',
+        )
+      else this.#producer = null
       throw error
     } finally {
       this.#flight = null
@@ -184,6 +191,10 @@ export class Sender {
       const { writerEpoch = -1, fenceId } = this.#fence ?? {}
       const request = { offset: offset - partition.base, batch, writerEpoch, fenceId }
       const wasInDoubt = delivery.mayBeStored
+      assert(
+        !wasInDoubt || offset === flight.offsetMin,
+        'A batch in doubt is sent for one offset only',
+      )
       const send = (node: NodeConnection) => sendAppendAtEnd(partition, node, request)
       const answer = await this.#sendBatch(flight, send, offset)
       if (answer.baseOffset >= 0) return this.#stored(flight, offset, answer.leaderEpoch)
@@ -230,6 +241,7 @@ export class Sender {
   #stored(flight: Flight, offset: number, leaderEpoch = -1): void {
     if (leaderEpoch >= 0) flight.delivery.appended = { batch: flight.batch, offset, leaderEpoch }
     if (flight.isStored) return
+    assert(this.#producer === flight.producer, 'Each sequence number belongs to one batch')
     flight.isStored = true
     const { producer, delivery } = flight
     const { length } = delivery.records

@@ -1,6 +1,7 @@
 /** Queues the commits to one partition. Those that come while a batch is on its way share the next. */
+import { assert } from '../../base/index.ts'
 import { nextTurn, within } from '../../io/index.ts'
-import { encodeRecords, LogError } from '../../log/embedded/machine/index.ts'
+import { checkCommitOptions, encodeRecords, LogError } from '../../log/embedded/machine/index.ts'
 import type { RecordInput } from '../../log/embedded/machine/index.ts'
 import { readRecords } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
@@ -21,6 +22,8 @@ const OWN_BATCH_MS = 50
 export interface WriteOptions extends CommitOptions {
   /** Called with the offset before the commit resolves, and before `recognize` returns. */
   readonly onStored?: (offset: number) => void
+  /** The records are positions of named readers. */
+  readonly arePositions?: boolean
 }
 
 interface Commit {
@@ -57,12 +60,13 @@ export class Writer {
   /** Copies the records at once, and resolves with the offset of the first. Rejects with LogError. */
   commit(records: readonly RecordInput[], options: WriteOptions = {}): Promise<number> {
     const { signal, ifEnd, onStored } = options
-    const { client, timeoutMs } = this.#partition
+    const { client, timeoutMs, topic } = this.#partition
     return new Promise((resolve, reject) => {
-      if (ifEnd !== undefined && !(Number.isSafeInteger(ifEnd) && ifEnd >= 0)) {
-        throw new LogError('INVALID', `Cannot commit: ifEnd is ${String(ifEnd)}, need an offset`)
-      }
-      if (signal?.aborted) throw ofCommit(aborted(signal), false)
+      assert(
+        !topic.isReadOnly || options.arePositions === true,
+        'A read-only instance stores only positions',
+      )
+      checkCommitOptions(options)
       let isSettled = false
       const abort = (): void => signal && settle(aborted(signal))
       const settle = (outcome: number | LogError): void => {
@@ -170,6 +174,10 @@ export class Writer {
   async #send(commits: readonly Commit[]): Promise<void> {
     const { client } = this.#partition
     if (client.nowMs() - this.#run.endedMs > PAUSE_MS_MAX) this.#run.length = 0
+    assert(
+      commits.length === 1 || commits.every(({ ifEnd }) => ifEnd === undefined),
+      'A conditional commit has a batch of its own',
+    )
     const delivery: Delivery = {
       records: commits.flatMap(({ records }) => records),
       ifEnd: commits[0]?.ifEnd,

@@ -4,7 +4,7 @@
  * with them. If progress is lost, a reader repeats changes, but is never forgotten.
  */
 import { checkError } from '../../client/index.ts'
-import { RetentionTable } from '../../log/embedded/machine/index.ts'
+import { DISPUTE, RetentionTable } from '../../log/embedded/machine/index.ts'
 import type { Entry, RetentionStorage } from '../../log/embedded/machine/index.ts'
 import { sendListOffsets } from '../../rpc/index.ts'
 import { hasCode } from '../errors.ts'
@@ -68,7 +68,9 @@ export class ClusterRetention implements RetentionStorage {
   async append(entries: readonly Entry[]): Promise<void> {
     const isProgress = entries.every(({ type }) => type === 'progress')
     const writer = isProgress ? this.#progressWriter : this.#headerWriter
-    await writer.commit(entries.map((entry) => JSON.stringify(entry)))
+    const arePositions = entries.every((entry) => 'offset' in entry && entry.name !== DISPUTE)
+    const values = entries.map((entry) => JSON.stringify(entry))
+    await writer.commit(values, { arePositions })
     if (!isProgress) await this.#refreshHeader()
   }
 
