@@ -279,3 +279,19 @@ test(
     expect((await again.changes().next()).value).toMatchObject({ change: 'a' })
   }),
 )
+
+test(
+  'an instance whose migrate fails at a stored upgrade opens with that of the upgrading program',
+  RightsWorld.with(async (world) => {
+    const place = placeOf(world)
+    const other = await place.open({
+      ...V2,
+      autoUpgrade: false,
+      migrate: () => expect.unreachable('a bug'),
+    })
+    await other.commit(50)
+    await run(place, V2)
+    await expectRefusal(other.snapshot(), 'FAILED', /run the migrate of that program/)
+    expect(await run(place, V2, 400)).toEqual({ paid: [50, 400], points: 1 })
+  }),
+)
