@@ -56,9 +56,10 @@ export interface Disk {
   /**
    * Takes the lock on the file `path`, which is made if it is missing and stays empty, or throws
    * LOCKED. Released by the returned function or when the process ends, however it ends. Do not
-   * open the file otherwise: in a bundle, closing it weakens the lock.
+   * open the file otherwise: in a bundle, closing it weakens the lock. `isHeld` turns false
+   * for good when the file is removed or replaced before the release.
    */
-  lock(path: string): () => void
+  lock(path: string): (() => void) & { readonly isHeld?: () => boolean }
   space(path: string): DiskSpace
   /** {@link space} off the event loop, because a network file system asks its server. */
   spaceAsync(path: string): Promise<DiskSpace>

@@ -4,6 +4,7 @@ export { nextTurn, sleep, within } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'
 export { contain } from './contain.ts'
 export { DIRECT_PAGE_BYTES, DiskError } from './disk.ts'
+export { diskFencedByLocks, diskRelativeTo, workingDirectory } from './guest-disk.ts'
 export type {
   DirectoryEntry,
   Disk,

@@ -34,6 +34,10 @@ export interface LogManagerOptions {
    * the snapshot covers.
    */
   readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => number | null
+  /** The log dir is an embedded log's: no broker ever writes there, and no client repeats a write. */
+  readonly isEmbedded?: boolean
+  /** Runs when a log dir is locked, and still unchanged. It may refuse with LogError. */
+  readonly beforeRecovery?: () => Promise<void>
   readonly clusterId: string
   readonly nodeId: number
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */

@@ -1,4 +1,5 @@
 /** The server loads with the first cluster, so that a test file that starts none does not pay for it. */
+import { resolve } from 'node:path'
 import type { ClusterOptions, TestCluster } from './api/cluster.ts'
 import type { Simulation, SimulationOptions, SimulationResult } from './api/simulation.ts'
 // oxlint-disable-next-line import/no-unassigned-import -- It must save the timers before a test fakes them.
@@ -11,6 +12,7 @@ import './real-time.ts'
  * @throws TestClusterError
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  options = withAbsoluteDir(options)
   const { openCluster } = await import('./open-cluster.ts')
   return await openCluster(options, existingBootstrap())
 }
@@ -25,8 +27,15 @@ export async function simulate<T>(
   options: SimulationOptions,
   program: (simulation: Simulation) => T | Promise<T>,
 ): Promise<SimulationResult<T>> {
+  options = withAbsoluteDir(options)
   const { runSimulation } = await import('./simulate.ts')
   return await runSimulation(options, program)
+}
+
+/** The working directory may change while the server loads. The options are checked later. */
+function withAbsoluteDir<Options>(options: Options): Options {
+  const { dir } = Object(options) as { dir?: unknown }
+  return typeof dir === 'string' && dir !== '' ? { ...options, dir: resolve(dir) } : options
 }
 
 /**

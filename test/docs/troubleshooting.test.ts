@@ -26,7 +26,7 @@ test('each row of the troubleshooting table names tests that exist', () => {
 })
 
 /** These refuse one call for its arguments or its timing, or are a broker's. They leave no state to get out of. */
-const WITHOUT_A_ROW = 'ABORTED CLOSED EXISTS INSIDE_BATCH NOT_FORMATTED TRUNCATED WRONG_IDENTITY'
+const WITHOUT_A_ROW = 'ABORTED CLOSED EXISTS INSIDE_BATCH NOT_FORMATTED TRUNCATED'
 
 test('each code of LogError that can stop a log has a row in the troubleshooting table', () => {
   const codes = Array.from(

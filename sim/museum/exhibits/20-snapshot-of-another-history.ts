@@ -13,7 +13,7 @@ export const snapshotOfAnotherHistory: Exhibit = {
   patches: [
     {
       file: 'src/log/embedded/open-log.ts',
-      find: 'await snapshots.dropAbove(partition.logEnd)',
+      find: 'await snapshots.setAsideAbove(partition.logEnd)',
       replace: '[]',
     },
     {

@@ -52,7 +52,7 @@ interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
 export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
   warnOfUnknownOptions('restoreLog', options)
-  const { disk, entropy } = ioOf(options)
+  const { disk, entropy } = ioOf(options, path)
   const wish = { id: options.point, timeMs: timeOf(options), mayBeInexact: options.allowInexact }
   return withHeldArchive(options, async (reader) => {
     if (disk.exists(path)) leftoversIn(disk, path)

@@ -2,6 +2,7 @@
 import { pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
+import { diskRelativeTo, workingDirectory } from '../guest-disk.ts'
 import { LogLimiter } from '../log-limiter.ts'
 import type { OpenStore } from '../object-store.ts'
 import { nodeClock } from './clock.ts'
@@ -44,9 +45,11 @@ export const nodePbkdf2: NonNullable<Io['pbkdf2']> = (...input) => promisify(pbk
 
 /** What a client needs of the real seams. A bundle with only these has nothing of a node. */
 export function nodeClientIo() {
+  // A client may read its key stores long after the call that named them.
+  const cwd = workingDirectory()
   return {
     clock: nodeClock,
-    disk: nodeDisk,
+    disk: cwd === null ? nodeDisk : diskRelativeTo(nodeDisk, cwd),
     network: nodeNetwork(() => {}),
     entropy: nodeEntropy,
     pbkdf2: nodePbkdf2,

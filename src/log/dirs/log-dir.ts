@@ -139,7 +139,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
-    this.commitQueue = new GroupCommitQueue(clock, this.journal)
+    this.commitQueue = new GroupCommitQueue(clock, this.journal, options.isEmbedded)
   }
 
   /**
@@ -153,6 +153,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     try {
       this.#unlock = lockLogDir(this.#rawDisk, this.path)
       this.reserve?.open()
+      if (this.#options.beforeRecovery) await this.#options.beforeRecovery()
       this.directoryId = await this.#checkOrWriteMetaProperties()
       const lastShutdown = readCleanShutdown(disk, this.path)
       // Write a marker file which states that unflushed segments are contiguous: each begins at the
@@ -167,7 +168,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
       } else {
-        await replayJournal(disk, this.path, this.telemetry)
+        await replayJournal(disk, this.path, this.telemetry, this.#options.isEmbedded)
       }
       if (this.#isUnused()) await this.checkpoints.write('recoveryPoint')
       this.checkpoints.load()
@@ -314,6 +315,8 @@ export class LogDir implements LogDirContext, LogDirStatus {
       await this.reserve?.stop()
       this.journal?.close()
       this.trash.close()
+      // Nobody has closed the logs of a failed log dir.
+      this.writer.files.closeUnused()
       this.#unlock?.()
       this.#unlock = null
     }

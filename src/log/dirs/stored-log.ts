@@ -286,6 +286,7 @@ export class StoredLog {
       name,
       config: config ?? configOf(this.topic),
       isDataLog: this.#origin !== 'metadataLog',
+      isEmbedded: this.#options.isEmbedded,
       isClean: this.#needsNoRecovery,
       // Until the log has been flushed, its directory's entry in the log dir may not be durable.
       isNewDirectory: !this.#hasRecoveryPoint,

@@ -57,6 +57,10 @@ export class FileCache {
     this.#openFiles.delete(cached)
   }
 
+  closeUnused(): void {
+    while (this.#evictOne());
+  }
+
   /** Second-chance eviction: a recently used file moves to the back once. */
   #evictOne(): boolean {
     for (let attemptsLeft = this.#openFiles.size * 2; attemptsLeft > 0; attemptsLeft--) {

@@ -129,11 +129,3 @@ test('a commit is rejected while the end is being truncated, and after the log i
   await log.close()
   expect(await codeOf(() => log.commit('e'))).toBe('CLOSED')
 })
-
-test('a retriable error in the flush of a commit fails the log, because a retry would repeat the record', async () => {
-  const faults = new FaultyDisk()
-  await open(path, { io: { ...realIo, disk: faults.disk } })
-  faults.fault = (action) => (action === 'syncDirectory' ? 'TOO_MANY_FILES' : null)
-  await expect(log.commit('a')).rejects.toMatchObject({ code: 'FAILED' })
-  expect(log.failure?.code).toBe('FAILED')
-})

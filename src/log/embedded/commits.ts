@@ -6,6 +6,7 @@ import { SharedBatchBuilder } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogErrorCode } from '../errors.ts'
+import { retryWithoutDescriptors } from '../flush/descriptor-retry.ts'
 import type { DurabilityWaiter, LogState } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
@@ -179,7 +180,7 @@ export class BufferedCommits {
       try {
         await log.lock.run('exclusive', async () => {
           env.health.throwIfFailed()
-          await env.journal?.detachLog(log)
+          await retryWithoutDescriptors(env, async () => env.journal?.detachLog(log))
         })
       } catch (cause) {
         error = this.#callbacks.failLog(env.health.handleBackgroundError(cause))

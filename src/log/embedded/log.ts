@@ -13,7 +13,7 @@ import { readBatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
 import { closedError } from '../log-state.ts'
-import { applyRetention, checkpointRecoveryPoint } from '../maintenance.ts'
+import { applyRetention, checkpointRecoveryPoint, closeLog } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import {
   COMMIT_OPTIONS,
@@ -81,6 +81,8 @@ export class OpenedLog implements Log {
   readonly retention: Retention
   /** No part of {@link Log}. */
   readonly reserve: Reserve
+  /** No part of {@link Log}. All access to the log's directory must go through its disk. */
+  readonly io: LogIo
   readonly #manager: LogManager
   readonly #partition: PartitionLog
   readonly #snapshots: SnapshotStore
@@ -105,6 +107,7 @@ export class OpenedLog implements Log {
     this.recovery = parts.recovery
     this.retention = parts.retention
     this.reserve = parts.reserve
+    this.io = parts.io
     this.#manager = parts.manager
     this.#partition = parts.partition
     this.#snapshots = parts.snapshots
@@ -127,7 +130,7 @@ export class OpenedLog implements Log {
     // end.
     this.#partition.highWatermark = this.#partition.logEnd
     parts.manager.eraser.ownPass = async () =>
-      (this.start > 0 || this.#truncations.count > 0) && this.erase()
+      (this.start > 0 || this.#truncations.count > 0) && this.#erase(async () => {})
     const internals: LogInternals = {
       io: parts.io,
       partition: parts.partition,
@@ -347,7 +350,11 @@ export class OpenedLog implements Log {
   }
 
   /** No part of {@link Log}. No snapshot is stored or pruned while `trim` runs. */
-  async eraseAfter(trim: (snapshots: SnapshotStore) => Promise<void>): Promise<void> {
+  eraseAfter(trim: (snapshots: SnapshotStore) => Promise<void>): Promise<void> {
+    return this.#erase((snapshots) => trim(snapshots).then(() => snapshots.removeStrays()))
+  }
+
+  async #erase(trim: (snapshots: SnapshotStore) => Promise<void>): Promise<void> {
     while (this.#runningSnapshot !== null) await this.#runningSnapshot
     if (this.#closing !== null) throw closedError(this.path)
     this.#throwIfTruncating('erase')
@@ -425,6 +432,8 @@ export class OpenedLog implements Log {
       // A running truncation may reject the flush. The remaining records are flushed below.
       if (!(error instanceof LogError && error.code === 'TRUNCATED')) throw error
     } finally {
+      // The manager has forgotten a log that has failed.
+      if (this.failure !== null) await closeLog(this.#partition)
       await this.#manager.close()
     }
   }

@@ -4,20 +4,24 @@
  */
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import { diskFencedByLocks } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
+import { LOCK_FILE } from '../names.ts'
 import type { Log } from './contracts.ts'
 import { retentionFile } from './history/file.ts'
 import { Retention } from './history/retention.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './internals.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
+import type { Loss } from './losses/inspect.ts'
+import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
 import { throwIfMoveMarkerExists } from './move-marker.ts'
 import { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
 import type { LogIo, OpenLogOptions } from './options.ts'
-import { adaptDisk, machineIo } from './program-io.ts'
+import { adaptDisk, anchorDisk, machineIo } from './program-io.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
@@ -85,25 +89,36 @@ export function validateOpenArguments(
   })
 }
 
-/** The option `io`, or its default, as the engine calls it. */
-export function ioOf(options: Pick<OpenLogOptions, 'io' | 'onEvent'>): LogIo {
+/** The option `io`, or its default, as the engine calls it. Call it before the first `await`. */
+export function ioOf(options: Pick<OpenLogOptions, 'io' | 'onEvent'>, path: string): LogIo {
   const io = options.io ?? machineIo
   const disk = adaptDisk(io.disk, (message) =>
     emitOrWarn({ level: 'warn', event: 'config.ignored', message }, options.onEvent),
   )
-  return disk === io.disk ? (io as LogIo) : { clock: io.clock, entropy: io.entropy, disk }
+  const anchored = anchorDisk(disk, path, io.disk === machineIo.disk)
+  return { clock: io.clock, entropy: io.entropy, disk: diskFencedByLocks(anchored, LOCK_FILE) }
 }
 
-export function openForReading(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog> {
-  return OpenedReadOnlyLog.open(path, ioOf(options), options.onEvent)
+export async function openForReading(
+  path: string,
+  options: ReadOnlyOptions,
+  { io = ioOf(options, path), isMachine = false } = {},
+): Promise<ReadOnlyLog> {
+  const log = await OpenedReadOnlyLog.open(path, io, options.onEvent)
+  await checkWithoutLock(io.disk, path, options, { isMachine, isThorough: false })
+  return log
 }
 
-export async function openForWriting(path: string, options: OpenLogOptions): Promise<OpenedLog> {
-  const log = await openIgnoringMoveMarker(path, options)
+export async function openForWriting(
+  path: string,
+  options: OpenLogOptions,
+  { isMachine = false } = {},
+): Promise<OpenedLog> {
+  const log = await openIgnoringMoveMarker(path, options, { isMachine })
   try {
     // `highwater log move` migrates a log to or from a cluster, and leaves a marker file in the
     // directory. It writes that file under the directory's lock, so check only now that we hold it.
-    throwIfMoveMarkerExists(ioOf(options).disk, path)
+    throwIfMoveMarkerExists(log.io.disk, path)
     return log
   } catch (error) {
     await log.close()
@@ -118,8 +133,9 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
 export async function openIgnoringMoveMarker(
   path: string,
   options: OpenLogOptions,
+  { isMachine = false } = {},
 ): Promise<OpenedLog> {
-  const programIo = ioOf(options)
+  const programIo = ioOf(options, path)
   const reserve = new Reserve(programIo, path)
   const io = { clock: programIo.clock, entropy: programIo.entropy, disk: reserve.disk }
   const config = configOf(options)
@@ -129,12 +145,17 @@ export async function openIgnoringMoveMarker(
   warnOfLargeSegments(config, options)
   const changeWaiters = new ChangeWaiters()
   const snapshots = new SnapshotStore(programIo.disk, path, options.onEvent)
+  let acceptedLoss: Loss | null = null
   const manager = await LogManager.open(
     { ...io, telemetry },
     {
       dirs: [path],
       ...EMBEDDED_IDENTITY,
       format: true,
+      isEmbedded: true,
+      async beforeRecovery() {
+        acceptedLoss = await checkBeforeRecovery(io.disk, path, options, isMachine)
+      },
       configOf: () => config,
       retentionCheckIntervalMs: options.retentionCheckMs ?? DEFAULTS.retentionCheckMs,
       openFilesMax: 64,
@@ -147,7 +168,10 @@ export async function openIgnoringMoveMarker(
     },
   )
   try {
-    return await openPartition({ manager, path, io, options, changeWaiters, snapshots, reserve })
+    return await openPartition(
+      { manager, path, io, options, changeWaiters, snapshots, reserve },
+      acceptedLoss,
+    )
   } catch (error) {
     await manager.close()
     throw error
@@ -156,6 +180,7 @@ export async function openIgnoringMoveMarker(
 
 async function openPartition(
   parts: Omit<LogParts, 'partition' | 'recovery' | 'retention'>,
+  acceptedLoss: Loss | null,
 ): Promise<OpenedLog> {
   const { manager, io, options, snapshots } = parts
   // List the snapshots first, because recovery may need them.
@@ -174,6 +199,7 @@ async function openPartition(
   // directory entry of its first segment must be durable before the first roll, and with
   // `synchronousWrites` that roll cannot await an fsync.
   if (!clean || partition.sizeBytes === 0) await partition.syncOpenedLog()
+  if (acceptedLoss !== null) await finishAcceptance(partition, acceptedLoss)
   await partition.flush()
   // A crash may have interrupted the installation of a snapshot beyond the log end, which empties
   // the log and starts it at the snapshot's offset. Complete that installation.
@@ -181,10 +207,10 @@ async function openPartition(
   const notes = [...warnings]
   if (pending !== null) notes.push(`finished installing the snapshot at ${pending}`)
   await finishSnapshotInstall(partition, snapshots)
-  // Remove the snapshots beyond the log end. They may reflect records that this log does not have,
+  // Snapshots beyond the log end may reflect records that this log does not have,
   // and would look valid once the log has grown past their offsets.
-  const dropped = await snapshots.dropAbove(partition.logEnd)
-  for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the log end`)
+  for (const offset of await snapshots.setAsideAbove(partition.logEnd))
+    notes.push(`set aside the snapshot at ${offset}, beyond the log end`)
   // What the listener throws must not interrupt a trim.
   const storage = retentionFile({ ...parts, partition }, (event) =>
     queueMicrotask(() => emitOrWarn(event, options.onEvent)),

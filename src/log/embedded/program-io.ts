@@ -2,7 +2,15 @@
  * The option `io` as programs see it. A disk's asynchronous methods were released as `…Later`, and
  * then as `…Async`. A program may implement, override and call either; the engine knows only the second.
  */
-import { nodeClock, nodeDisk, NodeDiskFile, nodeEntropy } from '../../io/index.ts'
+import { isAbsolute } from 'node:path'
+import {
+  diskRelativeTo,
+  nodeClock,
+  nodeDisk,
+  NodeDiskFile,
+  nodeEntropy,
+  workingDirectory,
+} from '../../io/index.ts'
 import type { Clock, Disk, DiskFile, Entropy, OpenMode } from '../../io/index.ts'
 
 type WithFormerNames<T> = T & {
@@ -86,6 +94,16 @@ function originOf(target: object, key: string, name: string): number {
 
 function isOverridden(target: object, name: string): boolean {
   return [name, formerNameOf(name)].some((key) => originOf(target, key, name) === PROGRAMS)
+}
+
+/** Lets `path` keep the meaning that it has now, whatever `process.chdir` does later. */
+export function anchorDisk(disk: Disk, path: string, isMachineDisk: boolean): Disk {
+  const base = isAbsolute(path) ? null : workingDirectory()
+  if (base === null) return disk
+  const anchored = diskRelativeTo(disk, base)
+  if (isMachineDisk) return anchored
+  // A program's own disk may know no working directory, and gets the paths that it expects.
+  return diskRelativeTo(disk, base, () => workingDirectory() !== base && anchored.exists(path))
 }
 
 /** Returns the disk that the engine calls. It looks up each method when it is used, as programs expect. */

@@ -24,6 +24,8 @@ const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
 /** A second file of one snapshot, for a log that has no earlier one to fall back on. */
 export const COPY_SUFFIX = '.copy'
+/** A snapshot that lay beyond the log's end. Nothing loads it, but it may be all that is left. */
+const STRAY_SUFFIX = '.stray'
 const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_POSITION = 8
 const OFFSET_POSITION = 12
@@ -192,6 +194,34 @@ export class SnapshotStore {
     return obsolete
   }
 
+  /** As {@link dropAbove}, but keeps the files under another name. */
+  async setAsideAbove(offset: number): Promise<number[]> {
+    const disk = this.#disk
+    const paths = this.#offsets
+      .filter((candidate) => candidate > offset)
+      .flatMap((it) => [this.#pathOf(it), this.#pathOf(it, COPY_SUFFIX)])
+    withLogErrors(() => {
+      for (const path of paths.filter((it) => disk.stat(it) !== null)) {
+        let target = path + STRAY_SUFFIX
+        while (disk.exists(target)) target += STRAY_SUFFIX
+        disk.rename(path, target)
+        const message = `A snapshot lies beyond the log's end at ${offset}. It stays as ${target} until erase()`
+        emitOrWarn({ level: 'warn', event: 'log.stray', message }, this.#onEvent)
+      }
+    })
+    return this.dropAbove(offset)
+  }
+
+  /** Removes what {@link setAsideAbove} has kept, without a sync. Throws LogError. */
+  removeStrays(): void {
+    withLogErrors(() => {
+      for (const { name } of this.#disk.list(this.#path)) {
+        if (name.startsWith(PREFIX) && name.endsWith(STRAY_SUFFIX))
+          this.#disk.removeFile(`${this.#path}/${name}`)
+      }
+    })
+  }
+
   #register(offset: number): void {
     const otherOffsets = this.#offsets.filter((other) => other !== offset)
     this.#offsets = [offset, ...otherOffsets].sort((a, b) => b - a)
@@ -304,7 +334,7 @@ export function asLogError(error: unknown): unknown {
 // 3. Give the snapshot its usual name.
 //
 // A crash before the first step leaves the old log. After it, opening the log completes steps 2 and
-// 3. Step 1 needs the special name because opening the log deletes every ordinary snapshot beyond
+// 3. Step 1 needs the special name because opening the log sets aside every ordinary snapshot beyond
 // the end: such a snapshot may reflect records that the log no longer has.
 
 /**

@@ -16,6 +16,7 @@ import { FrameBuilder } from '../journal/frame-builder.ts'
 import type { Journal } from '../journal/journal.ts'
 import { checkUsable } from '../log-state.ts'
 import type { DurabilityWaiter, GroupCommit, LogState } from '../log-state.ts'
+import { retryWithoutDescriptors } from './descriptor-retry.ts'
 import { syncRecords } from './log-flush.ts'
 
 export class GroupCommitQueue implements GroupCommit {
@@ -29,9 +30,11 @@ export class GroupCommitQueue implements GroupCommit {
   /** The logs whose flush the next round should start. */
   readonly #logsToFlush = new Set<LogState>()
   readonly #beforeRoundCallbacks: (() => void)[] = []
+  readonly #waitsForDescriptors: boolean
   #isScheduled = false
 
-  constructor(clock: Clock, journal: Journal | null) {
+  constructor(clock: Clock, journal: Journal | null, waitsForDescriptors = false) {
+    this.#waitsForDescriptors = waitsForDescriptors
     this.#clock = clock
     this.#journal = journal
     if (journal !== null) journal.onIdle = () => this.#scheduleRoundIf(this.#logsToFlush.size > 0)
@@ -122,11 +125,13 @@ export class GroupCommitQueue implements GroupCommit {
 
   async #syncSegments(log: LogState): Promise<void> {
     let failure: LogError | null = null
-    try {
-      await log.lock.run('shared', () => {
+    const flush = (): Promise<void> =>
+      log.lock.run('shared', () => {
         checkUsable(log)
         return syncRecords(log)
       })
+    try {
+      await (this.#waitsForDescriptors ? retryWithoutDescriptors(log.env, flush) : flush())
     } catch (error) {
       failure = log.env.health.handleBackgroundError(error)
     }

@@ -166,7 +166,11 @@ export class Journal implements CommitJournal {
       if (isDurable) return done('durable')
       this.#runExclusively(() => this.#finishPendingWork()).then(
         () => done('declined'),
-        (error: unknown) => done(this.#logDir.health.handleBackgroundError(error)),
+        (error: unknown) => {
+          const failure = this.#logDir.health.handleBackgroundError(error)
+          // The pending work can wait for a descriptor. The segments usually have theirs.
+          done(failure.code === 'TOO_MANY_FILES' ? 'declined' : failure)
+        },
       )
     })
   }
@@ -200,10 +204,11 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Removes the file, whose old frames may hold deleted records. Commits fsync their segments until
-   * they have caused a new one. Rejects with LogError.
+   * Replaces the file, whose old frames may hold deleted records, with an empty one. Commits fsync
+   * their segments meanwhile. Rejects with LogError.
    */
   async erase(): Promise<void> {
+    const hadFile = this.#file !== null
     await this.#runExclusively(async () => {
       this.#logDir.health.throwIfFailed()
       if (this.#file === null) return
@@ -213,6 +218,10 @@ export class Journal implements CommitJournal {
     })
     // A resize has copied frames, and now removes its file.
     await this.#resizeTask
+    if (!hadFile || this.#file !== null) return
+    // Otherwise the next commits would have no second copy from which a replay repairs them.
+    this.#startBackgroundTask(() => this.#create())
+    await this.#backgroundTask
   }
 
   /** Stops taking commits and waits for the running work. */
@@ -427,8 +436,13 @@ export class Journal implements CommitJournal {
       const id = randomUuid((size) => entropy.randomBytes(size))
       this.#file = await JournalFile.create(this.#logDir, { id, ringBytes: this.#ringBytes })
     } catch (error) {
-      this.#isStopped = true
       const failure = health.handleError(error)
+      // Descriptors come back, so later commits try again.
+      if (failure.code === 'TOO_MANY_FILES') {
+        this.#bypassCount = 0
+        return removeJournal(disk, path)
+      }
+      this.#isStopped = true
       if (failure.code === 'FAILED') return
       telemetry.log('warn', 'log.journal.none', `${failure.message}; continuing without a journal`)
       await removeJournal(disk, path)

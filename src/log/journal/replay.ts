@@ -23,11 +23,14 @@ import type { Frame, JournalHeader, DataEntry } from './format.ts'
  * Writes the journal's bytes into the segments, fsyncs them and removes the journal. It is safe to
  * interrupt and repeat, because it always writes the same bytes to the same positions. Rejects with
  * DiskError, or LogError UNREADABLE for an unknown version.
+ *
+ * @param isOnlyWriter no other broker can have written here, so a batch that differs is damaged
  */
 export async function replayJournal(
   disk: AsyncDisk,
   dirPath: string,
   telemetry: Telemetry,
+  isOnlyWriter = false,
 ): Promise<void> {
   const path = journalPath(dirPath)
   if (isMissing(disk, path)) {
@@ -44,7 +47,7 @@ export async function replayJournal(
   }
   let bytes = 0
   for (const [name, entries] of plan.writes) {
-    bytes += await replayPartition(disk, `${dirPath}/${name}`, entries, telemetry)
+    bytes += await replayPartition(disk, `${dirPath}/${name}`, entries, telemetry, isOnlyWriter)
   }
   if (bytes > 0) {
     const message = `${path}: wrote ${bytes} bytes into segments of ${plan.writes.size} partitions`
@@ -102,6 +105,7 @@ async function replayPartition(
   path: string,
   entries: readonly DataEntry[],
   telemetry: Telemetry,
+  isOnlyWriter: boolean,
 ): Promise<number> {
   if (isMissing(disk, path)) return 0
   const topicId = readPartitionMetadata(disk, path)
@@ -115,7 +119,7 @@ async function replayPartition(
   )) {
     const segment = `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     if (isMissing(disk, segment)) continue
-    writtenBytes += await replaySegment(disk, segment, writes, telemetry)
+    writtenBytes += await replaySegment(disk, segment, writes, telemetry, isOnlyWriter)
   }
   return writtenBytes
 }
@@ -125,6 +129,7 @@ async function replaySegment(
   path: string,
   writes: readonly DataEntry[],
   telemetry: Telemetry,
+  isOnlyWriter: boolean,
 ): Promise<number> {
   const file = disk.open(path, 'write')
   let writtenBytes = 0
@@ -136,7 +141,7 @@ async function replaySegment(
         telemetry.log('error', 'log.journal.gap', message)
         break
       }
-      const foreignPosition = findForeignBatch(file, position, bytes)
+      const foreignPosition = isOnlyWriter ? null : findForeignBatch(file, position, bytes)
       if (foreignPosition !== null) {
         const message = `${path}: another broker wrote a batch at byte ${foreignPosition} after the crash; the segment's remaining journal entries are skipped`
         telemetry.log('error', 'log.journal.foreign', message)

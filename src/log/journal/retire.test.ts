@@ -92,7 +92,8 @@ test('a truncation syncs the removal of the journal again if the first attempt h
     answers.push(answers.length === 0 ? 'refused' : 'synced')
     return answers.length === 1 ? 'TOO_MANY_FILES' : null
   }
-  await expect(commit(one)).rejects.toMatchObject({ code: 'TOO_MANY_FILES' })
+  await commit(one)
+  expect(answers).toEqual(['refused'])
   await other.truncateTo(1)
   expect(answers).toEqual(['refused', 'synced'])
 })

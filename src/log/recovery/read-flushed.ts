@@ -171,13 +171,15 @@ function* scanSkippingDamage(
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
   }
   const allDamage = yield* scanForDamage(wholeSegment, (header, at, buffer) => {
-    if (offsetEndOf(header) > offsetEnd) return
+    // A checkpoint has no checksum. If it points into a sound batch, the checkpoint is wrong.
+    const holdsOffsetEnd = header.baseOffset === lastOffsetEnd && header.baseOffset < offsetEnd
+    if (offsetEndOf(header) > offsetEnd && !holdsOffsetEnd) return
     position = at + header.sizeBytes
     lastOffsetEnd = offsetEndOf(header)
     if (at >= from) visit(header, at, buffer)
   })
   const damage = allDamage.filter((damaged) => damaged.offset < offsetEnd && damaged.position < end)
-  if (lastOffsetEnd === offsetEnd || position === end) {
+  if (lastOffsetEnd >= offsetEnd || position === end) {
     return { position, offsetEnd: lastOffsetEnd, damage, isEndMissing: false }
   }
   const isGapAllowed = mayHaveGaps && damage.length === 0

@@ -8,6 +8,8 @@ export interface Setup {
   readonly config: string | undefined
   /** As `key=value`. */
   readonly settings: readonly string[]
+  /** The working directory at the call, from which all relative paths start. */
+  readonly cwd: string | null
   readonly wantsLog: boolean
   /** Absent unless the node is shared. */
   readonly sharing?: Sharing

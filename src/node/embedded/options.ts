@@ -1,4 +1,5 @@
 /** Checks what a program passes. The node itself checks the settings, as for `highwater start`. */
+import { workingDirectory } from '../../io/index.ts'
 import type { NodeOptions } from './api.ts'
 import { NodeError } from './errors.ts'
 import type { Setup } from './link.ts'
@@ -43,7 +44,7 @@ export function setupOf(options: NodeOptions): Setup {
   const texts = Object.entries(settings).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${value}`,
   )
-  return { data, config, settings: texts, wantsLog: onLog !== undefined }
+  return { data, config, settings: texts, cwd: workingDirectory(), wantsLog: onLog !== undefined }
 }
 
 export function invalid(problem: string): NodeError {

@@ -1,7 +1,8 @@
 /** The entry of an embedded node's thread. It runs the node until the program says "stop". */
-import { nodeDisk, nodeIo } from '../../io/index.ts'
+import { diskFencedByLocks, diskRelativeTo, nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { joinParent } from '../../io/node/worker-threads/index.ts'
+import { LOCK_FILE } from '../../log/index.ts'
 import { addressesOf, portsOf, startWithAddressFile } from '../address-file/start.ts'
 import { isAlone, readNodeConfig } from '../config/node-config.ts'
 import { readServerProperties } from '../config/properties-file.ts'
@@ -44,7 +45,7 @@ async function run(
   let node: RunningNode
   try {
     const io = ioOf(setup, program)
-    const sources = sourcesOf(setup)
+    const sources = sourcesOf(setup, io)
     if (setup.isCheckOnly) {
       readNodeConfig(withProvidedValues(sources, io))
       return null
@@ -66,8 +67,8 @@ async function run(
 }
 
 /** The environment is no source: there `KAFKA_…` belongs to the program and its clients. */
-function sourcesOf({ data, config, settings }: Setup): PropertySource[] {
-  const file = config === undefined ? [] : [readServerProperties(nodeDisk, config, 'config')]
+function sourcesOf({ data, config, settings }: Setup, { disk }: Io): PropertySource[] {
+  const file = config === undefined ? [] : [readServerProperties(disk, config, 'config')]
   const given = [...file, fromCommandLine(settings, data)]
   const properties = allProperties(given)
   const defaults = ['http.listener=127.0.0.1:0', ...(isAlone(properties) ? FEW_PARTITIONS : [])]
@@ -76,14 +77,18 @@ function sourcesOf({ data, config, settings }: Setup): PropertySource[] {
   return [fromCommandLine(defaults), ...given]
 }
 
-function ioOf({ wantsLog }: Setup, program: ProgramSide): Io {
-  return nodeIo({
+function ioOf({ wantsLog, cwd }: Setup, program: ProgramSide): Io {
+  // `path.resolve` asks this function, of which each thread has its own.
+  if (cwd !== null) process.cwd = () => cwd
+  const io = nodeIo({
     telemetry: {
       log(level, event, message, fields) {
         if (wantsLog) program.log({ level, event, message, fields })
       },
     },
   })
+  const disk = cwd === null ? io.disk : diskRelativeTo(io.disk, cwd)
+  return { ...io, disk: diskFencedByLocks(disk, LOCK_FILE) }
 }
 
 /** Reports each once, also one that has been offline since the start. */

@@ -8,6 +8,8 @@
 import { closeSync, existsSync, fchmodSync, fchownSync, openSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DiskError } from '../../disk.ts'
+import type { Disk } from '../../disk.ts'
+import { absolutePath, workingDirectory } from '../../guest-disk.ts'
 import { diskError } from '../errors.ts'
 import { lockByAddon } from './lock-addon.ts'
 import { lockBySqlite } from './lock-sqlite.ts'
@@ -19,13 +21,43 @@ import { lockBySqlite } from './lock-sqlite.ts'
 const METHODS =
   process.platform === 'win32' ? [lockBySqlite, lockByAddon] : [lockByAddon, lockBySqlite]
 
+/** A burst of writes shares one `stat`. No other process can lock and recover a log in this time. */
+const CHECK_INTERVAL_SECONDS = 0.0002
+
 /**
  * Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what
  * releases it.
  */
-export function lockFile(path: string): () => void {
+export function lockFile(path: string): ReturnType<Disk['lock']> {
   createIfMissing(path)
-  return releasedAtThreadExit(takeLock(path, true))
+  const unlock = releasedAtThreadExit(takeLock(path, true))
+  const absolute = absolutePath(workingDirectory(), path)
+  // We keep the file open, so no other file can get its number.
+  const inode = inodeOf(absolute)
+  let isLost = false
+  let nextCheckSeconds = inode === null ? Infinity : 0
+  const isHeld = (): boolean => {
+    // The fake timers of test runners leave this clock alone.
+    const nowSeconds = process.uptime()
+    if (nowSeconds < nextCheckSeconds) return !isLost
+    nextCheckSeconds = nowSeconds + CHECK_INTERVAL_SECONDS
+    isLost ||= (inodeOf(absolute) ?? inode) !== inode
+    return !isLost
+  }
+  const release = (): void => {
+    nextCheckSeconds = Infinity
+    unlock()
+  }
+  return Object.assign(release, { isHeld })
+}
+
+/** -1 if the file is missing; null if the disk cannot tell. */
+function inodeOf(path: string): number | null {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.ino ?? -1
+  } catch {
+    return null
+  }
 }
 
 /**

@@ -1,7 +1,8 @@
 /** `openStateMachine` and `checkStateMachine` of the embedded log. */
 import { instrumentCommits } from '../instruments.ts'
+import { explainFailedReplay } from '../losses/opening.ts'
 import { ioOf, openForReading, openForWriting, validateOpenArguments } from '../open-log.ts'
-import type { OpenLogOptions } from '../options.ts'
+import type { LogIo, OpenLogOptions } from '../options.ts'
 import type {
   ReadOnlyMachineOptions,
   ReadOnlyOptions,
@@ -31,6 +32,7 @@ const MACHINE_OPTIONS: OptionNames<
   schema: true,
   autoUpgrade: true,
   acceptDifference: true,
+  acceptLossFrom: true,
   skip: true,
   keepChangesMs: true,
   readerLagMax: true,
@@ -79,16 +81,16 @@ export async function openStateMachine(
   const applied = new AppliedState(new MachineDefinition(path, options))
   validateOpenArguments(path, options, MACHINE_OPTIONS)
   if (options.readOnly === true) return openReadOnly(applied, options)
-  const log = await openForWriting(path, options)
+  const log = await openForWriting(path, options, { isMachine: true })
   try {
-    applied.check = ruleCheckOf(applied.definition, options)
+    applied.check = ruleCheckOf(applied.definition, log.io, options)
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
     return instrumentCommits(machine, 'commit', path, 'internal')
   } catch (error) {
     // Ignore an error from `close`, so that it does not mask the original error.
     await log.close().catch(() => undefined)
-    throw error
+    return explainFailedReplay(log.io.disk, path, error)
   }
 }
 
@@ -119,21 +121,25 @@ async function openReadOnly(
   applied: AppliedState,
   options: ReadOnlyOptions,
 ): Promise<ReadOnlyMachine> {
+  const { path } = applied.definition
+  const io = ioOf(options, path)
+  const explain = (error: unknown) => explainFailedReplay(io.disk, path, error)
   const machine = new ReadOnlyMachine(
-    await openForReading(applied.definition.path, options),
+    await openForReading(path, options, { io, isMachine: true }).catch(explain),
     applied,
     options.onEvent,
   )
-  applied.check = ruleCheckOf(applied.definition, options)
-  await machine.sync()
+  applied.check = ruleCheckOf(applied.definition, io, options)
+  await machine.sync().catch(explain)
   return machine
 }
 
 function ruleCheckOf(
   definition: MachineDefinition,
+  { disk }: LogIo,
   options: OpenLogOptions | ReadOnlyOptions,
 ): RuleCheck {
-  const stored = readFingerprint(ioOf(options).disk, definition.path)
+  const stored = readFingerprint(disk, definition.path)
   return new RuleCheck(definition, stored === null ? [] : [stored], (event) =>
     emitOrWarn(event, options.onEvent),
   )

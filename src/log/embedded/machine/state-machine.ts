@@ -16,8 +16,8 @@ import type { ChangesOptions, EraseOptions, OpenReaderOptions } from '../history
 import { History } from '../history/history.ts'
 import { countFailedSnapshot } from '../instruments.ts'
 import type { OpenedLog } from '../log.ts'
-import { ioOf } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
+import { corruptError } from '../reading.ts'
 import { emitOrWarn, optionCheckFor } from '../warnings.ts'
 import type { OptionCheck } from '../warnings.ts'
 import type { AppliedState } from './applied-state.ts'
@@ -68,7 +68,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   /** Call {@link start} next. */
   constructor(log: OpenedLog, applied: AppliedState, options: OpenLogOptions) {
     const { onEvent } = options
-    const io = ioOf(options)
+    const { io } = log
     this.log = log
     this.#applied = applied
     this.#status = new MachineStatus(log.path, io.clock)
@@ -239,7 +239,15 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   async #replay(): Promise<void> {
     const applied = this.#applied
     for (const { end } = this.log; applied.end < end;) {
-      for (const record of await this.log.read(applied.end, REPLAY_READ)) {
+      const records = await this.log.read(applied.end, REPLAY_READ)
+      const offsetEnd = records[0]?.offset ?? end
+      if (offsetEnd > applied.end)
+        throw corruptError(this.log.path, {
+          offset: applied.end,
+          offsetEnd,
+          reason: 'they are missing',
+        })
+      for (const record of records) {
         while (this.#encoder.isRunning) await this.#encoder.ended()
         this.#checkNext(record.offset)
         try {

@@ -36,7 +36,7 @@ import { EMBEDDED_TOPIC } from '../internals.ts'
 import type { StateAt } from '../options.ts'
 import { COPY_SUFFIX, decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
 
-const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
+export const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
 const SEEK_BYTES = 1024 * 1024
 
 /**
@@ -86,8 +86,8 @@ export class ReadOnlyLogFiles {
 
   logStart(): number {
     return Math.max(
-      this.#readCheckpoint(LOG_START_CHECKPOINT_FILE),
-      this.#segmentBaseOffsets()[0] ?? 0,
+      this.readCheckpoint(LOG_START_CHECKPOINT_FILE),
+      this.segmentBaseOffsets()[0] ?? 0,
     )
   }
 
@@ -96,13 +96,13 @@ export class ReadOnlyLogFiles {
    * just incomplete.
    */
   recoveryPoint(): number {
-    return this.#readCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE)
+    return this.readCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE)
   }
 
   /** A cursor at the beginning of the segment that contains this offset. */
   cursorAtSegmentOf(offset: number): BatchCursor {
     return cursorAtSegmentStart(
-      this.#segmentBaseOffsets().findLast((base) => base <= offset) ?? offset,
+      this.segmentBaseOffsets().findLast((base) => base <= offset) ?? offset,
     )
   }
 
@@ -124,7 +124,7 @@ export class ReadOnlyLogFiles {
     // Check for a truncation after the read, so that one during the read is detected too.
     if (previous !== null) {
       const header = await this.#readSegment(segment, previous.position, BATCH_HEADER_SIZE)
-      if (!header.equals(previous.header) && segment >= (this.#segmentBaseOffsets()[0] ?? 0))
+      if (!header.equals(previous.header) && segment >= (this.segmentBaseOffsets()[0] ?? 0))
         return null
     }
     const headers: BatchHeader[] = []
@@ -139,7 +139,7 @@ export class ReadOnlyLogFiles {
     const read = { from: cursor, buffer, headers }
     if (last !== undefined) return { ...read, next: cursorAfter(read, last) }
     // An erasure has replaced the segment with one that begins later.
-    const first = this.#segmentBaseOffsets()[0] ?? 0
+    const first = this.segmentBaseOffsets()[0] ?? 0
     if (segment < first)
       return this.#readAfterSeek(cursorAtSegmentStart(first), offset, maxBytes, offsetEnd)
     const nextSegmentBatches =
@@ -187,18 +187,18 @@ export class ReadOnlyLogFiles {
     return read('') ?? read(COPY_SUFFIX)
   }
 
+  /** True while the writer must still truncate the log fully, and start it at a `.pending` snapshot. */
+  isInstallingSnapshot(): boolean {
+    return this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
+  }
+
   /**
    * The writer makes records durable in the journal (a write-ahead file) before it fsyncs their
    * segment. So after a power cut the segments may lack acknowledged records until a writer has
    * replayed the journal. Rejects with LogError BUSY until then, unless only the last write is missing.
    */
   async checkRecovered(): Promise<void> {
-    // A `.pending` snapshot is still being installed: the writer must truncate the log fully and
-    // start it at the snapshot's offset.
-    const isInstallingSnapshot = this.#disk
-      .list(this.#path)
-      .some(({ name }) => name.endsWith('.pending'))
-    if (!isInstallingSnapshot) {
+    if (!this.isInstallingSnapshot()) {
       // A running writer may truncate between our reads of the journal and of the segment, so retry
       // once on a mismatch.
       if ((await this.#compareWithJournal()) === 'equal') return
@@ -226,7 +226,7 @@ export class ReadOnlyLogFiles {
       for (const entry of entries) {
         const found = await this.#readSegment(segment, entry.position, entry.bytes.length)
         if (found.equals(entry.bytes)) continue
-        if (!this.#segmentBaseOffsets().includes(segment)) break
+        if (!this.segmentBaseOffsets().includes(segment)) break
         const isCutShort = found.equals(entry.bytes.subarray(0, found.length))
         if (!isCutShort || last?.entries.at(-1) !== entry) return 'different'
         const pages = pagesOfNextChange(journal, decoded.header, last).map(
@@ -250,7 +250,7 @@ export class ReadOnlyLogFiles {
   }
 
   /** In ascending order. */
-  #segmentBaseOffsets(): number[] {
+  segmentBaseOffsets(): number[] {
     const entries = this.#disk.list(`${this.#path}/${PARTITION_DIR}`)
     const offsets = entries.map(
       ({ name }) =>
@@ -259,7 +259,7 @@ export class ReadOnlyLogFiles {
     return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
   }
 
-  #readCheckpoint(name: string): number {
+  readCheckpoint(name: string): number {
     const text = this.#readFileOrNull(`${this.#path}/${name}`)?.toString() ?? ''
     return decodeOffsetCheckpoint(text)?.get(PARTITION_DIR) ?? 0
   }
@@ -273,18 +273,18 @@ export class ReadOnlyLogFiles {
     const write = this.#unfinishedWrite
     const isUnfinished =
       write?.segmentBaseOffset === segment && (await this.#isStillUnfinished(write))
-    const found = await this.#readSegmentFile(segment, position, sizeBytes)
+    const found = await readAndClose(this.openSegment(segment), position, sizeBytes)
     const foundEnd = position + found.length
     if (!isUnfinished || foundEnd < write.position) return found
     const rest = write.bytes.subarray(foundEnd - write.position)
     return Buffer.concat([found, rest.subarray(0, sizeBytes - found.length)])
   }
 
-  #readSegmentFile(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
+  openSegment(segment: number): DiskFile | null {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
     const open = (suffix: string) => nullIfMissing(() => this.#disk.open(path + suffix, 'read'))
     // An erasure may rename its new segment between any two of these.
-    return readAndClose(open('') ?? open(SWAP_SUFFIX) ?? open(''), position, sizeBytes)
+    return open('') ?? open(SWAP_SUFFIX) ?? open('')
   }
 }
 
@@ -320,7 +320,7 @@ function cursorAtSegmentStart(segment: number): BatchCursor {
   return { offset: segment, segment, position: 0, previous: null }
 }
 
-function nullIfMissing<T>(work: () => T): T | null {
+export function nullIfMissing<T>(work: () => T): T | null {
   try {
     return work()
   } catch (error) {
