@@ -10,6 +10,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   cluster: [2, 10, 200],
   transactions: [0, 4, 30],
   disks: [0, 3, 20],
+  cuts: [0, 0, 100],
   groups: [0, 8, 80],
   queue: [0, 4, 100],
   registry: [0, 2, 100],
@@ -40,7 +41,8 @@ const QUEUE_COMMON = 'jobs, delayed jobs, failed attempts, dead letters'
 const QUEUE_RARE =
   'records of a topic, time limits, lost locks, repeats, letters of crashing jobs, ' +
   'retried letters, trimmed records, closes with running jobs, duplicates, due times, ' +
-  'cancelled jobs, pauses, concurrent retries, restarts with unwritable topics, working backups'
+  'cancelled jobs, pauses, concurrent retries, restarts with unwritable topics, working backups, ' +
+  'backlogs on disk, cuts after a retry or a delay'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
 const REPLICATED_COMMON = 'commits, syncs, openings of a trimmed log'
@@ -54,8 +56,14 @@ const REQUESTS =
 const JOIN =
   'wipes, rollbacks, rollbacks to one voter, unnoticed rollbacks to one voter, ' +
   'cloned clusters, cloned nodes, moved clusters, moved nodes'
+const CUTS =
+  'moves to other brokers, moves that add, moves that remove, moves of offsets, cancelled moves, ' +
+  'leaders that go during a move, recreated topics, trimmed topics, cuts during an operation, ' +
+  'cuts after an operation, offsets that had to survive, unflushed records that were lost'
 /** What the report of a profile must have counted. */
 const REACH: Partial<Record<string, readonly string[]>> = {
+  cluster: ['records that had to survive'],
+  cuts: [CUTS],
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),

@@ -22,6 +22,7 @@ export interface Profiles {
   cluster: ClusterProfile
   transactions: ClusterProfile
   disks: ClusterProfile
+  cuts: ClusterProfile
   groups: GroupsProfile
   queue: QueueProfile
   registry: RegistryProfile
@@ -45,6 +46,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   cluster: async () => (await import('./cluster/index.ts')).cluster,
   transactions: async () => (await import('./cluster/transactions/index.ts')).transactions,
   disks: async () => (await import('./cluster/disks/index.ts')).disks,
+  cuts: async () => (await import('./cluster/cuts/index.ts')).cuts,
   groups: async () => (await import('./groups/index.ts')).groups,
   queue: async () => (await import('./queue/index.ts')).queue,
   registry: async () => (await import('./registry/index.ts')).registry,

@@ -1,4 +1,5 @@
 import type { Simulation } from '../seeds.ts'
+import { cuts } from './cuts/index.ts'
 import { withDiskLosses } from './disks/plan.ts'
 import { describeCluster, drawCluster } from './profile.ts'
 import type { ClusterProfile } from './profile.ts'
@@ -8,9 +9,11 @@ import { runCluster } from './run.ts'
 export const cluster: Simulation<ClusterProfile> = {
   name: 'cluster',
   draw(seed, bounds) {
+    if (seed % 5 === 2) return cuts.draw(seed, bounds)
     const profile = drawCluster(seed, bounds)
     return seed % 5 === 3 ? withDiskLosses(profile) : profile
   },
   describe: describeCluster,
-  run: runCluster,
+  run: (profile, options) =>
+    profile.aimsCuts === true ? cuts.run(profile, options) : runCluster(profile, options),
 }

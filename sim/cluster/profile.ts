@@ -86,6 +86,8 @@ export interface ClusterProfile {
   readonly transactions: TransactionPlan | null
   /** How often a disk loses what it had stored: see `disks/losses.ts`. Default: never. */
   readonly diskLosses?: number
+  /** The nodes have default settings, and power cuts aim at operations: see `cuts/run.ts`. */
+  readonly aimsCuts?: boolean
 }
 
 export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
@@ -200,7 +202,7 @@ function withRot(kinds: readonly FaultKind[]): FaultKind[] {
 export function describeCluster(profile: ClusterProfile): string {
   const { nodes, flushBeforeAck, replicationFactor, minInsyncReplicas, clients } = profile
   const { operations, faults, faultKinds, faultGapMs, network } = profile
-  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms disk losses=${profile.diskLosses ?? 0} transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
+  return `nodes=${nodes.length} flush.before.ack=${profile.aimsCuts === true ? 'auto' : flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms disk losses=${profile.diskLosses ?? 0} transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
 }
 
 interface Size {

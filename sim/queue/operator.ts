@@ -32,7 +32,7 @@ export class Operator {
 
   /** Resolves when the faults have ended, and all its calls are answered. */
   async run(): Promise<void> {
-    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance } =
+    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance, cuts } =
       this.#scene.profile.queue
     await Promise.all([
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
@@ -41,7 +41,7 @@ export class Operator {
       isOld && this.#repeat(8_000, () => this.#upgrade()),
       ownIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
-      erases(this.#scene.world) && this.#repeat(2_000, () => this.#erase()),
+      (cuts?.erases ?? erases(this.#scene.world)) && this.#repeat(2_000, () => this.#erase()),
       pauses && this.#repeat(3_000, () => this.#pause()),
       timing !== null && this.#repeat(1_000, () => this.#changeSchedule()),
     ])

@@ -1,5 +1,6 @@
 /**
- * What a seed decides in the queue profile. The nodes always flush before they acknowledge.
+ * What a seed decides in the queue profile. The nodes flush before they acknowledge, except in one
+ * seed of seven: there they have default settings, and the only faults are those of `cuts.ts`.
  *
  * Faults. Those of the cluster profile, except lost and rotting disks, and those of `mishaps.ts`,
  * which strike the programs and the nodes that they depend on.
@@ -9,6 +10,7 @@
 import type { Prng } from '../../src/base/index.ts'
 import type { Timing } from '../../src/queue/index.ts'
 import { STORE_URL } from '../backup/profile.ts'
+import { withDefaultSettings } from '../cluster/cuts/plan.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
 import { World } from '../index.ts'
@@ -73,6 +75,14 @@ export interface QueuePlan {
   readonly restores: boolean
   /** Highwater 0.3 has created the queue, and it is upgraded at some time, or never. */
   readonly isOld: boolean
+  /** Only in seeds with aimed power cuts. */
+  readonly cuts?: {
+    /** Another topic sets `flush.before.ack=true`, so the coordinators flush whatever the queue does. */
+    readonly hasFlushingNeighbour: boolean
+    /** All jobs are on disk before the first worker starts. So a lost job is no unflushed tail. */
+    readonly hasBacklog: boolean
+    readonly erases: boolean
+  }
 }
 
 export interface QueueProfile extends ClusterProfile {
@@ -80,6 +90,7 @@ export interface QueueProfile extends ClusterProfile {
 }
 
 export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfile {
+  if (seed % 7 === 4) return drawWithCuts(seed, bounds)
   const prng = new World({ seed }).prng('queue profile')
   // Three nodes cost three times as much, and a program's faults need only one.
   const cluster = drawOfSize(seed, prng.chance(0.6) ? 1 : 3)
@@ -110,6 +121,51 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
     faultKinds: possible.filter((kind) => prng.chance(kind.startsWith('powerCut') ? 0.5 : 0.2)),
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
     faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
+    queue,
+  }
+}
+
+function drawWithCuts(seed: number, bounds: ProfileBounds): QueueProfile {
+  const prng = new World({ seed }).prng('queue profile with cuts')
+  const cluster = drawOfSize(seed, 3)
+  const cuts = {
+    hasFlushingNeighbour: prng.chance(0.6),
+    hasBacklog: prng.chance(0.6),
+    erases: prng.chance(0.4),
+  }
+  // These features need the shared state, whose topic sets `flush.before.ack` itself.
+  const plain = {
+    ownIdChance: 0,
+    timing: null,
+    cancels: false,
+    pauses: false,
+    retriesLetters: false,
+  }
+  const queue: QueuePlan = {
+    ...drawPlan(prng, false),
+    ...(prng.chance(0.7) && plain),
+    ...(cuts.hasBacklog && { delayMsMax: 20_000 }),
+    oddKinds: ['flaky', 'flaky', 'doomed', 'final', 'slow'],
+    mishapKinds: [],
+    hasTopic: false,
+    hasBackup: false,
+    restores: false,
+    isOld: prng.chance(0.2),
+    cuts,
+  }
+  const nodes = cluster.nodes.map((node) => ({
+    ...node,
+    properties: new Map([...node.properties, ...propertiesOf(queue)]),
+  }))
+  return {
+    ...cluster,
+    seed,
+    nodes: withDefaultSettings(nodes),
+    aimsCuts: true,
+    flushBeforeAck: false,
+    operations: 0,
+    faultKinds: ['powerCutAll'],
+    faults: Math.min(prng.int(2, 3), bounds.faultsMax ?? Infinity),
     queue,
   }
 }

@@ -169,8 +169,9 @@ export class Program {
 
   async #addJobs(process: SimProcess, queue: JobQueue<Entry>): Promise<void> {
     const prng = this.#prng
+    const pauseMsMax = this.#scene.profile.queue.cuts?.hasBacklog === true ? 300 : 2_000
     const adds = (this.#adds = new Set<Entry>())
-    while (this.queue === queue && !this.#scene.isCalm) {
+    while (this.queue === queue && !this.#scene.isCalm && !this.#scene.isFilled) {
       for (let count = prng.pick([1, 1, 2, 6]); count > 0; count--) {
         const entry = this.#ledger.drawJob()
         const confirm = (id: string): void => {
@@ -182,7 +183,7 @@ export class Program {
         adds.add(entry)
         this.#scene.spawn(added.finally(() => adds.delete(entry)))
       }
-      await sleep(process.io.clock, prng.int(1, 2_000))
+      await sleep(process.io.clock, prng.int(1, pauseMsMax))
     }
   }
 

@@ -10,6 +10,7 @@ import { clientOf } from '../cluster/workload.ts'
 import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { Backup } from './backup.ts'
+import { cutAtSteps } from './cuts.ts'
 import { endsOf, lettersOf, whatWaits } from './inspector.ts'
 import { Ledger } from './ledger.ts'
 import { Mishaps } from './mishaps.ts'
@@ -23,6 +24,8 @@ import { restartWhileUnwritable } from './unwritable.ts'
 
 /** The inspector soon asks another node. */
 const INSPECTING_MS = 3_000
+/** The background flush takes about 5 s. */
+const FLUSHED_MS = 8_000
 
 export class QueueScenario extends Scenario<Scene> {
   readonly #prng = this.world.prng('queue run')
@@ -44,7 +47,7 @@ export class QueueScenario extends Scenario<Scene> {
 
   protected async setUp(): Promise<void> {
     const { cluster, scene } = this
-    const { shareVersion, hasBackup, hasTopic, nodeSkewMs } = this.profile.queue
+    const { shareVersion, hasBackup, hasTopic, nodeSkewMs, cuts } = this.profile.queue
     await cluster.format(featureRecords({ [GROUP_VERSION]: 1, [SHARE_VERSION]: shareVersion }))
     if (hasBackup) this.#backup = new Backup(scene, this.#ledger)
     for (const node of cluster.nodes) node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
@@ -52,17 +55,52 @@ export class QueueScenario extends Scenario<Scene> {
     await scene.until(() => (cluster.isUp ? null : 'a node is down'))
     if (hasTopic) await this.#createTopic(ORDERS, 2)
     if (this.profile.queue.isOld) await this.#createTopic(LAYOUT.delayed, 20)
+    if (cuts?.hasFlushingNeighbour)
+      await this.#createTopic('payments', 1, { 'flush.before.ack': 'true' })
+    if (cuts?.hasBacklog) await this.#fillBacklog()
+  }
+
+  async #fillBacklog(): Promise<void> {
+    const program = this.#startProgram(0)
+    await this.poller.until('an open queue', () => program.isReady)
+    await this.sleep(2_000)
+    this.scene.isFilled = true
+    await this.poller.until('the last add', () => !program.isAdding)
+    await this.sleep(FLUSHED_MS)
+    this.scene.count('backlogs on disk')
+  }
+
+  #startProgram(concurrency: number): Program {
+    const name = `app${this.#programs.length}`
+    const program = new Program(this.scene, this.#ledger, name, concurrency)
+    this.#programs.push(program)
+    return program
+  }
+
+  #startWorkers(): void {
+    if (this.#programs.length > 1) return
+    for (const concurrency of this.profile.queue.workers) this.#startProgram(concurrency)
   }
 
   protected runWorkload(): Promise<unknown> {
-    const { workers, hasTopic } = this.profile.queue
-    for (const [index, concurrency] of [0, ...workers].entries()) {
-      this.#programs.push(new Program(this.scene, this.#ledger, `app${index}`, concurrency))
-    }
+    const { hasTopic, cuts } = this.profile.queue
+    if (this.#programs.length === 0) this.#startProgram(0)
+    // An erasure copies only the jobs that still wait.
+    if (!(cuts?.hasBacklog && cuts.erases)) this.#startWorkers()
     return Promise.all([hasTopic && this.#produce(), this.#operator.run()])
   }
 
-  protected async injectFaults(): Promise<void> {
+  protected injectFaults(): Promise<void> {
+    return this.profile.aimsCuts === true ? this.#cutPower() : this.#strikeAtRandom()
+  }
+
+  async #cutPower(): Promise<void> {
+    await cutAtSteps(this.scene)
+    this.#startWorkers()
+    this.scene.isCalm = true
+  }
+
+  async #strikeAtRandom(): Promise<void> {
     const { nemesis, profile, scene, world } = this
     const prng = this.#prng
     const mishaps = new Mishaps(scene, this.#client)
@@ -96,8 +134,8 @@ export class QueueScenario extends Scenario<Scene> {
     await checkRestored(this.scene, this.#ledger, this.#backup)
   }
 
-  async #createTopic(name: string, partitions: number): Promise<void> {
-    const topic = { name, partitions, configs: { 'retention.ms': '-1' } }
+  async #createTopic(name: string, partitions: number, configs = {}): Promise<void> {
+    const topic = { name, partitions, configs: { 'retention.ms': '-1', ...configs } }
     await this.scene.until(async () => {
       await createTopic(this.#client, topic).catch((error: unknown) => {
         if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error

@@ -21,6 +21,8 @@ const REST_MS_MAX = 120_000
 export class Scene extends ClusterScene<QueueProfile> {
   /** The faults have ended, and nobody adds jobs any more. */
   isCalm = false
+  /** The backlog of a seed with aimed power cuts is complete, so nobody adds jobs. */
+  isFilled = false
   /** Called when the cluster has confirmed a job. */
   onConfirmed: () => void = () => {}
   /** Called when a handler is about to return or throw. */

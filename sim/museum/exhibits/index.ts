@@ -106,6 +106,8 @@ import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
 import { cleaningIgnoresHolds } from './cleaning-ignores-holds.ts'
 import { producerIdsGivenAgain } from './producer-ids-given-again.ts'
+import { reassignedBeforeTheFlush } from './reassigned-before-the-flush.ts'
+import { retryNotFlushed } from './retry-not-flushed.ts'
 import { acceptedBeforeItsCopy } from './accepted-before-its-copy.ts'
 import { moverCommitsFirst } from './mover-commits-first.ts'
 import { trimmerTakesWaitingJobs } from './trimmer-takes-waiting-jobs.ts'
@@ -149,6 +151,7 @@ export const exhibits: readonly Exhibit[] = [
   anyReplicaMayLead,
   offsetAckedBeforeCommit,
   producersKeptAfterACut,
+  reassignedBeforeTheFlush,
   acksAllMeansLeader,
   voteForAShorterLog,
   secondVote,
@@ -203,6 +206,7 @@ export const exhibits: readonly Exhibit[] = [
   queueSkipsAfterALostTail,
   offsetOutlivesItsRecords,
   acceptedBeforeItsCopy,
+  retryNotFlushed,
   moverCommitsFirst,
   trimmerTakesWaitingJobs,
   redeliveredJobRunsInPlace,

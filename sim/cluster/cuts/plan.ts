@@ -1,0 +1,38 @@
+/** What a seed decides whose power cuts are aimed at the steps of operations. */
+import { World } from '../../index.ts'
+import type { ProfileBounds } from '../../seeds.ts'
+import { drawOfSize, withDefaultTimeouts } from '../profile.ts'
+import type { ClusterProfile, NodePlan } from '../profile.ts'
+
+/** Four or five nodes. Each of its `faults` is a round of operations with a power cut. */
+export function drawCuts(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
+  const prng = new World({ seed }).prng('cuts profile')
+  const cluster = drawOfSize(seed, prng.pick([4, 4, 5]))
+  // With two racks, a move can change what `flush.before.ack=auto` means.
+  const rackCount = prng.pick([2, 5, 5])
+  const nodes = withDefaultSettings(cluster.nodes).map((node) => ({
+    ...node,
+    properties: new Map(node.properties).set('broker.rack', `rack${node.id % rackCount}`),
+  }))
+  return {
+    ...cluster,
+    seed,
+    nodes,
+    aimsCuts: true,
+    flushBeforeAck: false,
+    deletesTopics: true,
+    preallocates: false,
+    network: {},
+    operations: 0,
+    faultKinds: ['powerCutAll'],
+    faults: Math.min(prng.int(3, 5), bounds.faultsMax ?? Infinity),
+  }
+}
+
+/** The same nodes, which set no timeout and leave it to each topic whether it flushes. */
+export function withDefaultSettings(nodes: readonly NodePlan[]): NodePlan[] {
+  return withDefaultTimeouts(nodes).map((node) => ({
+    ...node,
+    properties: new Map([...node.properties].filter(([key]) => key !== 'log.flush.before.ack')),
+  }))
+}

@@ -1,0 +1,19 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const retryNotFlushed: Exhibit = {
+  name: 'retry-not-flushed',
+  title: 'The acceptance of a job is flushed, and its copy for a retry or a delay is not',
+  source: 'Highwater 0.4',
+  profile: 'queue',
+  needs: ({ queue: { cuts, ownIdChance } }) =>
+    cuts?.hasBacklog === true && cuts.hasFlushingNeighbour && !cuts.erases && ownIdChance === 0,
+  complaint: /^lost job:/,
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/metadata/configs/flush-rules.ts',
+      find: "{ reason: 'jobQueue', cause: queue }",
+      replace: 'null',
+    },
+  ],
+}
