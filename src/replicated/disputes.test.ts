@@ -3,7 +3,8 @@ import { expect, test, vi } from 'vitest'
 import type { LogEvent } from '../log/embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
-import { LogWorld } from './log-world.fixture.ts'
+import { RightsWorld } from './rights-world.fixture.ts'
+import { Snapshotter } from './snapshotter.ts'
 import { Fingerprints } from './storage/fingerprints.ts'
 import { expectRefusal, payUpTo, run, UNNAMED, V1 } from './versions-suite.fixture.ts'
 
@@ -11,14 +12,17 @@ const EDITED = { ...V1, apply: payUpTo(500) }
 const DIFFERS = { level: 'error', event: 'log.machine.differs' }
 const TEN_SECONDS = 10_000
 
-function placeIn(world: LogWorld) {
-  const onEvent = (event: LogEvent) => world.events.push(event)
+/** Its programs have the rights that the manual gives them. */
+function placeIn(world: RightsWorld) {
+  const events: LogEvent[] = []
+  const onEvent = (event: LogEvent) => events.push(event)
   const settings = (options: object) => ({ ...(options as typeof V1), onEvent })
-  const open = (options: object, client = world.client()) =>
+  const open = (options: object, client = world.client('alice')) =>
     ReplicatedMachine.open(client, 'log', settings(options))
   return {
+    events,
     open,
-    check: (options: object) => checkMachine(world.client(), 'log', settings(options)),
+    check: (options: object) => checkMachine(world.client('alice'), 'log', settings(options)),
     /** An instance that has left the fingerprint of a payment which only edited rules take. */
     async running(options: object) {
       const machine = await open(options)
@@ -31,22 +35,20 @@ function placeIn(world: LogWorld) {
 
 function it(
   title: string,
-  story: (place: ReturnType<typeof placeIn>, world: LogWorld) => Promise<void>,
+  story: (place: ReturnType<typeof placeIn>, world: RightsWorld) => Promise<void>,
 ) {
   test(
     title,
-    LogWorld.with(1, (world) => story(placeIn(world), world)),
+    RightsWorld.with((world) => story(placeIn(world), world)),
   )
 }
 
-it('edited rules fail the check beside a running instance, and open with an error', async (place, {
-  events,
-}) => {
+it('edited rules fail the check beside a running instance, and open with an error', async (place) => {
   await place.running(V1)
   await place.check(V1)
   await expectRefusal(place.check(EDITED), 'DIVERGED', /offset 1.*a running instance/)
   const edited = await place.open(EDITED)
-  expect([events, await edited.readers()]).toMatchObject([[DIFFERS], []])
+  expect([place.events, await edited.readers()]).toMatchObject([[DIFFERS], []])
   await edited.close()
   await expectRefusal(place.check(EDITED), 'DIVERGED', /a running instance/)
   expect(await run(place, V1)).toEqual({ paid: [] })
@@ -59,39 +61,35 @@ for (const fate of ['has closed', 'still runs']) {
     await (fate === 'has closed' ? old.sync().then(() => old.close()) : world.sleep(TEN_SECONDS))
     // The bad release restarts once more, which must not replace the others' fingerprints.
     await run(place, EDITED)
-    world.events.length = 0
+    place.events.length = 0
     const back = await place.open(V1)
-    expect([back.state, world.events.splice(0)]).toMatchObject([{ paid: [5] }, [DIFFERS]])
+    expect([back.state, place.events.splice(0)]).toMatchObject([{ paid: [5] }, [DIFFERS]])
     await back.snapshot()
     expect(await back.removeReader('highwater.diverged')).toBe(true)
     await place.check(V1)
     await run(place, V1, 6, 'snapshot')
     await back.sync()
-    expect([back.log.start, world.events]).toEqual([2, []])
+    expect([back.log.start, place.events]).toEqual([2, []])
   })
 }
 
-it('a rollback after the edited rules have run alone opens with acceptDifference', async (place, {
-  events,
-}) => {
+it('a rollback after the edited rules have run alone opens with acceptDifference', async (place) => {
   await run(place, V1, 50)
   await (await place.running(EDITED)).close()
   await expectRefusal(place.open(V1), 'DIVERGED', /offset 2.*acceptDifference/)
   await run(place, { ...V1, acceptDifference: true })
-  events.length = 0
+  place.events.length = 0
   await place.check(V1)
-  expect([await run(place, V1), events]).toEqual([{ paid: [50] }, []])
+  expect([await run(place, V1), place.events]).toEqual([{ paid: [50] }, []])
 })
 
-it('a running instance with other rules fails the check until a snapshot, and holds no records', async (place, {
-  events,
-}) => {
+it('a running instance with other rules fails the check until a snapshot, and holds no records', async (place) => {
   const shop = await place.open(V1)
   await place.running(EDITED)
   await expectRefusal(place.check(V1), 'DIVERGED', /call snapshot\(\)/)
   await shop.snapshot()
   await place.check(V1)
-  expect([events, await shop.readers()]).toEqual([[], []])
+  expect([place.events, await shop.readers()]).toEqual([[], []])
 })
 
 it('edited rules stay refused if they agree only with a successor of the closed instance', async (place) => {
@@ -102,6 +100,16 @@ it('edited rules stay refused if they agree only with a successor of the closed 
   await run(place, keepLast(400), 450)
   await place.running(keepLast(400))
   await expectRefusal(place.open(keepLast(500)), 'DIVERGED', /offset 1.*clean close/)
+})
+
+it('a replay that may yet be refused takes no snapshot', async (place) => {
+  const other = await place.open(V1)
+  await run(place, V1, 300)
+  for (const cents of [1, 2]) await other.commit(cents)
+  await other.close()
+  const request = vi.spyOn(Snapshotter.prototype, 'request')
+  await expectRefusal(place.open({ ...EDITED, snapshotBytes: 1 }), 'DIVERGED', /offset 1/)
+  expect(request).not.toHaveBeenCalled()
 })
 
 it('only an instance with a version leaves fingerprints, and none while it is idle', async (place, world) => {
@@ -127,7 +135,7 @@ it('an instance whose apply has thrown leaves no fingerprint of its half-changed
 it('a slow checksum holds the state still, and takes a hundredth of the time', async (place, world) => {
   const write = vi.spyOn(Fingerprints.prototype, 'write')
   const large = { ...V1, initial: () => ({ padding: Array<number>(55_000).fill(0), paid: [] }) }
-  const client = world.client('slow')
+  const client = world.client('alice')
   const shop = await place.open(large, client)
   const { clock } = client.io
   await shop.commit(1)
