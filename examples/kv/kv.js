@@ -97,7 +97,7 @@ export class Store {
 
   /** Resolves when `get` shows every write that was confirmed to any process before the call. */
   async sync() {
-    if ('sync' in this.#machine) await this.#machine.sync()
+    await this.#machine.sync()
   }
 
   /** What opening a directory found: see `recovery` of the log. Null on a cluster. */

@@ -44,13 +44,14 @@
  * - OUTDATED: the log was upgraded to a version that this program does not have.
  * - DIVERGED: the state differs from that of another instance, or of an earlier run, at the same
  *   offset.
+ * - ABORTED: the call's AbortSignal has fired.
+ * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
+ *   option. Or another program has removed a named reader, or moved it back.
  *
  * Only in the replicated log:
  *
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
- * - ABORTED: the call's AbortSignal has fired.
- * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
- *   option. Or another program has removed a named reader, or moved it back.
+ * - NOT_FOUND: the cluster lacks a log that is opened with `readOnly`.
  * - FENCED: another writer has opened the log with `exclusive`.
  * - NOT_ALLOWED: authentication has failed, or the user lacks an ACL permission.
  * - UNSUITABLE: the topic's configuration could lose records, the topic was not created for such a

@@ -184,3 +184,18 @@ describe.each([
     }),
   )
 })
+
+test('an embedded state machine whose log was misused refuses a conditional commit, and closes', () => {
+  const world = new LogWorld()
+  return world.run(async () => {
+    const list = await openStateMachine('/log', {
+      ...LIST,
+      io: world.machine('host').process('program').io,
+    })
+    await list.log.commit('"past the machine"')
+    expect(await codeOf(list.commit('a', { ifEnd: 0 }))).toBe('FAILED')
+    await list.log.close()
+    expect(await codeOf(list.commit('a', { ifEnd: 0 }))).toBe('CLOSED')
+    await list.close()
+  })
+})

@@ -18,6 +18,13 @@ const READS: Calls = {
   iterate: [0, { maxBytes: 100, offsetEnd: 1 }],
   tail: [0, { maxBytes: 100, signal }],
 }
+const MACHINE_READS: Calls = { sync: [{ signal }], waitFor: [() => true, { signal }] }
+const MACHINE_CALLS: Calls = {
+  commit: ['a', { signal }],
+  ...MACHINE_READS,
+  snapshot: [{ signal }],
+  upgrade: [{ signal }],
+}
 
 async function expectWarnings(events: LogEvent[], target: object, calls: Calls, times = 2) {
   for (const [method, given] of Object.entries(calls)) {
@@ -41,7 +48,9 @@ test('each call of the embedded log and its backup warns once of an unknown opti
   const onEvent = (event: LogEvent) => events.push(event)
   const root = temporaryFolder('options')
   const machine = await openStateMachine(join(root, 'machine'), { ...LIST, onEvent })
-  await expectWarnings(events, machine, { commit: ['a', {}] })
+  await expectWarnings(events, machine, MACHINE_CALLS)
+  const report = await openStateMachine(machine.log.path, { ...LIST, onEvent, readOnly: true })
+  await expectWarnings(events, report, MACHINE_READS)
   await machine.close()
 
   const log = await openLog(join(root, 'log'), { onEvent })
@@ -52,8 +61,15 @@ test('each call of the embedded log and its backup warns once of an unknown opti
     commitAll: [['a'], {}],
     ...READS,
     saveSnapshot: [SNAPSHOT, { truncate: false }],
+    loadSnapshot: [{}],
+    truncateBefore: [0, {}],
+    erase: [{}],
   })
-  await expectWarnings(events, await openLog(log.path, { readOnly: true, onEvent }), READS)
+  await expectWarnings(events, await openLog(log.path, { readOnly: true, onEvent }), {
+    ...READS,
+    sync: [{}],
+    loadSnapshot: [{}],
+  })
 
   const store = { url: pathToFileURL(temporaryFolder('store')).href, onEvent, intervalMs: 1000 }
   const misspelt = { ...store, encryptionkey: 'secret', s3: { kmsKey: 'secret' } as object }
@@ -85,11 +101,10 @@ test(
       loadSnapshot: [{ signal }],
       truncateBefore: [0, { signal }],
     })
-    await expectWarnings(world.events, await world.openList({}, world.client(), 'list'), {
-      commit: ['a', { signal }],
-      sync: [{ signal }],
-      waitFor: [() => true, { signal }],
-      snapshot: [{ signal }],
-    })
+    await expectWarnings(
+      world.events,
+      await world.openList({}, world.client(), 'list'),
+      MACHINE_CALLS,
+    )
   }),
 )

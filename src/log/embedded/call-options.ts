@@ -2,8 +2,8 @@
 import type { IterateOptions, ReadOptions, SaveSnapshotOptions, TailOptions } from './contracts.ts'
 import type { OptionNames } from './warnings.ts'
 
-/** A commit has none. A program that was written for the replicated log may still pass `ifEnd`. */
-export const COMMIT_OPTIONS = {}
+/** For calls that have none. A program that was written for the replicated log may still pass some. */
+export const NO_OPTIONS = {}
 export const READ_OPTIONS: OptionNames<ReadOptions> = { maxBytes: true }
 export const ITERATE_OPTIONS: OptionNames<IterateOptions> = {
   maxBytes: true,

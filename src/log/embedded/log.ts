@@ -16,7 +16,7 @@ import { closedError } from '../log-state.ts'
 import { applyRetention, checkpointRecoveryPoint, closeLog } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import {
-  COMMIT_OPTIONS,
+  NO_OPTIONS,
   ITERATE_OPTIONS,
   READ_OPTIONS,
   SAVE_SNAPSHOT_OPTIONS,
@@ -164,7 +164,7 @@ export class OpenedLog implements Log {
   }
 
   appendAll(records: readonly RecordInput[], options?: unknown): Appended {
-    this.#checkOptions('append', options, COMMIT_OPTIONS)
+    this.#checkOptions('append', options, NO_OPTIONS)
     const buffer = this.#encode(records)
     const partition = this.#partitionWithCommitsWritten
     const { logEnd: offset } = partition
@@ -180,7 +180,7 @@ export class OpenedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
     try {
-      this.#checkOptions('commit', options, COMMIT_OPTIONS)
+      this.#checkOptions('commit', options, NO_OPTIONS)
       this.#throwIfTruncating('append to')
       return this.#commits.add(toRecordDrafts(records), this.#clock.wallMs())
     } catch (error) {
@@ -295,7 +295,8 @@ export class OpenedLog implements Log {
     }
   }
 
-  async truncateBefore(offset: number): Promise<number> {
+  async truncateBefore(offset: number, options?: unknown): Promise<number> {
+    this.#checkOptions('truncateBefore', options, NO_OPTIONS)
     this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
@@ -345,7 +346,8 @@ export class OpenedLog implements Log {
     return applyRetention(this.#partitionWithCommitsWritten, this.#clock.wallMs())
   }
 
-  erase(): Promise<void> {
+  erase(options?: unknown): Promise<void> {
+    this.#checkOptions('erase', options, NO_OPTIONS)
     return this.eraseAfter(async () => {})
   }
 
@@ -379,7 +381,8 @@ export class OpenedLog implements Log {
     return this.#trackSnapshot(this.#storeSnapshot(offset, bytes, options))
   }
 
-  loadSnapshot(): StateAt | null {
+  loadSnapshot(options?: unknown): StateAt | null {
+    this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
     const { start, end } = this
     const state = this.#snapshots.read(start, end)
     if (state !== null || start === 0) return state

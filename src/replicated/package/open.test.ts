@@ -11,6 +11,7 @@ test.each([
   ['a/b', options, 'its name'],
   ['log', {}, 'brokers is missing'],
   ['log', { ...options, exclusive: 'yes' }, 'exclusive must be a boolean'],
+  ['log', { ...options, readOnly: 'yes' }, 'readOnly must be a boolean'],
   ['log', { ...options, compression: 'zip' }, 'compression must be'],
   ['log', { ...options, properties: { 'sasl.username': 'a' } }, 'it has no effect'],
 ])('openLog refuses a wrong name or option, and says which: %s %j', async (name, given, text) => {
@@ -23,6 +24,23 @@ test('openLog warns of an option that only the embedded log has', async () => {
   const given = { ...options, segmentBytes: 1024, onEvent: (it: LogEvent) => events.push(it) }
   expect((await failureOf(openLog('log', given))).code).toBe('ABORTED')
   expect(events).toMatchObject([{ message: expect.stringContaining("'segmentBytes'") }])
+})
+
+test('a reader without rules checks its options, and warns of those that need rules', async () => {
+  const events: LogEvent[] = []
+  const open = (more: object) =>
+    failureOf(
+      openStateMachine('log', {
+        ...options,
+        readOnly: true,
+        onEvent: (it) => events.push(it),
+        ...more,
+      }),
+    )
+  expect((await open({ skip: 3 })).message).toContain('skip must be')
+  expect((await open({ changeFormat: {} })).message).toContain('changeFormat must be')
+  expect((await open({ keepChangesMs: 1 })).code).toBe('ABORTED')
+  expect(events).toMatchObject([{ message: expect.stringContaining("'keepChangesMs'") }])
 })
 
 test(

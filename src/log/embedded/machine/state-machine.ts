@@ -269,7 +269,12 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   #send(commit: Commit<CommitOptions>, change: EncodedChange): void {
     const { ifEnd, signal } = commit.options
-    if (ifEnd !== undefined && ifEnd !== this.log.end) return void this.#refuseConflict(commit)
+    try {
+      if (ifEnd !== undefined && ifEnd !== this.log.end) return void this.#refuseConflict(commit)
+    } catch (error) {
+      // A log that is closed or has failed does not tell its end. The queue expects its answer later.
+      return queueMicrotask(() => this.#commits.reject(commit, error))
+    }
     this.#storingCount += 1
     const stored = this.log.commit(change.record).then(
       (offset) => this.#apply(commit, change, offset),

@@ -9,7 +9,7 @@ import type { BatchHeader } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
-import { READ_OPTIONS } from '../call-options.ts'
+import { NO_OPTIONS, READ_OPTIONS } from '../call-options.ts'
 import type { ReadOptions } from '../contracts.ts'
 import { hasEmbeddedLog } from '../internals.ts'
 import { throwIfMoveMarkerExists } from '../move-marker.ts'
@@ -102,7 +102,8 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.#end?.offset ?? 0
   }
 
-  sync(): Promise<void> {
+  sync(options?: unknown): Promise<void> {
+    this.#checkOptions('sync', options, NO_OPTIONS)
     return this.#refreshTask.request()
   }
 
@@ -155,7 +156,8 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     }
   }
 
-  loadSnapshot(): Promise<StateAt | null> {
+  loadSnapshot(options?: unknown): Promise<StateAt | null> {
+    this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
     return this.#withErrorHandling(async () => {
       const files = this.#files
       for (;;) {
