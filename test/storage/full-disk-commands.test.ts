@@ -143,6 +143,11 @@ test('log describe and doctor show failing snapshots until one succeeds', async 
     (await highwater([...line.split(' '), '-b', brokers])).stdout
   for (const shop of [local, shared]) await shop.commit('ten')
   for (const line of lines) await expect.poll(() => printed(line)).toMatch(/last snapshot[^]*NaN/)
+  const file = join(path, 'failed-snapshot.json')
+  const note = nodeDisk.readFile(file)
   for (const shop of [local, shared]) await shop.commit('10').then(() => shop.snapshot())
+  expect(existsSync(file)).toBe(false)
+  // As Highwater 0.4 would leave it.
+  writeFileSync(file, note)
   for (const line of lines) expect(await printed(line)).not.toContain('last snapshot')
 })

@@ -105,6 +105,7 @@ function stories(on: (story: Story) => (context: TestContext) => Promise<void>):
       const shop = await scene.open({ keepChangesMs: Infinity })
       await scene.fill(shop)
       await shop.close()
+      fillUp(scene.io.disk, scene.folder)
       await scene.expectGoesOn(await scene.open({ keepChangesMs: 0 }))
     }),
   )

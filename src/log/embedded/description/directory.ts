@@ -31,7 +31,9 @@ export async function describeDirectory(
       return offset === null ? [] : [{ offset, sizeBytes, storedAtMs: Math.floor(modifiedMs) }]
     })
     snapshots.sort((a, b) => b.offset - a.offset)
-    const snapshotFailure = readStop(disk, path, 'snapshotFailed')
+    const noted = readStop(disk, path, 'snapshotFailed')
+    // Highwater 0.4 leaves the note when it stores a snapshot.
+    const snapshotFailure = noted && noted.offset >= (snapshots[0]?.offset ?? 0) ? noted : null
     const growth = growthOf({ log: path, start, table, snapshots, snapshotFailure })
     const readers = table.statuses(start, end)
     const summary = { start, end, stop: readStop(disk, path), readers, snapshotFailure, growth }
