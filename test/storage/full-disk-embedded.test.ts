@@ -105,6 +105,10 @@ function stories(on: (story: Story) => (context: TestContext) => Promise<void>):
       const shop = await scene.open({ keepChangesMs: Infinity })
       await scene.fill(shop)
       await shop.close()
+      // A restart frees a little, such as the commit journal.
+      const restarted = await scene.open()
+      await scene.fill(restarted)
+      await restarted.close()
       fillUp(scene.io.disk, scene.folder)
       await scene.expectGoesOn(await scene.open({ keepChangesMs: 0 }))
     }),
