@@ -36,6 +36,9 @@ async function eraseAll(
   for (let round = 1; round <= ROUNDS_MAX; round++) {
     await records.client.sleep(CATCH_UP_MS)
     if (round > 1) snapshot = await takeSnapshot()
+    // Only this snapshot stays, and a reader with results cannot restart before it.
+    if (snapshot.offset > offset && retention.hasResultReaders)
+      await retention.awaitErasable(snapshot.offset, options, () => advanceQueues(store))
     const { fingerprint } = snapshot
     const isReplaced = await snapshots.replaceEarlier(snapshot, async () => {
       if (fingerprint !== null) await fingerprints.write(fingerprint)

@@ -64,7 +64,7 @@ export class ReplicatedMachine<
   Result,
   Stored = Change,
 > implements StateMachine<State, Change, Result, Stored> {
-  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, their snapshots no trial decoding, and a replay at most one snapshot. */
+  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, their snapshots no trial decoding, their results no check, and a replay at most one snapshot. */
   static readonly TRUSTED_RULES = Symbol('trusted rules')
 
   readonly log: ReplicatedLog
@@ -73,7 +73,7 @@ export class ReplicatedMachine<
   readonly #status: MachineStatus
   readonly #follower: Follower
   readonly #commits: CommitQueue<CommitOptions>
-  readonly #history: History<Stored>
+  readonly #history: History<Stored, Result>
   readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
   readonly #metaLimit: MetaLimit
@@ -125,6 +125,7 @@ export class ReplicatedMachine<
     )
     this.#commits = new CommitQueue(this.#applied, {
       clock: store.records.client.io.clock,
+      report: store.report,
       blocker: () => this.#blocker(),
       send: (commit, change) => void this.#send(commit, change),
     })
@@ -141,13 +142,17 @@ export class ReplicatedMachine<
       readonly [ReplicatedMachine.TRUSTED_RULES]?: true
     },
   ): Promise<ReplicatedMachine<State, Input, Result, Change>> {
-    const definition = new MachineDefinition(`'${name}'`, settings)
+    const isTrusted = ReplicatedMachine.TRUSTED_RULES in settings
+    const definition = new MachineDefinition(
+      `'${name}'`,
+      isTrusted ? { copyResults: false, ...settings } : settings,
+    )
     const store = await openStore(client, name, { ...settings, exclusive: false })
     const machine = new ReplicatedMachine<State, Input, Result, Change>(store, definition)
     try {
       await abortable(settings.signal, () =>
         store.retention.configureAround(definition.history, async () => {
-          await machine.#replay(ReplicatedMachine.TRUSTED_RULES in settings)
+          await machine.#replay(isTrusted)
           await machine.#becomeWriter(settings.exclusive === true)
         }),
       )
@@ -302,7 +307,8 @@ export class ReplicatedMachine<
     let result: unknown = NOT_APPLIED
     let offset = -1
     let failure: unknown = null
-    const onStored = (at: number) => this.#ownChanges.set(at, (applied) => (result = applied))
+    const onStored = (at: number) =>
+      this.#ownChanges.set(at, (applied) => (result = this.#commits.takeResult(commit, applied)))
     try {
       offset = await this.#store.writer.commit([record], { signal, ifEnd, onStored })
       if (result === NOT_APPLIED) await this.#follower.reach(offset + 1, signal)

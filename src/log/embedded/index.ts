@@ -48,10 +48,12 @@ export { checkStateMachine, openStateMachine } from './machine/open.ts'
 export type {
   ChangeReader,
   ChangesOptions,
+  ChangeWithResult,
   EraseOptions,
   FollowOptions,
   OpenReaderOptions,
   ReaderStatus,
+  ResultReader,
   StoredChange,
 } from './history/contracts.ts'
 // `machineIo` is the host's real file system, clock and random source.

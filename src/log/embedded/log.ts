@@ -390,6 +390,11 @@ export class OpenedLog implements Log {
     throw new LogError('CORRUPT', message)
   }
 
+  /** No part of {@link Log}. Only for a log that a move is filling. */
+  async dropSnapshots(): Promise<void> {
+    await this.#snapshots.dropAbove(-1)
+  }
+
   stats(): LogStats {
     const partition = this.#partitionWithCommitsWritten
     const { failure } = this
@@ -538,7 +543,10 @@ export class OpenedLog implements Log {
       const previous = this.#snapshots.read(this.start, offset - 1)?.offset
       if (previous !== undefined) await this.retention.trim(previous)
     }
-    this.#snapshots.prune(this.#partition.logStart)
+    const heldStart = this.retention.hasResultReaders
+      ? await this.retention.replayStart(this.#snapshots.offsets[1] ?? 0)
+      : Infinity
+    this.#snapshots.prune(this.#partition.logStart, heldStart)
   }
 
   /**

@@ -103,7 +103,7 @@ export async function openForReading(
   path: string,
   options: ReadOnlyOptions,
   { io = ioOf(options, path), isMachine = false } = {},
-): Promise<ReadOnlyLog> {
+): Promise<OpenedReadOnlyLog> {
   const log = await OpenedReadOnlyLog.open(path, io, options.onEvent)
   await checkWithoutLock(io.disk, path, options, { isMachine, isThorough: false })
   return log

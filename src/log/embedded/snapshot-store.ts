@@ -73,6 +73,11 @@ export class SnapshotStore {
     })
   }
 
+  /** The newest first. */
+  get offsets(): readonly number[] {
+    return this.#offsets
+  }
+
   /** The offset of the newest snapshot; null when there is none. */
   get latest(): number | null {
     return this.#offsets[0] ?? null
@@ -170,14 +175,14 @@ export class SnapshotStore {
   /**
    * Removes all snapshots but the newest two. If `logStart` is above 0, the oldest snapshot at or
    * above it is kept too: it covers the deleted records, and a truncation may remove the newer
-   * snapshots. Throws LogError.
+   * snapshots. So are all from `heldStart` on. Throws LogError.
    */
-  prune(logStart: number): void {
+  prune(logStart: number, heldStart = Infinity): void {
     const oldestCovering =
       logStart > 0 ? this.#offsets.findLast((candidate) => candidate >= logStart) : undefined
     const obsolete = this.#offsets
       .slice(SNAPSHOTS_RETAINED)
-      .filter((candidate) => candidate !== oldestCovering)
+      .filter((candidate) => candidate !== oldestCovering && candidate < heldStart)
     withLogErrors(() => this.#remove(obsolete))
   }
 

@@ -44,23 +44,29 @@ export async function copyLog(source: Side, target: Side): Promise<Copied> {
     await target.append(group.map(inputOf), offset)
     offset += group.length
   }
-  const snapshots: StateAt[] = []
+  // The readers come first, because those with results keep the target from removing old snapshots.
+  await target.retention.copyFrom(source.retention)
+  const snapshotOffsets: number[] = []
   for (let max = source.log.end; ;) {
     const snapshot = await source.snapshotUpTo(max)
     if (snapshot === null) break
-    snapshots.unshift(snapshot)
+    snapshotOffsets.unshift(snapshot.offset)
     max = snapshot.offset - 1
   }
-  for (const snapshot of snapshots) await target.log.saveSnapshot(snapshot)
-  await target.retention.copyFrom(source.retention)
+  // Each is read again, because all of them may not fit into memory.
+  let newest: StateAt | null = null
+  for (const max of snapshotOffsets) {
+    newest = await source.snapshotUpTo(max)
+    if (newest?.offset !== max) throw differs(max)
+    await target.log.saveSnapshot(newest)
+  }
   await compare(source, target)
   const { start, end } = target.log
-  const [newest = null] = snapshots.slice(-1)
   const stored = await target.snapshotUpTo(end)
   if (newest !== null && Buffer.compare(newest.data, stored?.data ?? Buffer.alloc(0)) !== 0) {
     throw differs(newest.offset)
   }
-  return { start, end, snapshotOffsets: snapshots.map((it) => it.offset) }
+  return { start, end, snapshotOffsets }
 }
 
 async function* inGroups(records: AsyncIterable<LogRecord>): AsyncGenerator<LogRecord[]> {

@@ -117,7 +117,7 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
       await store.header.change({ state: 'left', id: mark.id, path, batchBytesMax })
     }
     await stopCommits(store)
-    await beginAt(log, io, store.records.start)
+    await beginAt(log, store.records.start)
     const copied = await copyLog(clusterSide(store), directorySide(log, io))
     assert(
       store.header.move?.state === 'left',

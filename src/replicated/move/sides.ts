@@ -22,12 +22,12 @@ export function directorySide(log: EmbeddedLog, io: LogIo): Side {
 }
 
 /** Lets a log that ends below `start` begin there, without a snapshot. */
-export async function beginAt(log: EmbeddedLog, io: LogIo, start: number): Promise<void> {
+export async function beginAt(log: EmbeddedLog, start: number): Promise<void> {
   if (log.end < start) {
     await log.saveSnapshot({ offset: start, data: Buffer.alloc(0) }, { truncate: true })
   }
   // An earlier run may have left that empty snapshot too. The real ones come after the records.
-  await snapshotsOf(log, io).dropAbove(-1)
+  await log.dropSnapshots()
 }
 
 function snapshotsOf({ path }: EmbeddedLog, { disk }: LogIo): SnapshotStore {

@@ -60,7 +60,7 @@ export function openStateMachine<
   options: ReadOnlyMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change>>
+): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change, Result>>
 /** The same without `initial` and `apply`: gives changes and named readers, and no state. */
 export function openStateMachine<Change = unknown>(
   name: string,

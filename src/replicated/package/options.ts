@@ -39,6 +39,7 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   autoUpgrade: CHECKED_LATER,
   acceptDifference: CHECKED_LATER,
   skip: CHECKED_LATER,
+  copyResults: CHECKED_LATER,
   keepChangesMs: CHECKED_LATER,
   readerLagMax: CHECKED_LATER,
 }

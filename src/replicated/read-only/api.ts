@@ -43,11 +43,11 @@ export interface ReadOnlyLog extends Omit<
 > {}
 
 /**
- * A state machine's changes and named readers, without a state. It follows the log through all
+ * A state machine's changes and named readers, without a state or results. It follows the log through all
  * upgrades. Made by `openStateMachine` with `readOnly`, and without `initial` and `apply`.
  */
-export interface ReadOnlyHistory<Change = unknown>
-  extends Omit<MachineHistory<Change>, 'removeReader'>, AsyncDisposable {
+export interface ReadOnlyHistory<Change = unknown, Result = unknown>
+  extends Omit<MachineHistory<Change, Result>, 'removeReader'>, AsyncDisposable {
   /** The records, as they are stored. */
   readonly log: ReadOnlyLog
   /** Stores the positions of the open readers, and disconnects. */
@@ -61,5 +61,5 @@ export interface ReadOnlyHistory<Change = unknown>
  * It stops with LogError FAILED if `apply` throws, and with OUTDATED if the log is upgraded to a version
  * that it does not have. Neither affects another instance.
  */
-export interface ReadOnlyStateMachine<State extends object, Change = unknown>
-  extends ReadOnlyHistory<Change>, ReadableStateMachine<State, Change> {}
+export interface ReadOnlyStateMachine<State extends object, Change = unknown, Result = unknown>
+  extends ReadOnlyHistory<Change, Result>, ReadableStateMachine<State, Change, Result> {}

@@ -15,6 +15,8 @@ export function openHistory(
   const storage = new ClusterRetention(partitions, report)
   const retention = new Retention(storage)
   const snapshots = new Snapshots(partitions, retention, report)
+  storage.snapshots = snapshots
+  storage.freeSnapshots = () => snapshots.freeChunks()
   storage.olderSnapshot = async () => {
     const older = await snapshots.older()
     // A plain log applies no bytes, and only its program knows which records may go.

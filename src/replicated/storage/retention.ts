@@ -21,8 +21,10 @@ export class ClusterRetention implements RetentionStorage {
   readonly io: RetentionStorage['io']
   readonly report: RetentionStorage['report']
   readonly table = new RetentionTable()
-  /** Set by `openHistory`, because the snapshots are opened later. */
+  /** `openHistory` sets these three, because the snapshots are opened later. */
   olderSnapshot = async (): Promise<number> => 0
+  freeSnapshots = async (): Promise<void> => {}
+  snapshots: RetentionStorage['snapshots'] = { offsets: async () => [], read: async () => null }
   /** One for each running {@link withRoom}. */
   readonly onDiskFull = new Set<() => void>()
   readonly #partitions: Partitions

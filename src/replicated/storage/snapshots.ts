@@ -18,7 +18,7 @@ import type { Manifest } from './format.ts'
 const CHUNK_BYTES_MAX = 1_000_000
 const READ_BYTES = 8 * 1024 * 1024
 const UPLOADS_MAX = 3
-/** A log has two, unless a dispute keeps them all. */
+/** A log has two, unless a dispute or a reader with results keeps more. */
 const LISTED_MAX = 20
 
 export interface Snapshot extends Position {
@@ -92,6 +92,32 @@ export class Snapshots {
       const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before`
       throw new LogError('CORRUPT', message)
     }
+  }
+
+  /** Like {@link load}, but null whenever this range has none. */
+  async read(offsetMin: number, offsetMax: number): Promise<Snapshot | null> {
+    // An erasure may store one again, and remove the one that we are reading.
+    for (let triedEnd = 0; ;) {
+      const { listed, listedEnd } = await this.#list()
+      const untried = listed.filter(
+        (it) => it.listedAt >= triedEnd && it.offset >= offsetMin && it.offset <= offsetMax,
+      )
+      const found = await this.#newestOf(untried)
+      if (found !== null || untried.length === 0) return found
+      triedEnd = listedEnd
+    }
+  }
+
+  async offsets(): Promise<number[]> {
+    return (await this.#list()).listed.map(({ offset }) => offset)
+  }
+
+  /** Removes the data of the snapshots below the log's start. To trim their manifests takes a write. */
+  async freeChunks(): Promise<void> {
+    const first = (await this.#list()).listed.find(({ offset }) => offset >= this.#records.start)
+    if (first?.isCertain !== true) return
+    await sync(this.#chunks)
+    await this.#chunks.trim(Math.min(first.chunksStart, this.#chunks.end))
   }
 
   /** Those from which the log continues, the newest first. It reads no data. Rejects with LogError. */
@@ -171,8 +197,9 @@ export class Snapshots {
     const recordBytes = kept.appliedBytes / Math.max(1, kept.offset - base)
     const usage = { start, snapshotOffset: kept.offset, recordBytes, freeBytes: Infinity }
     this.#retention.heldBytes.check(usage)
-    const first = listed.find(({ offset }) => offset >= kept.offset)
-    const spared = listed.filter(({ offset }) => offset >= kept.offset)
+    const heldStart = await this.#retention.replayStart(kept.offset)
+    const first = listed.find(({ offset }) => offset >= heldStart)
+    const spared = listed.filter(({ offset }) => offset >= heldStart)
     if (first !== undefined) await this.#dropBefore(first, spared)
   }
 

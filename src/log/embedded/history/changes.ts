@@ -1,18 +1,25 @@
 /** Reads a state machine's log as decoded changes. It never reads ahead of the machine's state. */
 import { nodeUtil } from '../node-util.ts'
+import { crc32c } from '../../../base/index.ts'
 import { unlessAborted } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
+import { AppliedState } from '../machine/applied-state.ts'
 import type { LogRecord } from '../reading.ts'
 import type { OptionCheck, OptionNames } from '../warnings.ts'
-import type { ChangesOptions, FollowOptions, StoredChange } from './contracts.ts'
+import type { ChangesOptions, ChangeWithResult, FollowOptions, StoredChange } from './contracts.ts'
+import { Replay } from './replay.ts'
+import type { ReplaySource } from './replay.ts'
+import { noResultsError, resultsStartOf } from './snapshot-source.ts'
 
 export const FOLLOW_OPTIONS: OptionNames<FollowOptions> = { follow: true, signal: true }
-const CHANGES_OPTIONS: OptionNames<ChangesOptions> = { from: true, ...FOLLOW_OPTIONS }
+const CHANGES_OPTIONS: OptionNames<ChangesOptions> = {
+  from: true,
+  results: true,
+  ...FOLLOW_OPTIONS,
+}
 
 /** What each kind of state machine supplies. Its calls throw LogError. */
-export interface ChangeSource {
-  /** The log's path or quoted name, for messages. */
-  readonly label: string
+export interface ChangeSource extends ReplaySource {
   readonly log: { readonly start: number; read(offset: number): Promise<LogRecord[]> }
   readonly applied: {
     readonly end: number
@@ -29,33 +36,46 @@ export interface ChangeSource {
   offsetAt(timeMs: number): Promise<number>
 }
 
-export class ChangeFeed<Change> {
+/** They have a result only with the option `results`, which the public overloads express. */
+export type Changes<Change, Result> = AsyncGenerator<
+  ChangeWithResult<Change, Result>,
+  void,
+  undefined
+>
+
+export class ChangeFeed<Change, Result = unknown> {
   readonly source: ChangeSource
   /** One for each iteration that is waiting for the source. */
   readonly #waits = new Set<AbortController>()
   #isClosed = false
+  readonly #keepsReplay: boolean
+  /** That of the last iteration. A named reader that polls goes on with it. */
+  #idleReplay: Replay | null = null
 
-  constructor(source: ChangeSource) {
+  constructor(source: ChangeSource, { keepsReplay = false } = {}) {
+    this.#keepsReplay = keepsReplay
     this.source = source
   }
 
-  changes(options: ChangesOptions = {}): AsyncGenerator<StoredChange<Change>, void, undefined> {
+  changes(options: ChangesOptions = {}): Changes<Change, Result> {
     checkIsObject('changes', options)
     this.source.checkOptions('changes', options, CHANGES_OPTIONS)
+    this.checkResultsOption(options.results)
     return this.read(options)
   }
 
   /** @param onPassed is told each offset that has no change */
   async *read(
-    { from, follow = false, signal }: ChangesOptions,
+    { from, follow = false, signal, results }: ChangesOptions,
     onPassed?: (offset: number) => void,
-  ): AsyncGenerator<StoredChange<Change>, void, undefined> {
+  ): Changes<Change, Result> {
     const { source } = this
     const { applied } = source
+    let replay = results ? this.#takeReplay() : null
     try {
       await this.#call(signal, follow, () => source.sync())
       const offsetEnd = follow ? Infinity : applied.end
-      let next = await this.#call(signal, follow, () => this.offsetOf(from))
+      let next = await this.#call(signal, follow, () => this.offsetOf(from, results))
       if (typeof from === 'number' && from > applied.end) {
         const message = `Cannot read the changes of ${source.label} from offset ${from}: they end at ${applied.end}`
         throw new LogError('OUT_OF_RANGE', message)
@@ -70,21 +90,54 @@ export class ChangeFeed<Change> {
           next += 1
           continue
         }
+        if (replay !== null && replay.end !== next)
+          await this.#call(signal, follow, async (stop) => replay?.seek(next, stop))
         for (const record of await this.#call(signal, follow, () => this.#recordsAt(next))) {
           const { offset, timestampMs } = record
           if (offset >= Math.min(offsetEnd, applied.end)) break
           this.throwIfOver(signal)
-          if (offset !== next) throw this.#missing(next)
           next += 1
           const found = applied.changeOf(record)
+          const outcome = replay && { result: replay.apply(record) }
+          // Compare first: a reader that has acknowledged this change would restart at that snapshot.
+          if (replay?.isAtSnapshot) await this.#call(signal, follow, async () => replay?.compare())
           if (found === null) onPassed?.(offset)
-          else yield { offset, timestampMs, version: found.version, change: found.change as Change }
+          else
+            yield {
+              id: idOf(record),
+              offset,
+              timestampMs,
+              version: found.version,
+              change: found.change,
+              ...outcome,
+            } as ChangeWithResult<Change, Result>
         }
       }
     } catch (error) {
+      replay = null
       const isEnd = error instanceof LogError && ['CLOSED', 'ABORTED'].includes(error.code)
       if (!(isEnd && follow)) throw error
+    } finally {
+      if (this.#keepsReplay && !this.#isClosed) this.#idleReplay = replay
     }
+  }
+
+  /** Throws LogError INVALID. */
+  checkResultsOption(results: unknown = false): void {
+    const { applied, label } = this.source
+    if (results === false || (results === true && applied instanceof AppliedState)) return
+    const problem =
+      results === true
+        ? `it was opened without initial and apply. Pass the writer's rules`
+        : `results is ${typeof results}, need true or false`
+    throw new LogError('INVALID', `Cannot read the results of ${label}: ${problem}`)
+  }
+
+  #takeReplay(): Replay {
+    const { source } = this
+    const idle = this.#idleReplay
+    this.#idleReplay = null
+    return idle ?? new Replay(source, source.applied as AppliedState, (at) => this.#recordsAt(at))
   }
 
   /** Snapshots list the upgrades, so this is known of a deleted record too. */
@@ -93,20 +146,31 @@ export class ChangeFeed<Change> {
   }
 
   /** Rejects with LogError, such as INVALID. */
-  async offsetOf(from: ChangesOptions['from']): Promise<number> {
+  async offsetOf(from: ChangesOptions['from'], results = false): Promise<number> {
     const { source } = this
-    if (from === undefined) return source.log.start
+    if (from === undefined) return this.#start(results)
     if (isOffset(from)) return from
     if (nodeUtil().types.isDate(from) && !Number.isNaN(from.getTime())) {
-      return Math.max(await source.offsetAt(Math.max(0, from.getTime())), source.log.start)
+      return Math.max(
+        await source.offsetAt(Math.max(0, from.getTime())),
+        await this.#start(results),
+      )
     }
     const message = `Cannot read the changes of ${source.label}: from is ${String(from)}, need an offset or a Date`
     throw new LogError('INVALID', message)
   }
 
+  async #start(results: boolean): Promise<number> {
+    const { snapshots, log, label } = this.source
+    const start = results ? await resultsStartOf(snapshots, log.start) : log.start
+    if (start === Infinity) throw noResultsError(label, log.start, start)
+    return start
+  }
+
   /** Ends all iterations. */
   close(): void {
     this.#isClosed = true
+    this.#idleReplay = null
     for (const wait of this.#waits) wait.abort()
   }
 
@@ -119,6 +183,7 @@ export class ChangeFeed<Change> {
     if (signal?.aborted) throw new LogError('ABORTED', 'The call was aborted', signal.reason)
   }
 
+  /** At least one, and none behind a gap. */
   async #recordsAt(offset: number): Promise<LogRecord[]> {
     const { log, label } = this.source
     const records = await log.read(offset).catch((error: unknown) => {
@@ -126,7 +191,7 @@ export class ChangeFeed<Change> {
       throw offset < log.start ? deletedError(label, offset, log.start) : error
     })
     if (records[0]?.offset !== offset) throw this.#missing(offset)
-    return records
+    return records.filter((record, index) => record.offset === offset + index)
   }
 
   #missing(offset: number): LogError {
@@ -157,6 +222,11 @@ export class ChangeFeed<Change> {
       }
     }
   }
+}
+
+/** Programs store these ids, so the formula is a public promise. */
+function idOf({ offset, timestampMs, value }: LogRecord): string {
+  return `${offset}-${timestampMs.toString(36)}-${(value ? crc32c(value) : 0).toString(36)}`
 }
 
 export function isOffset(value: unknown): value is number {

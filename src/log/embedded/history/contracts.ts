@@ -16,12 +16,23 @@ export interface HistoryOptions {
 
 /** A change that was given to `apply`, whatever the result was. */
 export interface StoredChange<Change> {
+  /**
+   * Stays the same through restarts, moves and restores. A change that gets a lost one's offset has
+   * another, so take this as a job's id. At most 40 letters, digits and `-`.
+   */
+  readonly id: string
   readonly offset: number
   /** When it was committed, by the clock of the program that committed it. */
   readonly timestampMs: number
   /** The version whose rules have applied it. `change` has that version's shape. */
   readonly version: number
   readonly change: Change
+}
+
+/** What a reader gets with `results: true`. */
+export interface ChangeWithResult<Change, Result> extends StoredChange<Change> {
+  /** A copy of what `apply` returned to the caller of `commit`. It has the shape of `version` too. */
+  readonly result: Result
 }
 
 export interface FollowOptions {
@@ -36,9 +47,19 @@ export interface ChangesOptions extends FollowOptions {
    * An offset, or a time: the first kept change that is not older. Default: the oldest kept change.
    */
   readonly from?: number | Date | undefined
+  /**
+   * Gives each change its result, by a replay into a second state, so `apply` and `decode` run again.
+   * Unless the log starts at offset 0, only the changes after its oldest snapshot count as kept.
+   */
+  readonly results?: boolean | undefined
 }
 
 export interface OpenReaderOptions {
+  /**
+   * As for `changes`. From then on the log also keeps the snapshot before this reader's position, and
+   * all after it, until the reader is removed or opened with false.
+   */
+  readonly results?: boolean | undefined
   /** Where a new reader begins, as for `changes`. A reader that exists keeps its position. */
   readonly from?: number | Date | undefined
   /**
@@ -67,17 +88,32 @@ export interface ChangeReader<Change> extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>
 }
 
+/** A named reader that was opened with `results: true`. */
+export interface ResultReader<Change, Result> extends ChangeReader<Change> {
+  /** The changes from {@link offset} on, with their results. Throws as `changes` of the machine. */
+  changes(
+    options?: FollowOptions,
+  ): AsyncGenerator<ChangeWithResult<Change, Result>, void, undefined>
+}
+
 export interface ReaderStatus {
   readonly name: string
   /** The stored position. */
   readonly offset: number
   /** How many records the log has from there on. */
   readonly lag: number
-  /** Changes that it has not acknowledged are deleted. */
+  /** Changes that it has not acknowledged are deleted, or the snapshot that their results need. */
   readonly isLost: boolean
 }
 
-export interface MachineHistory<Change> {
+export interface MachineHistory<Change, Result = unknown> {
+  /**
+   * The kept changes with their results. Also throws LogError FAILED if `apply` throws in the replay, and
+   * DIVERGED if the replay differs from a snapshot. The machine goes on.
+   */
+  changes(
+    options: ChangesOptions & { readonly results: true },
+  ): AsyncGenerator<ChangeWithResult<Change, Result>, void, undefined>
   /**
    * The kept changes in order, decoded, with all that were confirmed before the iteration begins.
    * The state includes each change when it is yielded. Throws LogError OUT_OF_RANGE if the next
@@ -85,6 +121,11 @@ export interface MachineHistory<Change> {
    * the errors of `log.read`.
    */
   changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
+  /** Opens a named reader whose changes have their results. */
+  openReader(
+    name: string,
+    options: OpenReaderOptions & { readonly results: true },
+  ): Promise<ResultReader<Change, Result>>
   /**
    * Opens a named reader, and creates it if it is new. Rejects with LogError INVALID, BUSY (this
    * machine has it open), and OUT_OF_RANGE if the log lacks its position.

@@ -65,6 +65,12 @@ export function retentionFile(
     trim: (offset) => reserve.trim(partition, offset),
     olderSnapshot: async () =>
       snapshots.read(partition.logStart + 1, (snapshots.latest ?? 0) - 1)?.offset ?? 0,
+    snapshots: {
+      offsets: async () => snapshots.offsets,
+      read: async (offsetMin, offsetMax) =>
+        snapshots.read(Math.max(offsetMin, partition.logStart), offsetMax),
+    },
+    freeSnapshots: async () => snapshots.prune(partition.logStart, partition.logStart),
     isDiskNearlyFull: () => reserve.isDiskNearlyFull,
     withRoom: (work, makeRoom) =>
       work().catch(async (error: unknown) => {

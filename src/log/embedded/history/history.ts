@@ -2,45 +2,58 @@
 import { LogError } from '../../errors.ts'
 import type { OptionNames } from '../warnings.ts'
 import { ChangeFeed, checkIsObject, deletedError, isOffset } from './changes.ts'
-import type { ChangeSource } from './changes.ts'
+import type { Changes, ChangeSource } from './changes.ts'
 import type {
-  ChangeReader,
   ChangesOptions,
   MachineHistory,
   OpenReaderOptions,
   ReaderStatus,
-  StoredChange,
+  ResultReader,
 } from './contracts.ts'
 import { NamedReader } from './named-reader.ts'
-import type { Retention } from './retention.ts'
+import type { ChoosePosition, Retention } from './retention.ts'
+import { noResultsError } from './snapshot-source.ts'
 import type { ReaderPosition } from './table.ts'
 
-const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = { from: true, after: true }
+const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = {
+  from: true,
+  after: true,
+  results: true,
+}
 /** The names that Highwater itself uses begin with `highwater.` or have a colon. */
 const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
 
-export class History<Change> implements MachineHistory<Change> {
-  readonly #feed: ChangeFeed<Change>
+export class History<Change, Result = unknown> implements MachineHistory<Change, Result> {
+  readonly #feed: ChangeFeed<Change, Result>
   readonly #retention: Retention
   /** The readers that are open or opening. Null if the opening has failed. */
-  readonly #readers = new Map<string, Promise<NamedReader<Change> | null>>()
+  readonly #readers = new Map<string, Promise<NamedReader<Change, Result> | null>>()
 
-  constructor(source: Omit<ChangeSource, 'label' | 'offsetAt'>, retention: Retention) {
+  constructor(
+    source: Omit<ChangeSource, 'label' | 'offsetAt' | 'snapshots' | 'clock'>,
+    retention: Retention,
+  ) {
     const { storage } = retention
     const offsetAt = (timeMs: number) => storage.offsetAt(timeMs)
-    this.#feed = new ChangeFeed({ ...source, label: storage.label, offsetAt })
+    const { label, snapshots, io } = storage
+    this.#feed = new ChangeFeed({ ...source, label, offsetAt, snapshots, clock: io.clock })
     this.#retention = retention
   }
 
-  changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined> {
+  changes(options?: ChangesOptions): Changes<Change, Result> {
     return this.#feed.changes(options)
   }
 
-  async openReader(name: string, options: OpenReaderOptions = {}): Promise<ChangeReader<Change>> {
+  async openReader(
+    name: string,
+    options: OpenReaderOptions = {},
+  ): Promise<ResultReader<Change, Result>> {
     const { source } = this.#feed
     this.#feed.throwIfOver()
     checkIsObject('openReader', options)
     source.checkOptions('openReader', options, OPEN_READER_OPTIONS)
+    this.#feed.checkResultsOption(options.results)
+    const hasResults = options.results === true
     const label = `the reader '${name}' of ${source.label}`
     const problem = problemOf(name, options)
     if (problem !== null) throw new LogError('INVALID', `Cannot open ${label}: ${problem}`)
@@ -51,7 +64,13 @@ export class History<Change> implements MachineHistory<Change> {
     }
     const opening = this.#register(name, label, options).then(
       (position) =>
-        new NamedReader<Change>({ ...source, label }, this.#retention, position, forget),
+        new NamedReader<Change, Result>(
+          { ...source, label },
+          this.#retention,
+          position,
+          hasResults,
+          forget,
+        ),
     )
     this.#readers.set(name, opening.catch(forget))
     return opening
@@ -84,9 +103,9 @@ export class History<Change> implements MachineHistory<Change> {
   async #register(
     name: string,
     label: string,
-    { from, after }: OpenReaderOptions,
+    { from, after, results }: OpenReaderOptions,
   ): Promise<ReaderPosition> {
-    const first = from === undefined ? undefined : await this.#feed.offsetOf(from)
+    const first = from === undefined ? undefined : await this.#feed.offsetOf(from, results)
     const wanted = after === undefined ? undefined : (after?.offset ?? -1) + 1
     const notInLog = (found: string): LogError => {
       const message = `Cannot open ${label}: ${found}. If the log was restored or replaced, rebuild what was made from its changes`
@@ -94,7 +113,8 @@ export class History<Change> implements MachineHistory<Change> {
     }
     const foundMs =
       after?.timestampMs === undefined ? undefined : await this.#timestampAt(after.offset)
-    return this.#retention.register(name, (stored, { start, end }) => {
+    const choose: ChoosePosition = (stored, { start, end }) => {
+      if (start === Infinity) throw noResultsError(label, end, start)
       const offset = wanted ?? stored ?? first ?? start
       if (offset > end) throw notInLog(`it wants offset ${offset}, and the log ends at ${end}`)
       // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
@@ -102,9 +122,11 @@ export class History<Change> implements MachineHistory<Change> {
         throw notInLog(`the log has another change at offset ${offset - 1}`)
       const needed = this.#firstNeeded(name, offset, start)
       if (needed >= start) return needed
+      if (results) throw noResultsError(label, needed, start)
       const advice = `. To go on without them, open it with after: { offset: ${start - 1} }`
       throw deletedError(label, needed, start, advice)
-    })
+    }
+    return this.#retention.register(name, choose, results)
   }
 
   /** Passes over the deleted records from `offset` on, as far as they are known to be no changes. */

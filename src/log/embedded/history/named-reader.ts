@@ -3,16 +3,17 @@ import type { Timer } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { ChangeFeed, checkIsObject, FOLLOW_OPTIONS, isOffset } from './changes.ts'
-import type { ChangeSource } from './changes.ts'
-import type { ChangeReader, FollowOptions, StoredChange } from './contracts.ts'
+import type { Changes, ChangeSource } from './changes.ts'
+import type { ChangeReader, FollowOptions } from './contracts.ts'
 import type { Retention } from './retention.ts'
 import type { ReaderPosition } from './table.ts'
 
 const STORE_DELAY_MS = 1_000
 
-export class NamedReader<Change> implements ChangeReader<Change> {
+export class NamedReader<Change, Result> implements ChangeReader<Change> {
   readonly name: string
-  readonly #feed: ChangeFeed<Change>
+  readonly #feed: ChangeFeed<Change, Result>
+  readonly #hasResults: boolean
   readonly #retention: Retention
   readonly #onClosed: () => void
   readonly #storeTask = new CoalescingTask(() => this.#store())
@@ -31,10 +32,12 @@ export class NamedReader<Change> implements ChangeReader<Change> {
     source: ChangeSource,
     retention: Retention,
     position: ReaderPosition,
+    hasResults: boolean,
     onClosed: () => void,
   ) {
     this.name = position.name
-    this.#feed = new ChangeFeed(source)
+    this.#feed = new ChangeFeed(source, { keepsReplay: true })
+    this.#hasResults = hasResults
     this.#retention = retention
     this.#onClosed = onClosed
     this.#stored = position
@@ -46,9 +49,7 @@ export class NamedReader<Change> implements ChangeReader<Change> {
     return this.#offset
   }
 
-  async *changes(
-    options: FollowOptions = {},
-  ): AsyncGenerator<StoredChange<Change>, void, undefined> {
+  async *changes(options: FollowOptions = {}): Changes<Change, Result> {
     checkIsObject('changes', options)
     this.#feed.source.checkOptions('changes', options, FOLLOW_OPTIONS)
     const onPassed = (offset: number): void => {
@@ -57,8 +58,9 @@ export class NamedReader<Change> implements ChangeReader<Change> {
       this.#passed = { start, end: offset + 1 }
       this.#advance(offset + 1)
     }
+    const wanted = { ...options, from: this.#offset, results: this.#hasResults }
     try {
-      for await (const change of this.#feed.read({ ...options, from: this.#offset }, onPassed)) {
+      for await (const change of this.#feed.read(wanted, onPassed)) {
         this.#yieldedEnd = Math.max(this.#yieldedEnd, change.offset + 1)
         yield change
       }

@@ -9,6 +9,8 @@ import { KeyedQueue } from '../../tasks/keyed-queue.ts'
 import type { LogEvent, LogIo } from '../options.ts'
 import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { HeldBytes } from './held-bytes.ts'
+import { resultsStartOf } from './snapshot-source.ts'
+import type { SnapshotSource } from './snapshot-source.ts'
 import { RetentionTable, SETTING_NAMES } from './table.ts'
 import type { Entry, ReaderPosition, Settings } from './table.ts'
 
@@ -26,6 +28,7 @@ export interface RetentionStorage {
   readonly io: Pick<LogIo, 'clock' | 'entropy'>
   /** As of the opening, or the last {@link refresh} or {@link append}. */
   readonly table: RetentionTable
+  readonly snapshots: SnapshotSource
   /** Reads what other programs have stored. */
   refresh(): Promise<void>
   /** Resolves when the entries are durable. The table may lack new progress until a refresh. */
@@ -39,6 +42,8 @@ export interface RetentionStorage {
    * there is none above the log's start.
    */
   olderSnapshot(): Promise<number>
+  /** Frees the space of the snapshots below the log's start. It needs none for that. */
+  freeSnapshots(): Promise<void>
   /** False if unknown. */
   isDiskNearlyFull(): boolean
   /** If `work` meets a full disk, calls `makeRoom` once. `work` then goes on, or is repeated. */
@@ -46,11 +51,19 @@ export interface RetentionStorage {
   report(event: LogEvent): void
 }
 
+/** Gets a reader's stored offset, if any, and returns the new one. It may throw. */
+export type ChoosePosition = (
+  stored: number | undefined,
+  bounds: { start: number; end: number },
+) => number
+
 /** Its calls run one at a time, and reject with LogError. */
 export class Retention {
   readonly storage: RetentionStorage
   readonly heldBytes: HeldBytes
   #roomDueMs = -Infinity
+  /** True while a reader with results is choosing its snapshot, and the table lacks it. */
+  #isChoosingSnapshot = false
   readonly #queue = new KeyedQueue()
   /** The last event about each reader that lags, by its id, so that each is reported once. */
   #reported = new Map<string, string>()
@@ -63,6 +76,30 @@ export class Retention {
   /** As far as this program knows. */
   get hasReaders(): boolean {
     return this.storage.table.readers.size > 0
+  }
+
+  /** Likewise. */
+  get hasResultReaders(): boolean {
+    return (
+      this.#isChoosingSnapshot || [...this.storage.table.readers.values()].some((it) => it.results)
+    )
+  }
+
+  /**
+   * From which offset the snapshots and records must stay, so that the readers can replay their results.
+   * That is at most `offsetMax`, where a snapshot stays anyway. It does not refresh the table.
+   */
+  async replayStart(
+    offsetMax: number,
+    { readers, settings } = this.storage.table,
+  ): Promise<number> {
+    const positions = [...readers.values()]
+      .filter((it) => it.results && offsetMax - it.offset <= settings.readerLagMax)
+      .map((it) => it.offset)
+    const lowest = Math.min(...positions)
+    if (this.#isChoosingSnapshot) return 0
+    if (lowest >= offsetMax) return offsetMax
+    return (await this.storage.snapshots.read(0, lowest))?.offset ?? 0
   }
 
   /**
@@ -98,7 +135,9 @@ export class Retention {
   }
 
   async #trim(table: RetentionTable, offsetMax: number): Promise<boolean> {
-    const offset = await this.#firstNeeded(table, offsetMax)
+    let offset = await this.#firstNeeded(table, offsetMax)
+    if (offset > 0 && this.hasResultReaders)
+      offset = Math.min(offset, await this.replayStart(offsetMax, table))
     // Report first, so that a crash cannot hide the loss.
     this.#reportLag(table, offsetMax, offset)
     if (offset > 0) await this.storage.trim(offset)
@@ -151,7 +190,8 @@ export class Retention {
     const { start, end } = await storage.bounds()
     if ((await this.#firstNeeded(await readTable(), end)) <= start) return
     const offsetMax = await storage.olderSnapshot()
-    if (offsetMax > start) await this.#trim(await readTable(), offsetMax)
+    if (offsetMax > start && (await this.#trim(await readTable(), offsetMax)))
+      await storage.freeSnapshots()
   }
 
   /** Stores an entry that may give up changes. If the disk has no room for it, they go first. */
@@ -171,6 +211,7 @@ export class Retention {
       if (offset === 0) return
       await this.awaitErasable(offset, options)
       await this.trimForErasure(offset, options)
+      await this.storage.freeSnapshots()
     })
   }
 
@@ -244,35 +285,49 @@ export class Retention {
   /**
    * Creates or moves a reader, and resolves with its position.
    *
-   * @param choose gets the stored offset, if any, and returns the new one. It may throw.
+   * @param results if true, `choose` gets the start of the results. Default: as stored
    */
-  register(
+  register(name: string, choose: ChoosePosition, results?: boolean): Promise<ReaderPosition> {
+    return this.#inTurn(() => {
+      this.#isChoosingSnapshot = results === true
+      return this.#register(name, choose, results).finally(() => (this.#isChoosingSnapshot = false))
+    })
+  }
+
+  async #register(
     name: string,
-    choose: (stored: number | undefined, bounds: { start: number; end: number }) => number,
+    choose: ChoosePosition,
+    results: boolean | undefined,
   ): Promise<ReaderPosition> {
     const { storage } = this
-    return this.#inTurn(async () => {
-      // Each repetition means that another program has changed the reader meanwhile.
-      for (;;) {
-        // The start is older than the position, and the end newer, so both hold a sound reader.
-        const { start } = await storage.bounds()
-        await storage.refresh()
-        const { end } = await storage.bounds()
-        const known = storage.table.readers.get(name)
-        const offset = choose(known?.offset, { start, end })
-        if (known !== undefined && offset >= known.offset) {
-          if (offset > known.offset) await storage.append([{ type: 'progress', ...known, offset }])
-          return { ...known, offset }
+    // Each repetition means that another program has changed the reader meanwhile.
+    for (;;) {
+      // The start is older than the position, and the end newer, so both hold a sound reader.
+      let { start } = await storage.bounds()
+      if (results) start = await resultsStartOf(storage.snapshots, start)
+      await storage.refresh()
+      const { end } = await storage.bounds()
+      const known = storage.table.readers.get(name)
+      const offset = choose(known?.offset, { start, end })
+      if (known !== undefined && offset >= known.offset) {
+        if (results !== undefined && results !== (known.results ?? false)) {
+          // With the same id, the instances that have it open go on.
+          await storage.append([
+            { ...this.#readerEntry(name, offset, known, results), id: known.id },
+          ])
+          continue
         }
-        if (known === undefined && storage.table.readers.size >= READERS_MAX && name !== DISPUTE) {
-          const message = `Cannot create the reader '${name}': ${storage.label} has ${READERS_MAX} already, which is the limit. See removeReader`
-          throw new LogError('INVALID', message)
-        }
-        const entry = this.#readerEntry(name, offset, known)
-        await storage.append([entry])
-        if (storage.table.readers.get(name)?.id === entry.id) return { name, id: entry.id, offset }
+        if (offset > known.offset) await storage.append([{ type: 'progress', ...known, offset }])
+        return { ...known, offset }
       }
-    })
+      if (known === undefined && storage.table.readers.size >= READERS_MAX && name !== DISPUTE) {
+        const message = `Cannot create the reader '${name}': ${storage.label} has ${READERS_MAX} already, which is the limit. See removeReader`
+        throw new LogError('INVALID', message)
+      }
+      const entry = this.#readerEntry(name, offset, known, results)
+      await storage.append([entry])
+      if (storage.table.readers.get(name)?.id === entry.id) return { name, id: entry.id, offset }
+    }
   }
 
   /** Resolves with false if the reader was removed or moved back meanwhile. */
@@ -297,7 +352,10 @@ export class Retention {
 
   async list(): Promise<ReaderStatus[]> {
     const { start, end } = await this.storage.bounds()
-    return this.#withTable(async (table) => table.statuses(start, end))
+    const resultsStart = this.hasResultReaders
+      ? await resultsStartOf(this.storage.snapshots, start)
+      : start
+    return this.#withTable(async (table) => table.statuses(start, end, resultsStart))
   }
 
   /**
@@ -322,7 +380,8 @@ export class Retention {
     const { settings, readers } = await source.#withTable(async (table) => table)
     await this.#configure(settings)
     for (const { name } of await this.list()) if (!readers.has(name)) await this.remove(name)
-    for (const { name, offset } of readers.values()) await this.register(name, () => offset)
+    for (const { name, offset, results = false } of readers.values())
+      await this.register(name, () => offset, results)
   }
 
   /** Stores all positions again, so that their earlier entries can be deleted. */
@@ -350,9 +409,21 @@ export class Retention {
     })
   }
 
-  #readerEntry(name: string, offset: number, replaced: ReaderPosition | undefined) {
+  #readerEntry(
+    name: string,
+    offset: number,
+    replaced: ReaderPosition | undefined,
+    results = replaced?.results ?? false,
+  ) {
     const id = randomUuid((size) => this.storage.io.entropy.randomBytes(size))
-    return { type: 'reader', name, id, offset, replaces: replaced?.id ?? null } as const
+    return {
+      type: 'reader',
+      name,
+      id,
+      offset,
+      replaces: replaced?.id ?? null,
+      ...(results && { results }),
+    } as const
   }
 
   #reportLag(table: RetentionTable, offsetMax: number, newStart: number): void {

@@ -16,6 +16,8 @@ export interface ReaderPosition {
    * its last change, so it asks for them again, perhaps after they were deleted.
    */
   readonly passed?: { readonly start: number; readonly end: number }
+  /** It gets results, so it needs a snapshot at or before `offset`. Only a `reader` entry changes this. */
+  readonly results?: true
 }
 
 /**
@@ -50,9 +52,10 @@ export class RetentionTable {
   }
 
   /** The readers of a log with these ends, sorted by name. */
-  statuses(start: number, end: number): ReaderStatus[] {
-    return Array.from(this.readers.values(), ({ name, offset }) => {
-      return { name, offset, lag: Math.max(0, end - offset), isLost: offset < start }
+  statuses(start: number, end: number, resultsStart = start): ReaderStatus[] {
+    return Array.from(this.readers.values(), ({ name, offset, results }) => {
+      const isLost = offset < (results ? resultsStart : start)
+      return { name, offset, lag: Math.max(0, end - offset), isLost }
     }).sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
@@ -77,6 +80,13 @@ export class RetentionTable {
         ? entry.replaces === (known?.id ?? null)
         : entry.type === 'progress' && known?.id === id && offset > known.offset
     const hasPassed = passed && Number.isSafeInteger(passed.end) && passed.end <= offset
-    if (counts) this.readers.set(name, { name, id, offset, ...(hasPassed && { passed }) })
+    if (!counts) return
+    // An entry that only changes `results` keeps the id, and undoes no progress.
+    const { results: _, ...position }: ReaderPosition =
+      known?.id === id && known.offset >= offset
+        ? known
+        : { name, id, offset, ...(hasPassed && { passed }) }
+    const results = (entry.type === 'reader' ? entry : known)?.results === true
+    this.readers.set(name, { ...position, ...(results && { results }) })
   }
 }

@@ -7,7 +7,10 @@ import { present } from '../../../base/index.ts'
 import { within, withProcessKeptAlive } from '../../../io/index.ts'
 import type { Clock } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
+import type { LogEvent } from '../options.ts'
 import type { AppliedState } from './applied-state.ts'
+import { copyResult } from './encoding/copy-result.ts'
+import { ResultCheck } from './result-check.ts'
 import type { EncodedChange } from './rules.ts'
 
 /** From the call, or from the last answer for an earlier commit, so that a long backlog is no failure. */
@@ -25,12 +28,15 @@ export interface Commit<Options> {
   encodings: readonly Encoding[] | null
   /** When an asynchronous schema was called, and later when it has answered. Otherwise 0. */
   schemaAtMs: number
+  /** Warns if the result has changed since `apply` returned it. */
+  checkResult: (() => void) | null
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
 }
 
 export interface CommitSink<Options> {
   readonly clock: Clock
+  readonly report: (event: LogEvent) => void
   /** What must end before a commit is sent; null if nothing. If it rejects, so do those that wait. */
   blocker(): Promise<unknown> | null
   /** Stores and applies the change. Later it calls `resolve`, `reject` or `resend` of the queue. */
@@ -40,6 +46,7 @@ export interface CommitSink<Options> {
 export class CommitQueue<Options extends { readonly signal?: AbortSignal | undefined }> {
   readonly #applied: AppliedState
   readonly #sink: CommitSink<Options>
+  readonly #resultCheck: ResultCheck
   /** In the order of the calls, each with a function that stops listening to its signal. */
   #waiting = new Map<Commit<Options>, () => void>()
   #isSorted = true
@@ -57,6 +64,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   constructor(applied: AppliedState, sink: CommitSink<Options>) {
     this.#applied = applied
     this.#sink = sink
+    this.#resultCheck = new ResultCheck(applied.definition, sink.report)
   }
 
   /** Resolves with the result of `apply`. */
@@ -74,6 +82,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
         options,
         encodings: null,
         schemaAtMs: 0,
+        checkResult: null,
         resolve,
         reject,
       }
@@ -93,7 +102,16 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
     })
   }
 
+  /** Call it before the next change is applied. Returns what {@link resolve} must get. */
+  takeResult(commit: Commit<Options>, returned: unknown): unknown {
+    const result = this.#applied.definition.copyResults ? copyResult(returned) : returned
+    commit.checkResult = this.#resultCheck.watch(result)
+    return result
+  }
+
   resolve(commit: Commit<Options>, result: unknown): void {
+    // It runs right before the caller, who may edit the result.
+    if (commit.checkResult !== null) void Promise.resolve().then(commit.checkResult)
     commit.resolve(result)
     this.#onAnswered()
   }

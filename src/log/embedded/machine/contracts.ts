@@ -127,6 +127,12 @@ export interface MachineOptions<
 >
   extends MachineVersion<State, Change, Result, Previous, Input>, HistoryOptions {
   /**
+   * Copies each result of `apply` before the next change is applied, so that it shares nothing with the
+   * state: plain objects, arrays, Maps, Sets, Dates and bytes, but no instance of another class. By default
+   * the caller gets the object itself, with one warning if it has changed meanwhile. False ends the warning.
+   */
+  readonly copyResults?: boolean | undefined
+  /**
    * By default, opening upgrades the log to `version`, and older programs get OUTDATED from then on.
    * With false, the machine runs the log's version, with its state and its results, until an
    * instance calls `upgrade`. A new log then begins at the oldest version, with a warning.

@@ -22,6 +22,7 @@ export class MachineDefinition {
   readonly namesVersion: boolean
   readonly autoUpgrade: boolean
   readonly acceptDifference: boolean
+  readonly copyResults: boolean | undefined
   readonly skip: ReadonlySet<number>
   readonly snapshotBytes: number
   readonly history: HistoryOptions
@@ -38,6 +39,7 @@ export class MachineDefinition {
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
+    this.copyResults = options.copyResults
     this.skip = new Set(options.skip)
     this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
   }
@@ -120,7 +122,7 @@ function validateOptions(options: Unchecked): string | null {
   }
   if (!Array.isArray(skip) || !skip.every(Number.isSafeInteger))
     return 'skip must be an array of offsets'
-  for (const name of ['autoUpgrade', 'acceptDifference']) {
+  for (const name of ['autoUpgrade', 'acceptDifference', 'copyResults']) {
     const type = typeof options[name]
     if (type !== 'boolean' && type !== 'undefined') return `${name} is ${type}, need true or false`
   }

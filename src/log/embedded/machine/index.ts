@@ -11,11 +11,13 @@ export type { Bytes, RecordInput, RecordParts } from '../encoding.ts'
 export type {
   ChangeReader,
   ChangesOptions,
+  ChangeWithResult,
   EraseOptions,
   FollowOptions,
   MachineHistory,
   OpenReaderOptions,
   ReaderStatus,
+  ResultReader,
   StoredChange,
 } from '../history/contracts.ts'
 export { History } from '../history/history.ts'

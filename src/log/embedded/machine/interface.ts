@@ -23,8 +23,8 @@ export interface UpgradeOptions extends CallOptions {
 }
 
 /** The type for code that only reads. It takes an embedded or a replicated machine, with or without `readOnly`. */
-export interface ReadableStateMachine<State extends object, Stored = unknown>
-  extends Pick<MachineHistory<Stored>, 'changes'>, AsyncDisposable {
+export interface ReadableStateMachine<State extends object, Stored = unknown, Result = unknown>
+  extends Pick<MachineHistory<Stored, Result>, 'changes'>, AsyncDisposable {
   /**
    * The live state: read it, but change it only in `apply`. It may lag behind another instance: see
    * {@link sync}. Do not keep the object, because an upgrade or a snapshot may replace it. Throws
@@ -57,7 +57,7 @@ export interface ReadableStateMachine<State extends object, Stored = unknown>
  * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.
  */
 export interface AnyStateMachine<State extends object, Change, Result = void, Stored = unknown>
-  extends ReadableStateMachine<State, Stored>, MachineHistory<Stored> {
+  extends ReadableStateMachine<State, Stored, Result>, MachineHistory<Stored, Result> {
   /**
    * Stores the change once, waits until it survives a power cut, applies it after all that came before,
    * and resolves with the result of `apply`. Changes are applied in the order of the calls. `apply` gets

@@ -34,6 +34,7 @@ const MACHINE_OPTIONS: OptionNames<
   acceptDifference: true,
   acceptLossFrom: true,
   skip: true,
+  copyResults: true,
   keepChangesMs: true,
   readerLagMax: true,
 }
@@ -51,7 +52,7 @@ export function openStateMachine<
   options: ReadOnlyMachineOptions<State, Change, Result, Previous, Input> & {
     readonly autoUpgrade?: AutoUpgrade | undefined
   },
-): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change>>
+): Promise<ReadOnlyStateMachine<StateOf<State, Previous, AutoUpgrade>, Change, Result>>
 /**
  * Opens the log in the directory `path` as `openLog` does. Then loads its newest uncorrupted
  * snapshot, applies the changes after it, and upgrades the log if the program has a newer version.

@@ -89,6 +89,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     )
     this.#commits = new CommitQueue(applied, {
       clock: io.clock,
+      report: (event) => emitOrWarn(event, onEvent),
       blocker: () => this.#blocker(),
       send: (commit, change) => this.#send(commit, change),
     })
@@ -328,7 +329,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     }
     this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
     this.#maybeSnapshot()
-    this.#commits.resolve(commit, result)
+    this.#commits.resolve(commit, this.#commits.takeResult(commit, result))
     this.#status.wake()
   }
 

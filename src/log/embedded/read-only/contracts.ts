@@ -79,7 +79,8 @@ export interface ReadOnlyLog extends AsyncDisposable {
 export interface ReadOnlyStateMachine<
   State extends object,
   Change = unknown,
-> extends ReadableStateMachine<State, Change> {
+  Result = unknown,
+> extends ReadableStateMachine<State, Change, Result> {
   /** The records, as they are stored. */
   readonly log: ReadOnlyLog
 }

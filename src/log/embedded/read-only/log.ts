@@ -11,6 +11,7 @@ import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
 import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { NO_OPTIONS, READ_OPTIONS } from '../call-options.ts'
 import type { ReadOptions } from '../contracts.ts'
+import type { ReplaySource } from '../history/replay.ts'
 import { hasEmbeddedLog } from '../internals.ts'
 import { throwIfMoveMarkerExists } from '../move-marker.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
@@ -156,8 +157,22 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     }
   }
 
-  loadSnapshot(options?: unknown): Promise<StateAt | null> {
+  async loadSnapshot(options?: unknown): Promise<StateAt | null> {
     this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
+    const state = await this.#readSnapshot(0, Infinity)
+    if (state !== null || this.start === 0) return state
+    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records`
+    throw new LogError('CORRUPT', message)
+  }
+
+  /** No part of {@link ReadOnlyLog}. */
+  get replaySource(): ReplaySource {
+    const offsets = () => this.#withErrorHandling(async () => this.#files.snapshotOffsets())
+    const snapshots = { offsets, read: this.#readSnapshot.bind(this) }
+    return { label: this.path, log: this, clock: this.#io.clock, snapshots }
+  }
+
+  #readSnapshot(offsetMin: number, offsetMax: number): Promise<StateAt | null> {
     return this.#withErrorHandling(async () => {
       const files = this.#files
       for (;;) {
@@ -165,7 +180,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         const offsets = files.snapshotOffsets()
         await this.sync()
         for (const offset of offsets.filter(
-          (candidate) => candidate >= this.start && candidate <= this.end,
+          (it) => it >= Math.max(offsetMin, this.start) && it <= Math.min(offsetMax, this.end),
         )) {
           const state = files.readSnapshot(offset)
           if (state !== null) return state
@@ -174,10 +189,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
           emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
         }
         // Start over if the writer has added or removed snapshots in the meantime.
-        if (files.snapshotOffsets().join() !== offsets.join()) continue
-        if (this.start === 0) return null
-        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records`
-        throw new LogError('CORRUPT', message)
+        if (files.snapshotOffsets().join() === offsets.join()) return null
       }
     })
   }

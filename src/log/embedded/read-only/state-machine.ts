@@ -12,6 +12,7 @@ import { abortable, CALL_OPTIONS, disableWriteMethods } from '../machine/calls.t
 import type { CallOptions } from '../machine/interface.ts'
 import { optionCheckFor } from '../warnings.ts'
 import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
+import type { OpenedReadOnlyLog } from './log.ts'
 import { shownStateOf } from './shown-state.ts'
 import type { ShownState } from './shown-state.ts'
 
@@ -28,12 +29,12 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   #failure: LogError | null = null
 
   /** Call {@link sync} next. */
-  constructor(log: ReadOnlyLog, applied: AppliedState, onEvent: ReadOnlyOptions['onEvent']) {
+  constructor(log: OpenedReadOnlyLog, applied: AppliedState, onEvent: ReadOnlyOptions['onEvent']) {
     this.log = log
     this.#applied = applied
     this.#shown = applied
     this.#feed = new ChangeFeed({
-      label: log.path,
+      ...log.replaySource,
       log,
       applied,
       checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
