@@ -51,6 +51,8 @@ export interface AcquiredOffset {
   readonly deliveryCount: number
   /** Null for a gap, or if it is `unreadable`. */
   readonly record: ConsumedRecord | null
+  /** Of the record's batch; -1 without a record. */
+  readonly leaderEpoch: number
   /** Why it may be no gap: a batch of the answer cannot be read. */
   readonly unreadable: Error | null
 }
@@ -63,27 +65,33 @@ export function acquiredOffsets(
   nodeId: number,
 ): AcquiredOffset[] {
   const { acquiredRecords: ranges } = fetched
-  const records = new Map<number, ConsumedRecord>()
+  const records = new Map<number, { record: ConsumedRecord; leaderEpoch: number }>()
   const bytes = fetched.records ?? Buffer.alloc(0)
   // A broker sends a whole batch even for one record.
   const [first, last] = [ranges[0]?.firstOffset ?? 0, ranges.at(-1)?.lastOffset ?? -1]
   let failure: Error | null = null
   // One by one, so that a damaged batch does not cost the records of those behind it.
-  for (const { position, sizeBytes } of wholeBatches(bytes)) {
+  for (const { position, sizeBytes, leaderEpoch } of wholeBatches(bytes)) {
     const batch = bytes.subarray(position, position + sizeBytes)
     // The broker acquires no aborted records for a group that reads only committed ones.
     const one = { ...fetched, records: batch, abortedTransactions: null }
     try {
       const [read] = batchesOf(one, first, nodeId, last + 1)
-      for (const record of read?.records ?? []) records.set(record.offset, record)
+      for (const record of read?.records ?? []) records.set(record.offset, { record, leaderEpoch })
     } catch (error) {
       if (!isUnreadable(error)) throw error
       failure ??= error as Error
     }
   }
   return Array.from(offsetsOf(ranges), ({ offset, deliveryCount }) => {
-    const record = records.get(offset) ?? null
-    return { offset, deliveryCount, record, unreadable: record === null ? failure : null }
+    const { record = null, leaderEpoch = -1 } = records.get(offset) ?? {}
+    return {
+      offset,
+      deliveryCount,
+      record,
+      leaderEpoch,
+      unreadable: record === null ? failure : null,
+    }
   })
 }
 

@@ -183,20 +183,46 @@ export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
   return sizeBytes
 }
 
+export interface FetchedRecord extends ConsumedRecord {
+  /** The leader epoch of its batch, if it was written after the restore of a whole cluster. */
+  readonly restoreEpoch?: number
+}
+
+/**
+ * The restore of a cluster moves leader epochs to the clock, in units of ten seconds
+ * (backup/restore/metadata.ts). This is the year 2001. No partition has so many elections.
+ */
+const RESTORE_EPOCH_MIN = 100_000_000
+
+export function withRestoreEpoch(record: ConsumedRecord, leaderEpoch: number): FetchedRecord {
+  return leaderEpoch < RESTORE_EPOCH_MIN ? record : { ...record, restoreEpoch: leaderEpoch }
+}
+
+/**
+ * A restored cluster keeps its topics' ids, and uses the offsets of lost records again. The epoch
+ * tells those records apart. So does the timestamp where two restores get the same epoch, because
+ * that of their point is ahead of the clock. Both forms pass {@link isGeneratedId} in older versions.
+ */
+function generatedId({ offset, timestampMs, restoreEpoch }: FetchedRecord, label: string): string {
+  return restoreEpoch === undefined
+    ? `${label}@${offset}`
+    : `${label}-${restoreEpoch}-${timestampMs}@${offset}`
+}
+
 /**
  * Decodes any record as a job. Missing or invalid headers get the defaults of a new job.
  *
- * @param partitionLabel identifies the record's partition. A job without an id header gets the id
- * `partitionLabel@offset`.
+ * @param partitionLabel identifies the record's partition. A job without an id header gets its
+ * id from that: see {@link generatedId}.
  */
-export function decodeJob(record: ConsumedRecord, partitionLabel: string): JobRecord {
+export function decodeJob(record: FetchedRecord, partitionLabel: string): JobRecord {
   const readNumber = (name: JobHeaderName): number => {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0
   }
   const idHeader = headerText(record, `${PREFIX}id`)
   const id =
-    idHeader && idHeader.length <= ID_LENGTH_MAX ? idHeader : `${partitionLabel}@${record.offset}`
+    idHeader && idHeader.length <= ID_LENGTH_MAX ? idHeader : generatedId(record, partitionLabel)
   return {
     id,
     key: record.key,

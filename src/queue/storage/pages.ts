@@ -2,8 +2,10 @@
 import type { TopicPartition } from '../../base/index.ts'
 import { FetchLoop } from '../../client/consumer/index.ts'
 import type { FetchedBatch } from '../../client/consumer/index.ts'
-import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import type { Isolation } from '../../client/offsets/index.ts'
+import { withRestoreEpoch } from './job-record.ts'
+import type { FetchedRecord } from './job-record.ts'
 
 export interface PartitionOffsetRange extends TopicPartition {
   readonly from: number
@@ -22,15 +24,15 @@ export async function* fetchRecordPages(
   client: ClusterClient,
   range: PartitionOffsetRange,
   isolation: Isolation = 'read_uncommitted',
-): AsyncGenerator<ConsumedRecord[]> {
+): AsyncGenerator<FetchedRecord[]> {
   for (let { from } = range; from < range.to;) {
-    const page: ConsumedRecord[] = []
+    const page: FetchedRecord[] = []
     let sizeBytes = 0
     // The fetch loop's callback for each batch. Resolves with the offset at which the loop must
     // stop, or with null to continue.
-    const addToPage = ({ records, offsetEnd }: FetchedBatch): Promise<number | null> => {
+    const addToPage = ({ source, records, offsetEnd }: FetchedBatch): Promise<number | null> => {
       for (const record of records) {
-        page.push(record)
+        page.push(withRestoreEpoch(record, source.leaderEpoch))
         sizeBytes += record.value?.length ?? 0
       }
       const isFull = page.length >= PAGE_RECORDS || sizeBytes >= PAGE_BYTES

@@ -19,11 +19,13 @@ import type {
   ShareFetchPartition,
 } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
-import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import { nextTurn, sleep, Wakeup } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
+import { withRestoreEpoch } from '../storage/job-record.ts'
+import type { FetchedRecord } from '../storage/job-record.ts'
 import type { JobFetcher, SlotReservation, ConcurrencySlots } from './slots.ts'
 
 /** The fetch's max wait on Apache Kafka. It cannot be interrupted there, so it delays a close. */
@@ -56,7 +58,7 @@ const LOCKS_LOST_ERRORS = new Set<number>([
 export interface Delivery {
   readonly partition: AssignedPartition
   /** Has no key, value or headers if `decodeError` is set. */
-  readonly record: ConsumedRecord
+  readonly record: FetchedRecord
   /** Why the record could not be decoded; null if it could. */
   readonly decodeError: Error | null
   /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
@@ -387,7 +389,7 @@ export class WorkerShareSession implements JobFetcher {
     const deliveries: Delivery[] = []
     for (const acquired of acquiredOffsets(fetched, this.#options.leaderId)) {
       // `unreadable` is the error from decoding the record's batch, or null.
-      const { offset, deliveryCount, unreadable } = acquired
+      const { offset, deliveryCount, leaderEpoch, unreadable } = acquired
       // If the offset is still running here, its earlier lock has expired unnoticed.
       const earlier = locks.running.get(offset)
       if (earlier !== undefined) markLost(earlier)
@@ -397,7 +399,7 @@ export class WorkerShareSession implements JobFetcher {
         locks.done.set(offset, 'gap')
         continue
       }
-      const record = acquired.record ?? { ...NO_RECORD, offset }
+      const record = withRestoreEpoch(acquired.record ?? { ...NO_RECORD, offset }, leaderEpoch)
       const accept = (): Promise<boolean> => {
         if (delivery.isLockLost) return Promise.resolve(false)
         locks.running.delete(offset)
