@@ -302,11 +302,11 @@ describe('clients', () => {
     },
   )
 
-  scenario('of a queue are not restored, and a warning says where they stood', 1, async (scene) => {
+  scenario('of a deleted queue stay so, and a warning says where they stood', 1, async (scene) => {
     const batches = [OLD_ID, idOf('X')].map((topicId, baseOffset) => {
       const update = {
         snapshotEpoch: 0,
-        leaderEpoch: 0,
+        leaderEpoch: OLD_EPOCH,
         deliveryCompleteCount: 0,
         stateBatches: [],
       }

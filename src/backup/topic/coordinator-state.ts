@@ -86,22 +86,6 @@ export async function readShares(reader: ExtentReader, point: Point): Promise<St
   return [...states.stored.values()].filter(({ value }) => value.startOffset >= 0)
 }
 
-/**
- * A share group's state belongs to the topic's old id, and only an empty group can be moved. So this
- * tells the operator where each one stood in one topic.
- */
-export function shareGroupWarnings(shares: readonly StoredShareState[], where: string): string[] {
-  return Array.from(
-    Map.groupBy(shares, ({ key }) => key.groupId),
-    ([group, own]) => {
-      const places = own
-        .sort((a, b) => a.key.partition - b.key.partition)
-        .map(({ key, value }) => `${key.partition} at ${value.startOffset}`)
-      return `The share group '${group}' starts anew in ${where}, and may skip its jobs. It stood in partition ${places.join(', ')}: move it there with 'highwater group reset-offsets --force'.`
-    },
-  )
-}
-
 /** Applies each partition of the topic to a fold of its own. */
 async function foldTopic(
   reader: ExtentReader,

@@ -3,7 +3,7 @@
  *
  * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
  * 2. Append the archived batches, end the open transactions, and set the log starts.
- * 3. Commit the groups' offsets. A queue that is restored whole also gets its share group back.
+ * 3. Give the groups their offsets back. A queue that is restored whole also gets its group's settings.
  * 4. Remove the mark, when all topics have come so far.
  *
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
@@ -19,6 +19,7 @@ import {
 } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import type { ReaderStatus } from '../../log/embedded/machine/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
 import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
@@ -27,7 +28,7 @@ import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
 import { chooseCommonPoint, choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
 import type { Sequel, PointQuery } from './choose.ts'
-import { readCommitting, readOffsets, readShares, shareGroupWarnings } from './coordinator-state.ts'
+import { readCommitting, readOffsets, readShares } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
@@ -35,9 +36,10 @@ import { checkOwnerIsGone, topicsOfOwner } from './owners.ts'
 import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
 import { laterStateWarnings } from './queue-state.ts'
+import { namedReadersIn, planShareGroups } from './readers.ts'
 import { withRestoreRetries } from './retries.ts'
-import { restoreShareGroup } from './share-group.ts'
-import type { ArchivedShares } from './share-group.ts'
+import { restorePlaces, restoreShareGroup } from './share-group.ts'
+import type { ArchivedShares, SharePlaces } from './share-group.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
 import type { Target } from './target.ts'
 
@@ -65,6 +67,10 @@ export interface RestoreStart {
   readonly sequel: Sequel
   /** Those that had offsets in the topic. */
   readonly groups: readonly string[]
+  /** Those of `groups` that are share groups, such as a queue's. */
+  readonly shareGroups: readonly SharePlaces[]
+  /** A log's named readers, in its topic `NAME.meta`. */
+  readonly readers: readonly ReaderStatus[]
   /** An earlier run has created the topic. */
   readonly isResumed: boolean
 }
@@ -181,9 +187,8 @@ async function fill(
   const committing = await readCommitting(states, point)
   const offsets = await readOffsets(states, plan, committing)
   const archived = { point, image, shares: await readShares(states, point), reader: states }
-  const shares = archived.shares.filter(({ key }) => key.topicId === plan.topicId)
-  const queues = options.queues.filter((it) => shares.some(({ key }) => key.groupId === it))
-  const leftOut = shares.filter(({ key }) => !queues.includes(key.groupId))
+  const { shareGroups, warnings: lostPlaces } = await planShareGroups(client, archived, options)
+  const readers = await namedReadersIn(archived, options)
   const sequel = await sequelOf(reader, point, topic)
 
   const existing = earlier === null ? null : await unlessOutdated(client, plan, options)
@@ -193,13 +198,15 @@ async function fill(
   if (!isSame && !(dryRun && isOutdated(target.mark, plan, options)))
     throw otherRestore(options, target.mark)
   const { topicId, replicationFactor } = target
-  const groups = [...offsets.keys(), ...queues].sort()
+  const groups = [...offsets.keys(), ...shareGroups.map(({ group }) => group)].sort()
   const start = {
     name,
     plan,
     replicationFactor,
     sequel,
     groups,
+    shareGroups,
+    readers,
     isResumed: existing !== null && isSame,
   }
   await options.onStart?.(start)
@@ -207,7 +214,7 @@ async function fill(
   const warnings = [
     ...warningsOf(client, plan, target, options),
     ...damageWarnings(damage, () => isCompacted),
-    ...shareGroupWarnings(leftOut, 'this topic'),
+    ...lostPlaces,
     ...(name === topic ? await laterStateWarnings(client, point, topic) : []),
   ]
   for (const warning of warnings) options.onWarning(warning)
@@ -223,6 +230,8 @@ async function fill(
     onProgress,
   })
   for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
+  for (const share of shareGroups.filter(({ group }) => !options.queues.includes(group)))
+    await restorePlaces(client, share, name, options.onWarning)
   return { ...start, markerCount, missing: missingRanges(damage), damagedPacks, archived }
 }
 

@@ -16,7 +16,6 @@ import {
 } from '../../protocol/index.ts'
 import { wholeBatches } from '../../records/index.ts'
 import { logNameOf } from '../names.ts'
-import { shareGroupWarnings } from './coordinator-state.ts'
 import type { ExtentReader } from './coordinator-state.ts'
 import { withRestoreRetries } from './retries.ts'
 import { describeTarget } from './target.ts'
@@ -38,6 +37,14 @@ interface Progress {
   readonly finished: readonly StateBatch[]
 }
 
+/** Where a share group stood in the partitions of one topic. */
+export interface SharePlaces {
+  readonly group: string
+  readonly places: readonly Progress[]
+}
+
+export const NOT_ALLOWED = 'that takes READ on the group and the topic'
+
 interface ShareGroupOptions {
   /** The topics that this restore has filled. They still have their marks. */
   readonly restored: readonly string[]
@@ -52,28 +59,17 @@ export async function restoreShareGroup(
   archived: ArchivedShares,
   { restored, dryRun, onWarning }: ShareGroupOptions,
 ): Promise<void> {
-  const { point, image, shares, reader } = archived
+  const { image, shares } = archived
   const own = shares.filter(({ key }) => key.groupId === group)
   const places: Progress[] = []
   for (const [topicId, states] of Map.groupBy(own, ({ key }) => key.topicId)) {
     const topic = image.topics.byId(topicId)?.name
     if (topic === undefined) continue
+    const inTopic = await placesIn(archived, topic, states)
     // Equal offsets in another topic of that name may be other records.
-    if (!restored.includes(topic) && (await describeTarget(client, topic))?.topicId !== topicId) {
-      for (const warning of shareGroupWarnings(states, `topic '${topic}'`)) onWarning(warning)
-      continue
-    }
-    for (const { key, value } of states) {
-      const { partition } = key
-      const name = logNameOf({ topic, topicId, partition })
-      const log = point.logs.get(name)
-      if (log === undefined) continue
-      const end = await endOfEpoch(reader, name, log, value.historyEpoch)
-      const finished = value.stateBatches
-        .filter((it) => it.firstOffset < end && [ACKNOWLEDGED, ARCHIVED].includes(it.deliveryState))
-        .map((it) => ({ ...it, lastOffset: Math.min(it.lastOffset, end - 1) }))
-      places.push({ topic, partition, offset: Math.min(value.startOffset, end), finished })
-    }
+    if (restored.includes(topic) || (await describeTarget(client, topic))?.topicId === topicId)
+      places.push(...inTopic)
+    else onWarning(lostPlaceWarning({ group, places: inTopic }, topic, 'that topic was deleted'))
   }
   if (dryRun) return
   const settings = image.configs.of(configResourceTypes.GROUP, group)
@@ -82,6 +78,66 @@ export async function restoreShareGroup(
     const target = { kind: 'group', name: group } as const
     await withRestoreRetries(client, () => alterConfigs(client, target, changes, false))
   }
+  await setPlaces(client, { group, places }, onWarning)
+}
+
+/** For a group that is not restored itself. A user without rights on it still gets the topic back. */
+export async function restorePlaces(
+  client: ClusterClient,
+  share: SharePlaces,
+  topic: string,
+  onWarning: (message: string) => void,
+): Promise<void> {
+  await setPlaces(client, share, onWarning).catch((error: unknown) => {
+    if (!isNotAllowed(error)) throw error
+    onWarning(lostPlaceWarning(share, topic, NOT_ALLOWED))
+  })
+}
+
+export function isNotAllowed(error: unknown): boolean {
+  const codes: number[] = [
+    errorCodes.GROUP_AUTHORIZATION_FAILED,
+    errorCodes.TOPIC_AUTHORIZATION_FAILED,
+  ]
+  return error instanceof KafkaError && codes.includes(error.errorCode)
+}
+
+/** A share group's state belongs to the topic's old id, and so do the ids that a queue generates. */
+export function lostPlaceWarning(
+  { group, places }: SharePlaces,
+  topic: string,
+  why: string,
+): string {
+  const offsets = places.map(({ partition, offset }) => `${partition} at ${offset}`)
+  return `The share group '${group}' does not get its place in topic '${topic}' back, because ${why}. Without a place, a job queue runs finished jobs again, under new ids. Another share group starts at its share.auto.offset.reset, and by default skips the records. It stood in partition ${offsets.join(', ')}: move it there with 'highwater group reset-offsets --force', while it has no members.`
+}
+
+/** @param states of one group in that topic */
+export async function placesIn(
+  { point, reader }: ArchivedShares,
+  topic: string,
+  states: readonly StoredShareState[],
+): Promise<Progress[]> {
+  const places: Progress[] = []
+  for (const { key, value } of states) {
+    const { topicId, partition } = key
+    const name = logNameOf({ topic, topicId, partition })
+    const log = point.logs.get(name)
+    if (log === undefined) continue
+    const end = await endOfEpoch(reader, name, log, value.historyEpoch)
+    const finished = value.stateBatches
+      .filter((it) => it.firstOffset < end && [ACKNOWLEDGED, ARCHIVED].includes(it.deliveryState))
+      .map((it) => ({ ...it, lastOffset: Math.min(it.lastOffset, end - 1) }))
+    places.push({ topic, partition, offset: Math.min(value.startOffset, end), finished })
+  }
+  return places.sort((a, b) => a.partition - b.partition)
+}
+
+async function setPlaces(
+  client: ClusterClient,
+  { group, places }: SharePlaces,
+  onWarning: (message: string) => void,
+): Promise<void> {
   for (const place of places) {
     if (await withRestoreRetries(client, () => restoreProgress(client, group, place))) continue
     onWarning(

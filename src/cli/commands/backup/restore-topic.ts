@@ -59,6 +59,7 @@ export async function restoreNamedTopics(
         progress?.stop()
         shownMib = 0
         if (isText) printStart(start, progress === null || owners.length === 0)
+        if (isText) for (const line of readerLines(start)) printText(oneLine(line))
         progress = await Progress.start('MiB', Math.floor(start.plan.sizeBytes / MIB), !dryRun)
       },
       onProgress(doneBytes) {
@@ -115,6 +116,22 @@ function printStart(start: RestoreStart, showsPoint: boolean): void {
   if (showsPoint && completeUntilMs !== null)
     printText(`Records acknowledged from ${isoTime(completeUntilMs)} on may be missing`)
   if (start.isResumed) printText('Going on with an interrupted restore')
+}
+
+function* readerLines({ name: topic, shareGroups, readers }: RestoreStart): Generator<string> {
+  for (const { group, places } of shareGroups) {
+    const offsets = places.map(({ partition, offset }) => `${partition} at ${offset}`).join(', ')
+    const ids = group === topic ? '' : ', and generated job ids change'
+    yield `Queue or share group '${group}' goes on in partition ${offsets}. What it has finished since the point runs again${ids}`
+  }
+  for (const { name, offset, lag, isLost } of readers) {
+    const fate = isLost
+      ? 'whose change was deleted before the point'
+      : name.startsWith('queue:')
+        ? 'and keeps the changes from there on for its queue'
+        : `and reads ${lag} restored record(s) from there, even if it has had them before`
+    yield `Reader '${name}' goes back to offset ${offset}, ${fate}`
+  }
 }
 
 function sequelText({ sequel, plan }: RestoreStart): string {

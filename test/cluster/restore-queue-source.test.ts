@@ -1,0 +1,193 @@
+/**
+ * A queue whose `topic` comes back from a backup: alone, as a log, or with the whole cluster.
+ *
+ * @module-tag ci
+ */
+import { expect, test } from 'vitest'
+import { ArchiveReader } from '../../src/archive/index.ts'
+import { restoreNode } from '../../src/backup/restore/index.ts'
+import { restoreTopics } from '../../src/backup/topic/index.ts'
+import type { RestoreTopicOptions } from '../../src/backup/topic/index.ts'
+import { createTopic, deleteTopics } from '../../src/client/admin/index.ts'
+import { ClusterClient } from '../../src/client/index.ts'
+import { readRestoreNode } from '../../src/node/index.ts'
+import { sourceOf } from '../../src/node/test-world.fixture.ts'
+import { deleteQueue } from '../../src/queue/admin/queues.ts'
+import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { layoutOf } from '../../src/queue/storage/layout.ts'
+import { ReplicatedMachine } from '../../src/replicated/index.ts'
+import { LIST } from '../../src/replicated/log-world.fixture.ts'
+import { restoreRights } from '../../src/replicated/rights-world.fixture.ts'
+import { patternTypes } from '../../src/security/acls/index.ts'
+import { SimStore } from '../../src/world/index.ts'
+import { ask, grant } from '../harness/rights/requests.ts'
+
+// Simulated time would pass while a node imports these.
+await import('../../src/backup/service/archiving.ts')
+await import('../../src/backup/service/index.ts')
+
+const BACKUP = { 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' }
+const LOG = { owners: [{ kind: 'log', name: 'shop' }] } as const
+const TOPICS = ['shop', 'shop.meta']
+
+class Scene extends QueueWorld {
+  readonly warnings: string[] = []
+  #nodeId = 1
+  /** Of the newest cluster. */
+  #store = this.#newStore()
+
+  static with(check: (scene: Scene) => Promise<void>): Promise<void> {
+    const scene = new Scene()
+    return scene.run(() => scene.start(1, BACKUP).then(() => check(scene)))
+  }
+
+  override client(user?: string): ClusterClient {
+    if (this.#nodeId === 1) return super.client(user)
+    const brokers = [{ host: `m${this.#nodeId}`, port: 9092 }]
+    return new ClusterClient(this.clientIo, brokers, 30_000, 'test')
+  }
+
+  async commit(...items: string[]): Promise<void> {
+    await using shop = await ReplicatedMachine.open(this.client(), 'shop', {
+      ...LIST,
+      onEvent() {},
+    })
+    for (const item of items) await shop.commit(item)
+  }
+
+  /** Runs the waiting jobs, and resolves with their ids by value. */
+  async work(): Promise<Record<string, string>> {
+    const ids: Record<string, string> = {}
+    await using queue = await this.open<string>('q', { topic: 'shop', allowRetention: true })
+    queue.work(({ id, value }) => void (ids[value] = id))
+    await this.sleep(7_000)
+    return ids
+  }
+
+  async point() {
+    await this.sleep(3_000)
+    const reader = await ArchiveReader.open(this.io, this.#store, {})
+    return { reader, pointId: (await reader.choose({})).point.id }
+  }
+
+  /** At the point, the jobs `a` and `b` are finished and `c` waits. The reader `ledger` has passed `a`. */
+  async loseLog({ keepsWorker = false } = {}) {
+    await this.commit('a', 'b')
+    {
+      await using shop = await ReplicatedMachine.open(this.client(), 'shop', LIST)
+      const ledger = await shop.openReader('ledger')
+      await ledger.changes().next()
+      ledger.ack(0)
+    }
+    await this.work()
+    await this.commit('c')
+    const { reader, pointId } = await this.point()
+    const queue = await this.open('q', { topic: 'shop' })
+    if (keepsWorker) queue.work(() => {})
+    else await queue.close()
+    await this.sleep(1_000)
+    await deleteTopics(
+      this.client(),
+      TOPICS.map((name) => ({ name })),
+    )
+    await this.sleep(1_000)
+    const onWarning = (message: string): void => void this.warnings.push(message)
+    const restore = (options: Partial<RestoreTopicOptions>, user?: string) =>
+      restoreTopics(this.client(user), reader, options.owners ? [] : TOPICS, {
+        pointId,
+        onWarning,
+        ...options,
+      })
+    return { restore, queue }
+  }
+
+  async restoreCluster({ reader, pointId }: { reader: ArchiveReader; pointId: string }) {
+    const node = this.node(++this.#nodeId)
+    this.#store = this.#newStore()
+    const source = sourceOf({
+      ...BACKUP,
+      listeners: `PLAINTEXT://m${node.id}:9092`,
+      'log.flush.journal.bytes': '0',
+      'log.dir.reserve.bytes': '0',
+    })
+    await restoreNode(node.io, reader, { pointId, node: readRestoreNode([source]) })
+    await node.launch(source)
+  }
+
+  #newStore(): SimStore {
+    const [store, node] = [new SimStore(this.io.clock), this.node(this.#nodeId)]
+    node.openStore = () => Promise.resolve(store.handle(node.process.io.clock))
+    return store
+  }
+}
+
+test.for([
+  ['--log', LOG, false],
+  ['--log, when the queue was deleted too', LOG, true],
+  ['--topic', {}, false],
+] as const)('no job that was finished at the point runs again after %s', ([, options, isDeleted]) =>
+  Scene.with(async (scene) => {
+    const { restore } = await scene.loseLog()
+    if (isDeleted) await deleteQueue(scene.client(), layoutOf('q'))
+    await restore(options)
+    await scene.commit('d')
+    expect([Object.keys(await scene.work()), scene.warnings]).toEqual([['c', 'd'], []])
+  }),
+)
+
+test('a log is not restored while its queue has workers, and then the plan names each place', () =>
+  Scene.with(async (scene) => {
+    const { restore, queue } = await scene.loseLog({ keepsWorker: true })
+    await expect(restore(LOG)).rejects.toThrow("queue 'q' reads it, and has workers")
+    await restore({ dryRun: true })
+    expect(scene.warnings).toEqual([expect.stringMatching(/it has members.*again, under new ids/)])
+    await queue.close()
+    expect(await restore({ ...LOG, dryRun: true })).toMatchObject([
+      { isResumed: false, shareGroups: [{ group: 'q', places: [{ partition: 0, offset: 2 }] }] },
+      { readers: [{ name: 'ledger', offset: 1, lag: 2 }, { name: 'queue:q' }] },
+    ])
+  }))
+
+test.for([[], ['DESCRIBE GROUP q']])(
+  'a user who may not move the queue gets the log back, and a warning (%#)',
+  (more) =>
+    Scene.with(async (scene) => {
+      const { restore } = await scene.loseLog()
+      const creations = [...restoreRights('shop'), ...more].map((right) =>
+        grant('alice', right, {
+          resourceName: right.split(' ')[2],
+          resourcePatternType: patternTypes.LITERAL,
+        }),
+      )
+      await ask(await scene.admin(), 'CreateAcls', { creations })
+      await scene.sleep(100)
+      await restore(LOG, 'alice')
+      expect(scene.warnings).toEqual([expect.stringMatching(/READ on the group.* 0 at 2:/)])
+      await scene.commit('d')
+    }),
+)
+
+test('a restored cluster keeps the generated ids of its jobs, and gives none to another job', () =>
+  Scene.with(async (scene) => {
+    const { topicId } = await createTopic(scene.client(), { name: 'shop' })
+    await scene.produce('shop', '"kept"')
+    let point = await scene.point()
+    const ids = new Set<string | undefined>()
+    // The last two restores are of one point of a restored cluster, and get the same leader epoch.
+    for (const round of [0, 1, 2, 3]) {
+      if (round > 0) await scene.restoreCluster(point)
+      if (round === 1) point = await scene.point()
+      await scene.produce('shop', '"new"')
+      const ran = await scene.work()
+      expect(ran['kept']).toBe(`${topicId}-0@0`)
+      ids.add(ran['new'] ?? expect.unreachable())
+    }
+    expect(ids.size).toBe(4)
+
+    await scene.produce('q', '"foreign"')
+    await using queue = await scene.open('q')
+    const listed: string[] = []
+    for await (const { id } of queue.jobs('waiting')) listed.push(id)
+    expect(listed).toHaveLength(1)
+    expect(Object.values(await scene.work())).toEqual(listed)
+  }))
