@@ -41,9 +41,9 @@ for (const [title, story] of Object.entries(STORIES)) {
   unpack(files[title], opened)
   setClock(OPENED_MS)
   answers[title] = await withProcessKeptAlive(() => story.ask(sceneIn(opened)))
-  // A very short host name may also occur by chance. Then record again.
+  // A very short host name would occur by chance among the random bytes.
   const text = JSON.stringify([files[title], answers[title]])
-  for (const word of [written, opened, projectRoot, hostname]) {
+  for (const word of [written, opened, projectRoot, hostname].filter((it) => it.length > 3)) {
     const at = text.search(new RegExp(`(?<![\\w-])${word.replaceAll(/\W/g, '\\$&')}(?![\\w-])`))
     assert(at < 0, `The sample names ${word}: ${text.slice(at - 80, at + 80)}`)
   }

@@ -3,6 +3,9 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
+import { stampOf } from '../../../src/archive/format/stamps.ts'
+import { ArchiveReader } from '../../../src/archive/index.ts'
+import { nodeIo, nodeOpenStore } from '../../../src/io/index.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { pack } from '../files.ts'
 import { withNode } from '../node.ts'
@@ -70,6 +73,14 @@ function archive(scene: Scene, value: string, prepare?: (node: SampleNode) => Pr
   return withNode(scene, settings, work, { hasFixedId: true })
 }
 
+/** No command shows a stamp, and an archive whose stamp is not found is still continued. So this asks the sources. */
+async function ancestryOf(scene: Scene, id: string): Promise<object> {
+  const store = await nodeOpenStore({ url: urlOf(scene), s3: {} }, () => {})
+  const reader = await ArchiveReader.open(nodeIo(), store, { id })
+  const point = await reader.findNewest(() => true)
+  return { forkCause: reader.identity.forkCause, stamp: point && stampOf(point) }
+}
+
 export const clusterBackup: Story = {
   since: 3,
   async write(scene) {
@@ -87,6 +98,7 @@ export const clusterBackup: Story = {
   async ask(scene) {
     const line = readdirSync(storeOf(scene)).sort().at(-1) ?? ''
     const data = join(scene.folder, 'restored')
+    const ancestry = scene.format >= 4 ? await ancestryOf(scene, line) : {}
     const chosen = scene.format >= 4 ? ['--archive', line] : []
     await scene.command('backup', 'restore', '--from', urlOf(scene), '--data', data, ...chosen)
     const restored = await withNode(scene, { 'log.dirs': data }, async ({ client, cli }) => {
@@ -97,6 +109,6 @@ export const clusterBackup: Story = {
       }
     })
     await archive(scene, 'continued')
-    return { restored, lines: readdirSync(storeOf(scene)).sort() }
+    return { ...ancestry, restored, lines: readdirSync(storeOf(scene)).sort() }
   },
 }
