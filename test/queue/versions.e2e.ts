@@ -72,6 +72,66 @@ describe('a replicated state machine', () => {
   }
 })
 
+describe('instances of 31dded0b', { tags: 'ci' }, () => {
+  test('commit, snapshot, read and upgrade beside new ones, and take over again', async (context) => {
+    const log = newLog('replicated', context)
+    const old = log.by(await released('31dded0b', 'replicated'))
+    const options = { ...V2, autoUpgrade: false, snapshotBytes: 1_000 }
+    await run(old, V1, 0)
+    const [before, after] = [await old.open(options), await log.open(options)]
+    const report = await log.open({ ...V2, readOnly: true })
+    const [confirmed, read]: [number[], unknown[]] = [[0], []]
+    await (await before.openReader('sql')).close()
+    for (const [round, instance] of [before, after, report, before].entries()) {
+      const commits = [before, after].map(async (writer, index) => {
+        for (let count = 1; count <= 10; count++) {
+          const cents = 20 * round + 10 * index + count
+          if (await writer.commit(cents)) confirmed.push(cents)
+        }
+      })
+      await Promise.all([...commits, round === 1 && after.upgrade()])
+      const reader = await instance.openReader('sql')
+      for await (const { offset, change } of reader.changes()) {
+        read.push(change)
+        reader.ack(offset)
+      }
+      await reader.close()
+    }
+    const { state } = before
+    expect([state, read.length, new Set(read)]).toMatchObject([
+      { paid: read },
+      81,
+      new Set(confirmed),
+    ])
+    await expect.poll(() => [after.state, report.state]).toEqual([state, state])
+    for (const instance of [before, after, report]) await instance.close()
+    const last = await old.open(V2)
+    expect([last.state, last.log.start > 0, log.events]).toEqual([state, true, []])
+  })
+
+  test('take turns with new ones on a directory, and each reads while the other writes', async (context) => {
+    const log = newLog('embedded', context)
+    const old = log.by(await released('31dded0b', 'embedded'))
+    const paid: number[] = []
+    for (const [cents, rules] of [V1, V1, V1, V2, V2, V2].entries()) {
+      const [writer, other] = cents % 2 === 0 ? [old, log] : [log, old]
+      const shop = await writer.open(rules)
+      await expect(other.open(rules)).rejects.toMatchObject({ code: 'LOCKED' })
+      const reader = await shop.openReader('sql')
+      await shop.snapshot()
+      await shop.commit(cents)
+      for await (const { offset, change } of reader.changes()) {
+        paid.push(change as number)
+        reader.ack(offset)
+      }
+      expect(await run(other, { ...rules, readOnly: true })).toMatchObject({ paid })
+      await shop.close()
+    }
+    const warnings = log.events.filter(({ level }) => level !== 'info')
+    expect([paid, warnings]).toEqual([[0, 1, 2, 3, 4, 5], []])
+  })
+})
+
 describe('the replicated library of 31dded0b', { tags: 'long' }, () => {
   const EDITED = { ...V1, apply: payUpTo(500) }
 
@@ -174,6 +234,8 @@ test.for([
   ['embedded', 'c93a9008'],
   ['embedded', 'b0ed1216'],
   ['replicated', 'b0ed1216'],
+  ['embedded', '31dded0b'],
+  ['replicated', '31dded0b'],
 ] as const)(
   'the %s log of commit %s opens, and is upgraded, moved and restored',
   { tags: 'long' },
