@@ -5,8 +5,11 @@
 import type { Prng } from '../src/base/index.ts'
 import type { MachineVersion } from '../src/log/embedded/index.ts'
 import type { World } from './index.ts'
+import { checkDamageKept, intact, spoil } from './spoiling.ts'
+import type { Bug, Fragile } from './spoiling.ts'
 import { Violation } from './violation.ts'
 
+const LAST_VERSION = 3
 const MODULUS = 1_000_003
 const MIGRATE_FAILS = 'this state has no migration'
 
@@ -17,6 +20,8 @@ export interface State {
   balance: number
   /** In some seeds so long that a snapshot takes several turns of the event loop. */
   readonly padding: number[]
+  /** Only in a seed whose rules have a bug. */
+  fragile?: Fragile
 }
 
 export interface Change {
@@ -40,6 +45,8 @@ export interface Release extends MachineVersion<State, Change, Result> {
 export interface ReleaseHooks {
   readonly onApply?: (change: Change, result: Result) => void
   readonly onMigrate?: () => void
+  /** The results of its `apply` are neither kept nor compared. */
+  readonly isUnconfirmed?: boolean
 }
 
 export class Releases {
@@ -48,6 +55,8 @@ export class Releases {
   /** After so many changes, versions 2 and 3 come out. */
   readonly #dates: readonly number[]
   readonly #padding: number[]
+  readonly #bug: Bug | null
+  #wasSpoiled = false
   /** By id: what `apply` has returned the first time. */
   readonly #results = new Map<number, Result>()
   /** By offset: the JSON of `[version, change]`, as `apply` has got it. */
@@ -57,7 +66,8 @@ export class Releases {
   /** No program has asked for a later one. */
   #versionMax = 1
 
-  constructor(world: World, changesPerVersionMax: number) {
+  constructor(world: World, changesPerVersionMax: number, bug: Bug | null = null) {
+    this.#bug = bug
     const prng = (this.#prng = world.prng('releases'))
     const second = prng.int(0, changesPerVersionMax)
     this.#world = world
@@ -69,6 +79,11 @@ export class Releases {
     return 1 + this.#dates.filter((date) => date <= this.#results.size).length
   }
 
+  /** A state was spoiled, and a program has seen the log at a later version. */
+  get wasMended(): boolean {
+    return this.#wasSpoiled && this.versionMin > (this.#bug?.version ?? Infinity)
+  }
+
   /** Mostly the newest version, and otherwise a rollback. Some have dropped `previous`. */
   draw(hooks: ReleaseHooks = {}): Release {
     const prng = this.#prng
@@ -77,6 +92,17 @@ export class Releases {
     const autoUpgrade = prng.chance(0.4)
     this.upgrading(autoUpgrade ? version : oldest)
     return { ...this.#rules(version, oldest, hooks), version, autoUpgrade }
+  }
+
+  /** It may be ahead of all writers, and must not upgrade the log even so. */
+  drawReadOnly(prng: Prng, hooks: ReleaseHooks): Release {
+    const version = prng.int(prng.chance(0.2) ? 1 : this.newest, LAST_VERSION)
+    return { ...this.#rules(version, 1, hooks), version, autoUpgrade: prng.chance(0.5) }
+  }
+
+  /** It has all versions, and leaves the log at its own. */
+  forAnyLog(hooks: ReleaseHooks = {}): Release {
+    return { ...this.#rules(LAST_VERSION, 1, hooks), version: LAST_VERSION, autoUpgrade: false }
   }
 
   upgrading(version: number): void {
@@ -102,6 +128,12 @@ export class Releases {
       throw new Violation('version', `it is ${version}, not ${versionMin} to ${this.#versionMax}`)
     }
     this.versionMin = Math.max(this.versionMin, version)
+    this.checkState({ state, version })
+  }
+
+  /** Also for a copy that was migrated only in memory. */
+  checkState({ state, version }: { state: State; version: number }): void {
+    if (state.fragile) checkDamageKept(state.fragile)
     const last = this.#results.get(state.ids.at(-1) ?? -1)
     if (last === undefined) return
     let { balance } = last
@@ -120,6 +152,10 @@ export class Releases {
   ): MachineVersion<State, Change, Result> {
     const migrate = (state: State): State => {
       hooks.onMigrate?.()
+      if (state.fragile) {
+        checkDamageKept(state.fragile)
+        state.fragile = intact()
+      }
       state.balance = migrated(state.balance, version)
       if (state.ids.length % 4 === 3) throw new Error(MIGRATE_FAILS)
       return state
@@ -128,12 +164,22 @@ export class Releases {
       version,
       previous: version > oldest ? this.#rules(version - 1, oldest, hooks) : undefined,
       migrate: version > 1 ? migrate : undefined,
-      initial: () => ({ ids: [], balance: version, padding: this.#padding }),
+      initial: () => ({
+        ids: [],
+        balance: version,
+        padding: this.#padding,
+        ...(this.#bug && { fragile: intact() }),
+      }),
       apply: (state, change, offset) => {
         const { id } = change
         // Each version accepts more than the one before.
         if (id % 4 < version) state.balance = (state.balance * (version + 1) + id) % MODULUS
         const result = { index: state.ids.push(id) - 1, offset, version, balance: state.balance }
+        if (state.fragile && this.#bug?.version === version && id % 3 === 1) {
+          spoil(state.fragile, this.#bug)
+          this.#wasSpoiled = true
+        }
+        if (hooks.isUnconfirmed) return result
         if (!this.#results.has(id)) this.#results.set(id, result)
         this.applied.set(offset, JSON.stringify([version, change]))
         try {

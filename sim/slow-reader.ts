@@ -5,7 +5,7 @@ import type { ChangeReader } from '../src/log/embedded/index.ts'
 import type { MachineHistory } from '../src/log/embedded/machine/index.ts'
 import { Violation } from './violation.ts'
 
-type Machine = MachineHistory<unknown> & { readonly appliedEnd: number }
+type Machine = Pick<MachineHistory<unknown>, 'openReader'> & { readonly appliedEnd: number }
 
 /** It outlives the processes of its program, and remembers what they were promised. */
 export class SlowReader {

@@ -5,9 +5,12 @@ import type { StateMachine } from '../../src/log/embedded/index.ts'
 import type { OpenedLog } from '../../src/log/embedded/log.ts'
 import { sleep } from '../../src/io/index.ts'
 import { erases } from '../erasing.ts'
+import { SEGMENT_BYTES } from '../full-disk.ts'
+import type { FullDisk } from '../full-disk.ts'
 import type { SimProcess } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import type { SlowReader } from '../slow-reader.ts'
+import { isAboutSpoiledState } from '../spoiling.ts'
 import type { MachineShadow } from './machine-shadow.ts'
 import type { EmbeddedProfile, MachineProfile } from './profile.ts'
 import { codeOfTrouble, PATH } from './trouble.ts'
@@ -22,13 +25,20 @@ export interface MachineLife {
   readonly releases: Releases
   readonly reader: SlowReader
   readonly prng: Prng
+  readonly hasRottenSnapshot: boolean
   /** Counts one operation. Returns false if none is left. */
   readonly take: () => boolean
+  /** Counts an event for the report. */
+  readonly count: (what: string) => void
 }
 
 /** Works until no operation is left or the log fails. Resolves unless the process is killed. */
 export async function runMachine(life: MachineLife): Promise<void> {
   const troubled = (error: unknown): void => void codeOfTrouble(error, life.process, life.profile)
+  const notStored = (error: unknown): void =>
+    isAboutSpoiledState(error) ? life.count('snapshots of a spoiled state') : troubled(error)
+  // If the only snapshot since the first upgrade has rotted, commits wait for another one.
+  const notCommitted = life.hasRottenSnapshot ? notStored : troubled
   const { releases } = life
   const opened = await deploy(life).catch(troubled)
   if (opened === undefined) return
@@ -49,7 +59,7 @@ export async function runMachine(life: MachineLife): Promise<void> {
   const erase = (): Promise<void> =>
     list.erase({ waitMs: 0 }).catch((error: unknown) => {
       const isClosed = closing !== null && error instanceof LogError && error.code === 'CLOSED'
-      if (!isClosed && !String(error).includes('has not passed offsets')) troubled(error)
+      if (!isClosed && !String(error).includes('has not passed offsets')) notStored(error)
     })
   const caller = async (): Promise<void> => {
     for (;;) {
@@ -59,16 +69,41 @@ export async function runMachine(life: MachineLife): Promise<void> {
       if (life.prng.chance(release.version < releases.newest ? 0.1 : 0.015))
         closing = list.close().catch(troubled)
       else if (erases(life.process.world) && life.prng.chance(0.1)) await erase()
-      else if (life.prng.chance(0.05)) await list.snapshot().catch(troubled)
+      else if (life.prng.chance(0.05)) await list.snapshot().catch(notStored)
       else if (list.version < release.version && life.prng.chance(0.1))
         await upgrade(life, list, release).catch(troubled)
       else if (life.reader.isActive && reading === null && life.prng.chance(0.1))
         await (reading = read())
-      else await commit(life, list)
+      else await commit(life, list, '.'.repeat(life.prng.pick([0, 60, 400]))).catch(notCommitted)
     }
   }
   await Promise.all(Array.from({ length: life.machine.callers }, caller))
   await (closing ?? list.close().catch(troubled))
+}
+
+/** No other fault strikes meanwhile, so every call on the way back must succeed. */
+export function runOnFullDisk(life: MachineLife, story: FullDisk): Promise<void> {
+  const { volume } = life.process.machine
+  return story.run<List>({
+    async open(options) {
+      const sizes = { segmentBytes: SEGMENT_BYTES, compression: 'uncompressed' }
+      const list = await open(life, life.releases.forAnyLog(), { ...options, ...sizes })
+      life.shadow.opened(list.state.ids)
+      life.releases.read(list)
+      return list
+    },
+    commit: (list, padding) => commit(life, list, padding),
+    limit: (freeBytes) => void (volume.capacityBytes = volume.usedBytes + freeBytes),
+    crashSoon: () => crashWithin(life, life.prng.pick([30, 200])),
+  })
+}
+
+function crashWithin({ process, prng }: MachineLife, diskCalls: number): void {
+  const effect = {
+    kind: prng.pick(['kill', 'powerCut'] as const),
+    when: prng.pick(['before', 'midway', 'after'] as const),
+  }
+  process.own({ die: process.machine.volume.inject({ nth: prng.int(1, diskCalls), effect }) })
 }
 
 /** Tries releases until the log takes one. */
@@ -85,18 +120,9 @@ async function deploy(life: MachineLife): Promise<{ list: List; release: Release
 }
 
 /** In a run with faults, half of the upgrades crash at one of their disk calls. */
-async function upgrade(
-  { process, profile, releases, prng }: MachineLife,
-  list: List,
-  release: Release,
-): Promise<void> {
-  if (profile.faults > 0 && prng.chance(0.5)) {
-    const effect = {
-      kind: prng.pick(['kill', 'powerCut'] as const),
-      when: prng.pick(['before', 'midway', 'after'] as const),
-    }
-    process.own({ die: process.machine.volume.inject({ nth: prng.int(1, 30), effect }) })
-  }
+async function upgrade(life: MachineLife, list: List, release: Release): Promise<void> {
+  const { profile, releases, prng } = life
+  if (profile.faults > 0 && prng.chance(0.5)) crashWithin(life, 30)
   releases.upgrading(release.version)
   try {
     await list.upgrade()
@@ -106,7 +132,11 @@ async function upgrade(
   }
 }
 
-async function open({ process, profile, machine }: MachineLife, release: Release): Promise<List> {
+async function open(
+  { process, profile, machine }: MachineLife,
+  release: Release,
+  overrides: object = {},
+): Promise<List> {
   const { segmentBytes, flushMs, compression, journalBytes, blockingFlush } = profile
   const list = await openStateMachine(PATH, {
     segmentBytes,
@@ -116,6 +146,7 @@ async function open({ process, profile, machine }: MachineLife, release: Release
     blockingFlush,
     ...release,
     snapshotBytes: machine.snapshotBytes,
+    ...overrides,
     io: process.io,
     onEvent: ({ event }) => process.world.note(`program: ${event}`),
   })
@@ -124,15 +155,17 @@ async function open({ process, profile, machine }: MachineLife, release: Release
 }
 
 async function commit(
-  { process, profile, shadow, releases, prng }: MachineLife,
+  { shadow, releases }: MachineLife,
   list: List,
+  padding: string,
 ): Promise<void> {
   const number = shadow.trying()
   try {
-    const result = await list.commit({ id: number, padding: '.'.repeat(prng.pick([0, 60, 400])) })
+    const result = await list.commit({ id: number, padding })
     shadow.acknowledged(number, result.index)
     releases.compare(number, result)
   } catch (error) {
-    if (codeOfTrouble(error, process, profile) !== 'FAILED') shadow.refused(number)
+    if (error instanceof LogError && error.code !== 'FAILED') shadow.refused(number)
+    throw error
   }
 }

@@ -30,11 +30,20 @@ export class MachineShadow {
     this.#tried = this.#tried.filter((other) => other > number)
   }
 
-  /** Checks the state of a machine that was just opened, and adopts it. */
-  opened(state: readonly number[]): void {
-    for (const [index, number] of this.#known.entries()) {
+  get known(): readonly number[] {
+    return this.#known
+  }
+
+  /** @param known as it was before the state was asked for */
+  checkHas(state: readonly number[], known: readonly number[]): void {
+    for (const [index, number] of known.entries()) {
       if (state[index] !== number) fail('lost', `place ${index} has ${state[index]}, not ${number}`)
     }
+  }
+
+  /** Checks the state of a machine that was just opened, and adopts it. */
+  opened(state: readonly number[]): void {
+    this.checkHas(state, this.#known)
     let earlier = -1
     for (const number of state.slice(this.#known.length)) {
       if (number <= earlier || !this.#tried.includes(number)) {

@@ -9,13 +9,16 @@
  * Records of one append are all there or all gone. A record keeps its offset until the program
  * truncates it, and never comes back afterwards. A restart of the log at a snapshot is atomic.
  * A state machine has each acknowledged change once and in its place, and none that it refused.
- * Its results outlast upgrades and rollbacks (`../releases.ts`).
+ * Its results outlast upgrades and rollbacks (`../releases.ts`). A read-only instance writes
+ * nothing and has every acknowledged change. A spoiled state and a full disk have a way back.
  */
 import type { Prng } from '../../src/base/index.ts'
 import type { Codec } from '../../src/records/index.ts'
 import { drawFileSystem } from '../file-system.ts'
 import { World } from '../index.ts'
 import type { VolumeOptions } from '../index.ts'
+import { drawMachinePlan } from '../machine-plan.ts'
+import type { MachinePlan } from '../machine-plan.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 const FAULT_KINDS = [
@@ -31,7 +34,7 @@ const FAULT_KINDS = [
 ] as const
 export type FaultKind = (typeof FAULT_KINDS)[number]
 
-export interface MachineProfile {
+export interface MachineProfile extends MachinePlan {
   readonly callers: number
   readonly snapshotBytes: number
 }
@@ -78,12 +81,16 @@ export function drawEmbedded(seed: number, bounds: ProfileBounds = {}): Embedded
     faultGapMs: prng.pick([[5, 60] as const, [30, 400] as const]),
     restarts: prng.chance(0.5),
     ...drawJournal(prng),
-    machine: prng.chance(0.3) ? drawMachine(prng) : null,
+    machine: prng.chance(0.3) ? drawMachine(world, prng) : null,
   }
 }
 
-function drawMachine(prng: Prng): MachineProfile {
-  return { callers: prng.pick([1, 3, 10]), snapshotBytes: prng.pick([1, 2_000, 20_000]) }
+function drawMachine(world: World, prng: Prng): MachineProfile {
+  return {
+    callers: prng.pick([1, 3, 10]),
+    snapshotBytes: prng.pick([1, 2_000, 20_000]),
+    ...drawMachinePlan(world),
+  }
 }
 
 /** Small journals, so that a short run fills them. The larger one starts at a quarter, and grows. */

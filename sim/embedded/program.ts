@@ -66,6 +66,7 @@ export class Program {
         compression,
         journalBytes,
         blockingFlush,
+        onEvent: ({ event }) => this.#process.world.note(`program: ${event}`),
       })
       this.#process.afterStep = () => (log as OpenedLog).checkInvariants()
       this.#shadow.opened(log.start, log.end)

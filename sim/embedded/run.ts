@@ -5,6 +5,7 @@
 import type { Prng } from '../../src/base/index.ts'
 import { snapshotOffsetOf } from '../../src/log/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
+import { FullDisk } from '../full-disk.ts'
 import { Trace, World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
 import { Releases } from '../releases.ts'
@@ -12,10 +13,12 @@ import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { SlowReader } from '../slow-reader.ts'
 import { Violation } from '../violation.ts'
-import { runMachine } from './machine-program.ts'
+import { runMachine, runOnFullDisk } from './machine-program.ts'
+import type { MachineLife } from './machine-program.ts'
 import { MachineShadow } from './machine-shadow.ts'
 import type { EmbeddedProfile, FaultKind } from './profile.ts'
 import { Program } from './program.ts'
+import { runReadOnly } from './read-only-program.ts'
 import { LogShadow } from './shadow.ts'
 import { PATH } from './trouble.ts'
 
@@ -42,6 +45,7 @@ export class EmbeddedRun {
   readonly world: World
   readonly machine: Machine
   readonly shadow = new LogShadow()
+  readonly counts: Record<string, number> = {}
   starts = 0
   readonly #profile: EmbeddedProfile
   readonly #whileDown: (run: EmbeddedRun) => void
@@ -52,6 +56,9 @@ export class EmbeddedRun {
   readonly #reader: SlowReader
   /** The path of the snapshot that rotted last. */
   #rotten: string | null = null
+  #readOnly: SimProcess | null = null
+  /** Set while the program fills the disk and frees it. */
+  #fullDisk: FullDisk | null = null
   #operationsLeft: number
   #faultsLeft: number
   #undo: (() => void)[] = []
@@ -67,7 +74,11 @@ export class EmbeddedRun {
     this.machine.process('setup').io.disk.makeDirectory('/data')
     this.#prng = this.world.prng('nemesis')
     this.#clerk = this.world.machine('clerk').process('clerk')
-    this.#releases = new Releases(this.world, Math.ceil(profile.operations / 3))
+    this.#releases = new Releases(
+      this.world,
+      Math.ceil(profile.operations / 3),
+      profile.machine?.bug,
+    )
     this.#reader = new SlowReader('slow', this.world.prng('reader'), this.#releases.applied)
     this.#operationsLeft = profile.operations
     this.#faultsLeft = profile.faults
@@ -81,6 +92,7 @@ export class EmbeddedRun {
       if (idle > STARTS_MAX) throw new Violation('recovery', 'the log cannot be opened any more')
     }
     for (const undo of this.#undo) undo()
+    await this.#fillDisk()
     // A last run without operations or faults checks the content of the log.
     const { opens } = this.#machineShadow
     await this.#life()
@@ -89,13 +101,31 @@ export class EmbeddedRun {
         ? !this.shadow.mayHaveLostTail
         : this.#machineShadow.opens > opens
     if (!isChecked) throw new Violation('recovery', 'a healthy disk fails')
+    if (this.#releases.wasMended) this.#count('mended states')
+    this.#readOnly?.kill()
+  }
+
+  async #fillDisk(): Promise<void> {
+    const { machine, faults } = this.#profile
+    if (!machine?.wayBack) return
+    // The end of the last fault `noSpace` would add space.
+    await this.#sleep(2_000)
+    const story = (this.#fullDisk = new FullDisk(machine.wayBack, this.#prng, faults > 0))
+    while (!story.isOver) await this.#life()
+    this.#fullDisk = null
+    this.#count('ways back from a full disk')
+  }
+
+  #count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 
   /** Starts the program, and resolves when it has exited or was killed. */
   async #life(): Promise<void> {
     await this.#sleep(RESTART_MS)
     if (!this.machine.isOn) this.machine.powerOn()
-    if (this.#profile.machine !== null && this.#prng.chance(0.3)) this.#rotSnapshot()
+    if (this.#profile.machine !== null && this.#fullDisk === null && this.#prng.chance(0.3))
+      this.#rotSnapshot()
     this.#whileDown(this)
     this.starts += 1
     let process: SimProcess | null = null
@@ -117,7 +147,7 @@ export class EmbeddedRun {
     const prng = this.world.prng(`program ${this.starts}`)
     const take = (): boolean => this.#operationsLeft > 0 && this.#operationsLeft-- > 0
     if (machine === null) return new Program(process, profile, this.shadow, prng, take).run()
-    return runMachine({
+    const life: MachineLife = {
       process,
       profile,
       machine,
@@ -125,8 +155,16 @@ export class EmbeddedRun {
       releases: this.#releases,
       reader: this.#reader,
       prng,
+      hasRottenSnapshot: this.#rotten !== null && this.machine.volume.has(this.#rotten),
       take,
-    })
+      count: (what) => this.#count(what),
+    }
+    if (machine.hasReadOnly && this.#readOnly?.isDead !== false) {
+      this.#readOnly = this.machine.start('read-only', (self) =>
+        runReadOnly({ ...life, process: self, prng: this.world.prng(`read-only ${this.starts}`) }),
+      )
+    }
+    return this.#fullDisk === null ? runMachine(life) : runOnFullDisk(life, this.#fullDisk)
   }
 
   /** Flips a bit in the newest snapshot, unless the last one that rotted is still there. */

@@ -9,7 +9,12 @@ import type { Program } from './program.ts'
 const KINDS = ['kill', 'pause', 'isolate', 'loseAnswers', 'delayRequests'] as const
 
 /** Each fault ends by itself. */
-export function strikeProgram(world: World, cluster: Cluster, program: Program, prng: Prng): void {
+export function strikeProgram(
+  world: World,
+  cluster: Cluster,
+  program: Pick<Program, 'machine' | 'process'>,
+  prng: Prng,
+): void {
   const { machine, process } = program
   const { network } = world
   const all = cluster.nodes.map((node) => node.machine)

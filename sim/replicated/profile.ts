@@ -10,12 +10,16 @@
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
 import { World } from '../index.ts'
+import { drawMachinePlan } from '../machine-plan.ts'
+import type { MachinePlan } from '../machine-plan.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
 /** Faults strike for `operations` times this long. */
 export const TICK_MS = 100
+/** A node has it whole soon after its start. */
+const SMALL_RESERVE = ['log.dir.reserve.bytes', '262144'] as const
 
-export interface LogPlan {
+export interface LogPlan extends MachinePlan {
   /** `kafka`: the programs do as if the brokers lacked AppendAtEnd. */
   readonly mode: 'shared' | 'exclusive' | 'kafka'
   readonly programs: number
@@ -30,7 +34,9 @@ export interface ReplicatedProfile extends ClusterProfile {
 }
 
 export function drawReplicated(seed: number, bounds: ProfileBounds = {}): ReplicatedProfile {
-  const prng = new World({ seed }).prng('replicated profile')
+  const world = new World({ seed })
+  const plan = drawMachinePlan(world)
+  const prng = world.prng('replicated profile')
   const cluster = drawOfSize(seed, prng.pick([1, 1, 1, 2, 3, 3, 3, 4]))
   const ticks = prng.int(30, 80)
   const faults = prng.chance(0.05) ? 0 : prng.int(3, 9)
@@ -42,7 +48,11 @@ export function drawReplicated(seed: number, bounds: ProfileBounds = {}): Replic
     seed,
     nodes: cluster.nodes.map((node) => ({
       ...node,
-      properties: new Map([...node.properties, ['log.flush.before.ack', 'false']]),
+      properties: new Map([
+        ...node.properties,
+        ['log.flush.before.ack', 'false'],
+        ...(plan.wayBack ? [SMALL_RESERVE] : []),
+      ]),
     })),
     flushBeforeAck: false,
     deletesTopics: false,
@@ -55,6 +65,7 @@ export function drawReplicated(seed: number, bounds: ProfileBounds = {}): Replic
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
     faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
     log: {
+      ...plan,
       mode,
       programs: prng.int(2, 3),
       snapshotBytes: prng.pick([400, 1_000, 3_000]),

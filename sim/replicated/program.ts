@@ -1,25 +1,28 @@
 /** A user's program, on a machine of its own. It runs a copy of the state machine, and is restarted. */
 import type { Prng } from '../../src/base/index.ts'
-import { ClusterClient } from '../../src/client/index.ts'
-import type { Address } from '../../src/client/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import { LogError } from '../../src/log/embedded/index.ts'
 import type { LogEvent } from '../../src/log/embedded/index.ts'
-import { AppendAtEndRequest } from '../../src/protocol/extensions/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
-import { NodeConnection } from '../../src/rpc/index.ts'
-import { KAFKA_PORT } from '../cluster/profile.ts'
 import { erases, isRefusedByFault } from '../erasing.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Change, Release, Releases, Result, State } from '../releases.ts'
 import { SlowReader } from '../slow-reader.ts'
+import { isAboutSpoiledState } from '../spoiling.ts'
 import { Violation } from '../violation.ts'
+import { clientOn } from './clients.ts'
 import type { History, Writer } from './history.ts'
 import type { ReplicatedProfile } from './profile.ts'
 
 export const LOG_NAME = 'shop'
-/** That of `openStateMachine`. */
-const REQUEST_TIMEOUT_MS = 10_000
+
+/** What all programs of a seed share. */
+export interface Surroundings {
+  readonly world: World
+  readonly profile: ReplicatedProfile
+  readonly history: History
+  readonly releases: Releases
+}
 
 /** One opening of the state machine. */
 interface Copy extends Writer {
@@ -124,7 +127,7 @@ export class Program {
     const noteFence = exclusive ? history.beginFencing(writer) : null
     const endMin = history.end
     const { versionMin } = this.#releases
-    const machine = await ReplicatedMachine.open(this.#clientOn(process), LOG_NAME, {
+    const machine = await ReplicatedMachine.open(clientOn(process, this.#profile), LOG_NAME, {
       exclusive,
       snapshotBytes,
       timeoutMs,
@@ -177,6 +180,10 @@ export class Program {
     const prng = this.#prng
     const { machine, release } = copy
     const chance = prng.float()
+    const unlessSpoiled = (error: unknown): void => {
+      if (!isAboutSpoiledState(error)) throw error
+      this.#history.count('snapshots of a spoiled state')
+    }
     if (release.version < this.#releases.newest && prng.chance(0.25)) {
       copy.shallClose = true
     } else if (machine.version < release.version && prng.chance(0.3)) {
@@ -185,15 +192,16 @@ export class Program {
       this.#releases.read(machine, release.version)
       this.#history.count('calls of upgrade')
     } else if (chance < 0.05 && erases(this.#world)) {
-      await machine.erase({ signal, waitMs: 1_000 })
-      this.#history.count('erasures')
+      await machine
+        .erase({ signal, waitMs: 1_000 })
+        .then(() => this.#history.count('erasures'), unlessSpoiled)
     } else if (chance < 0.9) {
       const isConditional = this.#profile.log.mode !== 'kafka' && prng.chance(0.25)
       const length = prng.pick([1, 1, 1, 3])
       const ifEnd = isConditional ? machine.appliedEnd : undefined
       await Promise.all(Array.from({ length }, () => this.#commit(copy, ifEnd, signal)))
     } else if (chance < 0.96) {
-      await machine.snapshot({ signal })
+      await machine.snapshot({ signal }).catch(unlessSpoiled)
     } else {
       copy.shallClose = true
     }
@@ -226,6 +234,7 @@ export class Program {
     this.#history.count(`${code} errors`)
     if (code === 'FENCED' || code === 'OUTDATED') copy.shallClose = true
     if (this.#releases.explains(copy.release, message)) return
+    if (isAboutSpoiledState(error)) throw new Violation('spoiled state', `${code}: ${message}`)
     if (['UNAVAILABLE', 'ABORTED', 'CONFLICT', 'SNAPSHOT_FAILED'].includes(code)) return
     if (isRefusedByFault(error)) return
     if (code === 'BUSY' && message.startsWith('Cannot erase')) return
@@ -242,28 +251,7 @@ export class Program {
     else this.#world.fail(new Violation('error', `${event}: ${message}`))
   }
 
-  #clientOn({ io }: SimProcess): ClusterClient {
-    const { nodes, log } = this.#profile
-    const addresses = nodes.map(({ host }) => ({ host, port: KAFKA_PORT }))
-    const fetchJson = () => Promise.reject(new Error('There is no HTTP'))
-    const Client = log.mode === 'kafka' ? KafkaOnlyClient : ClusterClient
-    const timeoutMs = Math.min(log.timeoutMs, REQUEST_TIMEOUT_MS)
-    return new Client({ ...io, fetchJson }, addresses, timeoutMs, 'log')
-  }
-
   #note(what: string): void {
     this.#world.note(`program: ${this.machine.name} ${what}`)
-  }
-}
-
-/** Its connections deny that the brokers serve AppendAtEnd. */
-class KafkaOnlyClient extends ClusterClient {
-  override async at(address: Address, purpose?: string): Promise<NodeConnection> {
-    const node = await super.at(address, purpose)
-    node.versionOf = (request, max) =>
-      request.key === AppendAtEndRequest.key
-        ? null
-        : NodeConnection.prototype.versionOf.call(node, request, max)
-    return node
   }
 }

@@ -5,17 +5,26 @@ import { ClusterScene } from '../cluster/scene.ts'
 import { clientOf } from '../cluster/workload.ts'
 import type { Trace } from '../index.ts'
 import { Releases } from '../releases.ts'
+import { fillNodes } from './full-nodes.ts'
 import { History } from './history.ts'
 import { cutOffWithLeader, strikeProgram } from './mishaps.ts'
 import { TICK_MS } from './profile.ts'
 import type { ReplicatedProfile } from './profile.ts'
 import { LOG_NAME, Program } from './program.ts'
+import { ReadOnlyProgram } from './read-only-program.ts'
 
 export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>> {
   readonly #prng = this.world.prng('replicated run')
   readonly #history = new History((what) => this.scene.count(what))
-  readonly #releases = new Releases(this.world, 10)
+  readonly #releases = new Releases(this.world, 10, this.profile.log.bug)
   readonly #programs: Program[] = []
+  readonly #surroundings = {
+    world: this.world,
+    profile: this.profile,
+    history: this.#history,
+    releases: this.#releases,
+  }
+  #readOnly: ReadOnlyProgram | null = null
 
   constructor(profile: ReplicatedProfile, trace: Trace) {
     const scene = new ClusterScene(profile, trace)
@@ -41,6 +50,7 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
       program.onConfirmed = () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id)
       this.#programs.push(program)
     }
+    if (this.profile.log.hasReadOnly) this.#readOnly = new ReadOnlyProgram(this.#surroundings)
   }
 
   protected async injectFaults(): Promise<void> {
@@ -48,12 +58,13 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
     const prng = this.#prng
     // In the other seeds, faults also strike while the log is created.
     if (prng.chance(0.8)) await this.poller.until('the first commit', () => this.#history.end > 0)
+    const victims = [...this.#programs, ...(this.#readOnly ? [this.#readOnly] : [])]
     const endMs = world.nowMs + profile.operations * TICK_MS
     for (let faults = 0; faults < profile.faults && world.nowMs < endMs; faults++) {
       await this.sleep(nemesis.gapMs())
       const chance = prng.float()
       const topic = prng.pick([LOG_NAME, LOG_NAME, `${LOG_NAME}.meta`])
-      if (chance < 0.5) strikeProgram(world, cluster, prng.pick(this.#programs), prng)
+      if (chance < 0.5) strikeProgram(world, cluster, prng.pick(victims), prng)
       else if (chance < 0.75) nemesis.strike()
       else await strikeLeader(cluster, nemesis, this.inspector, prng, topic)
     }
@@ -78,6 +89,10 @@ export class ReplicatedScenario extends Scenario<ClusterScene<ReplicatedProfile>
     const last = new Program(this.world, this.profile, this.#history, this.#releases, 'last')
     last.endAfterNextCommit()
     await poller.until('a commit after the power cut', () => last.hasEnded)
+    this.#readOnly?.end()
+    const { wayBack } = this.profile.log
+    if (wayBack) await fillNodes({ ...this.#surroundings, cluster, poller }, wayBack)
+    if (this.#releases.wasMended) this.scene.count('mended states')
     this.scene.count(`logs that end at version ${this.#releases.versionMin}`)
     cluster.kill()
   }

@@ -1,0 +1,63 @@
+/** A second process, which follows the state machine with `readOnly` while its writer comes and goes. */
+import { sleep } from '../../src/io/index.ts'
+import type { Disk } from '../../src/io/index.ts'
+import { LogError, openStateMachine } from '../../src/log/embedded/index.ts'
+import type { ReadOnlyStateMachine } from '../../src/log/embedded/index.ts'
+import type { SimProcess } from '../index.ts'
+import type { State } from '../releases.ts'
+import { Violation } from '../violation.ts'
+import type { MachineLife } from './machine-program.ts'
+import { PATH } from './trouble.ts'
+
+const WRITES = /^(write|make|rename|remove|sync|lock|openDirect)/
+
+/** Runs until the process is killed. */
+export async function runReadOnly(life: MachineLife): Promise<void> {
+  const { process, profile, shadow, releases, prng } = life
+  const io = { ...process.io, disk: diskThatOnlyReads(process) }
+  const pause = () => sleep(io.clock, 5 + prng.float() * 10 * profile.thinkMs)
+  for (;;) {
+    await pause()
+    // It may see changes that a crash takes back, so its results do not count.
+    const release = releases.drawReadOnly(prng, { isUnconfirmed: true })
+    let { known } = shadow
+    let list: ReadOnlyStateMachine<State> | undefined
+    try {
+      const onEvent = ({ event }: { event: string }) => process.world.note(`read-only: ${event}`)
+      list = await openStateMachine(PATH, { ...release, io, onEvent, readOnly: true })
+      do {
+        shadow.checkHas(list.state.ids, known)
+        releases.checkState(list)
+        life.count('read-only states')
+        await pause()
+        known = shadow.known
+        await list.sync()
+      } while (prng.chance(0.9))
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      process.world.note(`read-only: ${error.code}: ${error.message}`)
+      if (releases.explains(release, error.message)) continue
+      // A writer that fails to create the log removes its folder again.
+      if (`${error.code} ${error.message}`.includes('NOT_FOUND') && known.length === 0) continue
+      // Until the writer has recovered the log, and when it has cut off what this one has seen.
+      if (profile.faults > 0 && ['BUSY', 'CORRUPT', 'OUT_OF_RANGE'].includes(error.code)) continue
+      throw error
+    } finally {
+      await list?.close()
+    }
+  }
+}
+
+function diskThatOnlyReads({ io: { disk }, world }: SimProcess): Disk {
+  return new Proxy(disk, {
+    get(_, name: string) {
+      const member: unknown = Reflect.get(disk, name)
+      if (typeof member !== 'function') return member
+      return (...args: unknown[]): unknown => {
+        if (WRITES.test(name) || (name.startsWith('open') && args[1] !== 'read'))
+          world.fail(new Violation('read-only', `it calls ${name} for ${String(args[0])}`))
+        return member.apply(disk, args)
+      }
+    },
+  })
+}

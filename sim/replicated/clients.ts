@@ -1,0 +1,45 @@
+/** The clients of the programs. */
+import { ClusterClient } from '../../src/client/index.ts'
+import type { Address } from '../../src/client/index.ts'
+import { AppendAtEndRequest } from '../../src/protocol/extensions/index.ts'
+import { NodeConnection } from '../../src/rpc/index.ts'
+import { KAFKA_PORT } from '../cluster/profile.ts'
+import type { SimProcess } from '../index.ts'
+import type { ReplicatedProfile } from './profile.ts'
+
+/** That of `openStateMachine`. */
+const REQUEST_TIMEOUT_MS = 10_000
+
+/** In the mode `kafka`, its connections deny that the brokers serve AppendAtEnd. */
+export function clientOn(
+  { io }: SimProcess,
+  { nodes, log }: ReplicatedProfile,
+  onRequest?: (name: string, draft: unknown) => void,
+): ClusterClient {
+  class Client extends ClusterClient {
+    override async at(address: Address, purpose?: string): Promise<NodeConnection> {
+      const node = await super.at(address, purpose)
+      if (log.mode === 'kafka') {
+        node.versionOf = (request, max) =>
+          request.key === AppendAtEndRequest.key
+            ? null
+            : NodeConnection.prototype.versionOf.call(node, request, max)
+      }
+      if (onRequest !== undefined) {
+        node.send = (request, response, draft, options) => {
+          onRequest(request.name, draft)
+          return NodeConnection.prototype.send.bind(node)(request, response, draft, options)
+        }
+      }
+      return node
+    }
+  }
+  const addresses = nodes.map(({ host }) => ({ host, port: KAFKA_PORT }))
+  const fetchJson = () => Promise.reject(new Error('There is no HTTP'))
+  return new Client(
+    { ...io, fetchJson },
+    addresses,
+    Math.min(log.timeoutMs, REQUEST_TIMEOUT_MS),
+    'log',
+  )
+}
