@@ -45,6 +45,7 @@ const QUEUE_RARE =
   'backlogs on disk, cuts after a retry or a delay'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
+const MACHINE = 'read-only states, mended states, ways back from a full disk'
 const REPLICATED_COMMON = 'commits, syncs, openings of a trimmed log'
 const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
@@ -67,7 +68,8 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),
-  replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE]),
+  replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE, MACHINE]),
+  embedded: byDepth([], [], [MACHINE]),
   join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
