@@ -43,7 +43,7 @@ test.for(['snapshot-*', 'log-0/*.log'])(
       const bytes = readFileSync(file)
       writeFileSync(file, bytes.fill('?', Math.max(0, bytes.length - 4)))
     }
-    await expectRefusal(open(path), 'CORRUPT', /no valid snapshot|Cannot read offsets/)
+    await expectRefusal(open(path), 'CORRUPT', /no valid snapshot|restore a backup/)
     renameSync(path, `${path}.damaged`)
     await restoreLog(path, { url })
     await expectWhole(path)

@@ -28,11 +28,13 @@ export async function syncPartitionMetadata(writer: DirWriter, dirPath: string):
   const { disk } = writer.files
   await writer.device.sync(async () => {
     if (!disk.exists(path)) return
+    // Read first, so that one free descriptor is enough.
+    const content = disk.readFile(path)
     const file = disk.open(path, 'write')
     try {
       // Write the content again before the fsync. If an earlier process failed to fsync the page,
       // the kernel has marked it as clean, and an fsync alone would skip it.
-      await file.writeAsync([disk.readFile(path)], 0)
+      await file.writeAsync([content], 0)
       await file.sync()
     } finally {
       file.close()

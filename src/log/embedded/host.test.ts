@@ -76,6 +76,25 @@ test('a flush that never gets a descriptor fails the log, and close() then leave
   expect(await world.settle(shop.open())).toEqual([0])
 })
 
+test('commits succeed while the process holds every other descriptor', { tags: 'ci' }, () => {
+  const program = `
+    import { closeSync, openSync } from 'node:fs'
+    import { openLog } from '${new URL('index.ts', import.meta.url).href}'
+    for (const before of [0, 8, 20]) {
+      const log = await openLog('log' + before)
+      for (let i = 0; i < before; i++) await log.commit('before')
+      const held = []
+      try { for (;;) held.push(openSync('/dev/null')) } catch {}
+      for (let i = 0; i < 12; i++) await log.commit('without')
+      for (const descriptor of held) closeSync(descriptor)
+      console.log(String(log.end))
+      await log.close()
+    }`
+  writeFileSync(`${path}/program.mjs`, program)
+  const command = ['-c', 'ulimit -n 256 && exec "$0" program.mjs', process.execPath]
+  expect(String(execFileSync('sh', command, { cwd: path, timeout: 100_000 }))).toBe('12\n20\n32\n')
+})
+
 /** Runs `body` in a process whose `leave(promise)` changes the directory during a call. */
 function runAndLeave(body: string): string[][] {
   const program = `

@@ -96,7 +96,10 @@ class Inspection {
     const stored = this.#files.readCheckpoint(LOG_START_CHECKPOINT_FILE)
     const [first = stored] = segments
     const earlier = Math.max(first, Math.min(epochStart ?? 0, stored))
-    if (first > Math.max(stored, epochStart ?? first)) {
+    const snapshot = this.#snapshots[0] ?? -1
+    // The replay needs the missing segments.
+    if (this.#options.isMachine && first > Math.max(stored, snapshot)) return stored
+    if (first > Math.max(stored, epochStart ?? 0)) {
       this.#warn(
         'log.lost',
         `${this.#path} lacks the segments of the offsets ${stored} to ${first - 1}`,
@@ -104,15 +107,14 @@ class Inspection {
     }
     if (earlier >= stored) return earlier
     const isInDoubt = earlier === epochStart && differInOneBit(stored, earlier)
-    const snapshot = this.#snapshots[0] ?? -1
     const isWrong =
       (isInDoubt && isClean) ||
       (this.#options.isMachine && snapshot < stored && snapshot >= earlier) ||
       (stored > recoveryPoint && !(await this.#reaches(stored)))
     if (isWrong) return this.#correct(LOG_START_CHECKPOINT_FILE, stored, earlier)
-    // A trim to a snapshot needs no other evidence, and a machine's state is whole in any case.
+    // A trim to the oldest snapshot needs no other evidence, and a machine's state is whole in any case.
     const isUnconfirmed = this.#options.isMachine ? isInDoubt : !isClean
-    if (isUnconfirmed && !this.#snapshots.includes(stored)) {
+    if (isUnconfirmed && stored !== this.#snapshots.at(-1)) {
       const message = `${this.#path} starts at offset ${stored}, which only ${LOG_START_CHECKPOINT_FILE} shows. That is right if the offsets ${earlier} to ${stored - 1} were deleted before the crash`
       this.#warn('log.start.unconfirmed', message)
     }
@@ -127,7 +129,8 @@ class Inspection {
     const tailEnd = await files.soundEnd(flushedEnd, offsetEnd)
     const isWhole =
       tailEnd === offsetEnd && (flushedEnd === start || (await this.#reaches(flushedEnd)))
-    if (isWhole && !this.#options.isThorough) return null
+    const lacksStart = (files.segments[0] ?? 0) > start
+    if (isWhole && !lacksStart && !this.#options.isThorough) return null
     // That is damage, which recovery must not cut off as a torn tail.
     if (tailEnd < journalEnd)
       this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, journalEnd)

@@ -56,6 +56,17 @@ test('a trimmed log without segments and snapshots has no state that could be ac
     expect(await shop.open()).toEqual([])
   }))
 
+test('a machine that has lost only its first segment can go on from its snapshot', () =>
+  withShop(async (shop) => {
+    await shop.open({ segmentBytes: 1024 })
+    await shop.commit(1)
+    await shop.list.close()
+    shop.disk.removeFile(SEGMENT)
+    await expect(shop.open()).rejects.toMatchObject(refusalAt(100))
+    expect(await shop.open({ acceptLossFrom: 100 })).toEqual(upTo(100))
+    await shop.expectToGoOn()
+  }))
+
 test('a refusal changes no file, so the missing segments can be put back', () =>
   withShop(async (shop) => {
     const { disk } = shop

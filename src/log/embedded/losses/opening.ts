@@ -6,11 +6,16 @@ import { encodeCheckpoint } from '../../dirs/checkpoint-text.ts'
 import { removeCleanShutdown, writeDataLossMarker } from '../../dirs/markers.ts'
 import { checkClusterAndNodeId, readMetaProperties } from '../../dirs/meta-properties.ts'
 import { LogError } from '../../errors.ts'
-import { META_PROPERTIES, RECOVERY_POINT_CHECKPOINT_FILE } from '../../names.ts'
+import {
+  LOG_SUFFIX,
+  META_PROPERTIES,
+  offsetFileName,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+} from '../../names.ts'
 import type { PartitionLog } from '../../partition-log.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, hasEmbeddedLog } from '../internals.ts'
 import type { OpenLogOptions } from '../options.ts'
-import { PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
+import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
 import { emitOrWarn } from '../warnings.ts'
 import { EPOCH_FILE, inspectLog } from './inspect.ts'
 import type { Findings, InspectOptions, Loss } from './inspect.ts'
@@ -52,6 +57,7 @@ export async function checkBeforeRecovery(
   await writeDataLossMarker(disk, path, loss?.offsetEnd ?? 0)
   for (const [name, offset] of checkpoints)
     await writeDurably(disk, path, name, encodeCheckpoint([`${EMBEDDED_TOPIC} 0 ${offset}`]))
+  if (isMachine && loss !== null) await keepOffsetInLog(disk, path, loss.offset)
   if (findings.isEpochFileWrong) disk.removeFile(`${path}/${EPOCH_FILE}`)
   // A new partition would start at 0, and not after the snapshot.
   if (!hasEmbeddedLog(disk, path) && new ReadOnlyLogFiles(disk, path).recoveryPoint() > 0) {
@@ -59,6 +65,15 @@ export async function checkBeforeRecovery(
     await disk.syncDirectory(path)
   }
   return isMachine ? loss : null
+}
+
+/** A log starts no earlier than its first segment, so an empty one stands in for those that are lost. */
+async function keepOffsetInLog(disk: Disk, path: string, offset: number): Promise<void> {
+  const [first = 0] =
+    nullIfMissing(() => new ReadOnlyLogFiles(disk, path).segmentBaseOffsets()) ?? []
+  if (first <= offset) return
+  disk.writeFile(`${path}/${PARTITION_DIR}/${offsetFileName(offset, LOG_SUFFIX)}`, Buffer.alloc(0))
+  await disk.syncDirectory(`${path}/${PARTITION_DIR}`)
 }
 
 /** Runs after recovery, which keeps the empty batches of a restore. Rejects with LogError. */

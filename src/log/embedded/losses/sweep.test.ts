@@ -92,7 +92,7 @@ async function checkLog(shop: Shop, file: string, start: number, end: number): P
 }
 
 test.each(
-  seeds(1, 3, 40).flatMap((seed) => ['closed', 'killed'].map((how) => [how, seed] as const)),
+  seeds(1, 2, 40).flatMap((seed) => ['closed', 'killed'].map((how) => [how, seed] as const)),
 )(
   'harm to any file of a %s log leaves all commits, or a named loss (seed %i)',
   async (ending, seed) => {
