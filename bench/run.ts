@@ -39,6 +39,7 @@ import { replicatedCase } from './cases/replicated.ts'
 import { scrapeCase } from './cases/scrape.ts'
 import { shareCase } from './cases/share.ts'
 import { slowElectionCase } from './cases/slow-election.ts'
+import { resultsCase, resultsRestartCase } from './cases/results.ts'
 import { snapshotCase } from './cases/snapshot.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
@@ -69,6 +70,8 @@ const CASES: Readonly<Record<string, Case>> = {
   recovery: recoveryCase,
   open: openCase,
   snapshot: snapshotCase,
+  results: resultsCase,
+  'results-restart': resultsRestartCase,
   embedded: embeddedCase,
   replicated: replicatedCase,
   queue: queueCase,
