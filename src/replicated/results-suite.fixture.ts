@@ -128,7 +128,9 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     const machine = await place.open()
     await charge(machine, 6)
     expect([machine.log.start, await place.snapshotOffsets()]).toEqual([2, [2, 4, 6, 8, 10]])
-    expect(await machine.readers()).toEqual([{ name: 'ledger', offset: 3, lag: 7, isLost: false }])
+    expect(await machine.readers()).toEqual([
+      { name: 'ledger', offset: 3, lag: 7, isLost: false, results: true },
+    ])
     expect(await readLedger(machine, 7)).toEqual([96, 95, 94, 93, 92, 91, 90])
     await charge(machine, 2)
     expect([machine.log.start, await place.snapshotOffsets()]).toEqual([6, [6, 8, 10, 12]])

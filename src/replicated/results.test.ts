@@ -1,10 +1,13 @@
 /** Results and the ids of changes, in simulated time. */
 import { describe, expect, expectTypeOf, test } from 'vitest'
+import { operateDirectory, planLogTrim } from '../log/embedded/description/index.ts'
+import type { OperatedLog } from '../log/embedded/description/index.ts'
 import { openLog, openStateMachine } from '../log/embedded/index.ts'
 import type { LogEvent } from '../log/embedded/index.ts'
 import { snapshotOffsetOf } from '../log/index.ts'
 import { allOf } from './history-suite.fixture.ts'
 import { moveToCluster, moveToDirectory, ReadOnlyMachine, ReplicatedMachine } from './index.ts'
+import { operateLog } from './inspect/index.ts'
 import { LogWorld } from './log-world.fixture.ts'
 import {
   balancesOf,
@@ -56,8 +59,51 @@ function embedded(story: (place: ReturnType<typeof onDisk>) => Promise<void>): (
   }
 }
 
+/** An operator trims up to a reader's position, which lies after its snapshot. */
+async function trimToReader(
+  place: Place,
+  operate: (work: (log: OperatedLog) => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const machine = await place.open()
+  await readLedger(machine)
+  await charge(machine, 8)
+  await readLedger(machine, 3)
+  await machine.close()
+  await operate(async (log) => {
+    expect((await planLogTrim(log, 2)).cutReaders).toEqual([])
+    expect((await planLogTrim(log, 3)).cutReaders).toEqual(['ledger'])
+    await log.trim(3)
+  })
+  const trimmed = await place.open()
+  await charge(trimmed, 2)
+  expect(await trimmed.readers()).toMatchObject([{ offset: 3, isLost: true }])
+  expect(await place.snapshotOffsets()).toEqual([4, 6, 8, 10])
+}
+
 describe('an embedded state machine', () => {
   for (const [title, story] of Object.entries(RESULT_STORIES)) test(title, embedded(story))
+
+  test(
+    "tells an operator that a trim takes a reader's snapshot",
+    embedded((place) =>
+      trimToReader(place, (work) =>
+        operateDirectory(place.path, { io: place.io, onEvent() {}, isDryRun: false }, work),
+      ),
+    ),
+  )
+
+  test(
+    'has results again after a new snapshot, if all were lost',
+    embedded(async ({ open, io }) => {
+      const machine = await open()
+      await charge(machine, 4)
+      for (const offset of '24') io.disk.removeFile(`/log/snapshot-${offset.padStart(20, '0')}`)
+      await expectRefusal(readLedger(machine), 'CORRUPT', /no snapshot is whole/)
+      await machine.snapshot()
+      await charge(machine, 1)
+      expect(await readLedger(machine)).toEqual([95])
+    }),
+  )
 
   test(
     'gives a change at a reused offset another id, by a formula that never changes',
@@ -113,6 +159,27 @@ describe('a replicated state machine', { tags: 'ci' }, () => {
       title,
       LogWorld.with(1, (world) => story(inCluster(world))),
     )
+
+  test(
+    "tells an operator that a trim takes a reader's snapshot",
+    LogWorld.with(1, (world) =>
+      trimToReader(inCluster(world), (work) => operateLog(world.client(), 'log', work)),
+    ),
+  )
+
+  test(
+    'frees the snapshots that an operator has made useless, as it must on a full disk',
+    LogWorld.with(1, async (world) => {
+      const machine = await inCluster(world).open()
+      await readLedger(machine)
+      await charge(machine, 8)
+      await operateLog(world.client(), 'log', (log) => log.trim(6))
+      const { retention, snapshots } = await openStore(world.client(), 'log', {})
+      await retention.makeRoom()
+      expect(await snapshots.mayHaveStateBefore(6)).toBe(false)
+      expect(await balancesOf(machine.changes(RESULTS))).toEqual([93, 92])
+    }),
+  )
 
   test(
     'gives results only to a read-only instance that has the rules',

@@ -71,6 +71,27 @@ function stories(on: (story: Story) => (context: TestContext) => Promise<void>):
   )
 
   test(
+    'removing a reader with results frees the snapshots with which it has filled the disk',
+    on(async (scene) => {
+      const initial = () => ({ ...SHOP.initial(), padding: '.'.repeat(500_000) })
+      await using shop = await openStateMachine(scene.path, {
+        ...SHOP,
+        initial,
+        io: scene.io,
+        onEvent() {},
+      })
+      await shop.openReader('forgotten', { results: true })
+      const sell = async (): Promise<void> => {
+        for (let count = 0; count < 15; count++) await shop.commit('').then(() => shop.snapshot())
+      }
+      await expect(sell()).rejects.toMatchObject({ code: 'NO_SPACE' })
+      fillUp(scene.io.disk, scene.folder)
+      await shop.removeReader('forgotten')
+      await sell()
+    }),
+  )
+
+  test(
     'a reader can be removed from a log that has no reserve',
     on(async (scene) => {
       const shop = await scene.open()

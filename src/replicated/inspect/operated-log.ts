@@ -41,6 +41,7 @@ export async function operateLog<T>(
             (snapshot) => snapshot?.offset ?? null,
             (error: unknown) => (hasCode(error, 'CORRUPT') ? null : Promise.reject(error)),
           ),
+        snapshotOffsets: () => snapshots.offsets(),
         freedBytes: (offset) => estimateFreed(records, offset),
         trim: (offset) => records.trim(offset),
         removeReader: (reader) => retention.remove(reader),

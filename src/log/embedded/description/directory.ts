@@ -1,4 +1,5 @@
 import { readTable } from '../history/file.ts'
+import { listedResultsStart } from '../history/snapshot-source.ts'
 import { EMBEDDED_TOPIC } from '../internals.ts'
 import { readStop } from '../machine/stop-file.ts'
 import type { LogIo } from '../options.ts'
@@ -35,7 +36,8 @@ export async function describeDirectory(
     // Highwater 0.4 leaves the note when it stores a snapshot.
     const snapshotFailure = noted && noted.offset >= (snapshots[0]?.offset ?? 0) ? noted : null
     const growth = growthOf({ log: path, start, table, snapshots, snapshotFailure })
-    const readers = table.statuses(start, end)
+    const offsets = snapshots.map(({ offset }) => offset)
+    const readers = table.statuses(start, end, listedResultsStart(offsets, start))
     const summary = { start, end, stop: readStop(disk, path), readers, snapshotFailure, growth }
     const segments = files.filter(({ name }) => name.endsWith('.log'))
     const source = {

@@ -35,6 +35,7 @@ export async function operateDirectory(
       start,
       end,
       readers: readTable(disk, path).statuses(start, end),
+      snapshotOffsets: async () => files.snapshotOffsets(),
       async wholeSnapshot(which) {
         const all = files.snapshotOffsets().filter((it) => it >= start && it <= end)
         const offsets = which === 'newest' ? all : all.slice(1).filter((it) => it > start)

@@ -2,6 +2,7 @@
 import { counted, formatSize } from '../../../base/index.ts'
 import type { ReaderStatus } from '../history/contracts.ts'
 import { DISPUTE } from '../history/retention.ts'
+import { listedResultsStart } from '../history/snapshot-source.ts'
 
 /** A log without its program. Only `trim` and `removeReader` write. All reject with LogError. */
 export interface OperatedLog {
@@ -10,6 +11,8 @@ export interface OperatedLog {
   readonly readers: readonly ReaderStatus[]
   /** The offset of the newest snapshot, or of the one before it, once it was read whole. */
   wholeSnapshot(which: 'newest' | 'older'): Promise<number | null>
+  /** Some may be damaged, or lie outside the log. */
+  snapshotOffsets(): Promise<readonly number[]>
   /** What a trim to this offset gives back on one disk. Null if unknown. */
   freedBytes(offset: number): Promise<number | null>
   trim(offset: number): Promise<unknown>
@@ -20,7 +23,7 @@ export interface TrimPlan {
   readonly start: number
   readonly newStart: number
   readonly freedBytes: number | null
-  /** The readers that lose changes. */
+  /** The readers that lose changes, or the snapshot that their results need. */
   readonly cutReaders: readonly string[]
   /** Null if the trim is allowed. */
   readonly refusal: string | null
@@ -54,7 +57,11 @@ export async function planLogTrim(
     if (!force) return `it has no older snapshot after its start, offset ${start}`
     return before === null ? 'it has no snapshot' : null
   }
-  const cut = readers.filter((it) => it.name !== DISPUTE && Math.max(start, it.offset) < newStart)
+  const resultsStart = listedResultsStart(await log.snapshotOffsets(), newStart)
+  const cut = readers.filter(
+    (it) =>
+      it.name !== DISPUTE && newStart > start && it.offset < (it.results ? resultsStart : newStart),
+  )
   return {
     start,
     newStart,

@@ -104,6 +104,8 @@ export interface ReaderStatus {
   readonly lag: number
   /** Changes that it has not acknowledged are deleted, or the snapshot that their results need. */
   readonly isLost: boolean
+  /** Set if the log also keeps snapshots for it, because it was opened with `results: true`. */
+  readonly results?: true
 }
 
 export interface MachineHistory<Change, Result = unknown> {

@@ -9,7 +9,7 @@ import { KeyedQueue } from '../../tasks/keyed-queue.ts'
 import type { LogEvent, LogIo } from '../options.ts'
 import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { HeldBytes } from './held-bytes.ts'
-import { resultsStartOf } from './snapshot-source.ts'
+import { listedResultsStart, resultsStartOf } from './snapshot-source.ts'
 import type { SnapshotSource } from './snapshot-source.ts'
 import { RetentionTable, SETTING_NAMES } from './table.ts'
 import type { Entry, ReaderPosition, Settings } from './table.ts'
@@ -99,7 +99,8 @@ export class Retention {
     const lowest = Math.min(...positions)
     if (this.#isChoosingSnapshot) return 0
     if (lowest >= offsetMax) return offsetMax
-    return (await this.storage.snapshots.read(0, lowest))?.offset ?? 0
+    const snapshot = await this.storage.snapshots.read(0, lowest)
+    return snapshot?.offset ?? Math.min(offsetMax, (await this.storage.bounds()).start)
   }
 
   /**
@@ -188,10 +189,12 @@ export class Retention {
     }
     // Reading a snapshot is costly, so first see whether anything can go.
     const { start, end } = await storage.bounds()
-    if ((await this.#firstNeeded(await readTable(), end)) <= start) return
-    const offsetMax = await storage.olderSnapshot()
-    if (offsetMax > start && (await this.#trim(await readTable(), offsetMax)))
-      await storage.freeSnapshots()
+    if ((await this.#firstNeeded(await readTable(), end)) > start) {
+      const offsetMax = await storage.olderSnapshot()
+      if (offsetMax > start) await this.#trim(await readTable(), offsetMax)
+    }
+    // Also without a trim: an operator may have trimmed, or a program that has crashed since.
+    if (!storage.table.readers.has(DISPUTE)) await storage.freeSnapshots()
   }
 
   /** Stores an entry that may give up changes. If the disk has no room for it, they go first. */
@@ -353,7 +356,7 @@ export class Retention {
   async list(): Promise<ReaderStatus[]> {
     const { start, end } = await this.storage.bounds()
     const resultsStart = this.hasResultReaders
-      ? await resultsStartOf(this.storage.snapshots, start)
+      ? listedResultsStart(await this.storage.snapshots.offsets(), start)
       : start
     return this.#withTable(async (table) => table.statuses(start, end, resultsStart))
   }

@@ -19,6 +19,11 @@ export async function resultsStartOf(snapshots: SnapshotSource, start: number): 
   return (await snapshots.read(start, Infinity))?.offset ?? Infinity
 }
 
+/** The same for tools, which take every snapshot for whole. */
+export function listedResultsStart(offsets: readonly number[], start: number): number {
+  return start === 0 ? 0 : Math.min(...offsets.filter((offset) => offset >= start))
+}
+
 export function noResultsError(label: string, offset: number, resultsStart: number): LogError {
   if (resultsStart === Infinity) {
     const message = `Cannot read the results of ${label}: no snapshot is whole. Call snapshot(), after which new changes have results`

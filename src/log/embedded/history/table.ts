@@ -55,7 +55,7 @@ export class RetentionTable {
   statuses(start: number, end: number, resultsStart = start): ReaderStatus[] {
     return Array.from(this.readers.values(), ({ name, offset, results }) => {
       const isLost = offset < (results ? resultsStart : start)
-      return { name, offset, lag: Math.max(0, end - offset), isLost }
+      return { name, offset, lag: Math.max(0, end - offset), isLost, ...(results && { results }) }
     }).sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
