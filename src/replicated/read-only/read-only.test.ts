@@ -124,3 +124,15 @@ test(
     expect(await list.readers()).toMatchObject([{ name: 'db', offset: 4 }])
   }),
 )
+
+test(
+  'a reader that is ahead of a restored log opens with readOnly once a writer has opened',
+  LogWorld.with(1, async (world) => {
+    await (await world.openList()).commit('a')
+    await (await openStore(world.client(), 'log', {})).retention.register('db', () => 5)
+    const report = await read(world)
+    expect(await codeOf(report.openReader('db'))).toBe('OUT_OF_RANGE')
+    await world.openList()
+    expect((await report.openReader('db')).offset).toBe(1)
+  }),
+)

@@ -2,7 +2,7 @@
  * Decides how far a log is trimmed after a snapshot: not into the time that it keeps, and not past a
  * named reader. The embedded and the replicated log differ only in their {@link RetentionStorage}.
  */
-import { randomUuid } from '../../../base/index.ts'
+import { assert, randomUuid } from '../../../base/index.ts'
 import { sleep, withProcessKeptAlive } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import { KeyedQueue } from '../../tasks/keyed-queue.ts'
@@ -139,6 +139,12 @@ export class Retention {
     let offset = await this.#firstNeeded(table, offsetMax)
     if (offset > 0 && this.hasResultReaders)
       offset = Math.min(offset, await this.replayStart(offsetMax, table))
+    const mayPass = ({ name, offset: position }: ReaderPosition): boolean =>
+      name !== DISPUTE && (position >= offset || offsetMax - position > table.settings.readerLagMax)
+    assert(
+      offset <= 0 || (offset <= offsetMax && [...table.readers.values()].every(mayPass)),
+      'A trim stops at the snapshot, at each reader within the limit, and during a dispute',
+    )
     // Report first, so that a crash cannot hide the loss.
     this.#reportLag(table, offsetMax, offset)
     if (offset > 0) await this.storage.trim(offset)
