@@ -33,6 +33,10 @@ class Run {
     return this.machine.volume.has(resizeTempFilePath(DIR))
   }
 
+  get frames(): number {
+    return this.#manager?.dirs[0]?.journalStats?.flushes ?? 0
+  }
+
   get hasGrown(): boolean {
     return this.#manager?.dirs[0]?.journalStats?.sizeBytes === JOURNAL_BYTES
   }
@@ -148,11 +152,13 @@ test('the larger journal takes no frame until its name is durable', async () => 
   const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
   const mend = run.machine.volume.inject({ operations: ['syncDirectory'], times: Infinity, effect })
   await run.until(() => run.hasGrown)
-  const { commits } = run
-  await run.machine.world.run({ forMs: 20 })
-  expect(run.commits).toBe(commits)
+  const { frames } = run
+  // These sync their segments.
+  await run.commitMore(6)
+  expect(run.frames).toBe(frames)
   mend()
-  await run.commitMore(2)
+  await run.until(() => run.frames > frames + 1)
+  await run.expectAllAfterPowerCut()
 })
 
 test.each(['write', 'sync', 'rename'] as const)(
