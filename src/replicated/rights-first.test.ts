@@ -5,8 +5,9 @@
  */
 import { expect, test } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
-import { describeTopics } from '../client/admin/index.ts'
-import { listStartAndEndOffsets } from '../client/offsets/index.ts'
+import { askCoordinator, describeTopics } from '../client/admin/index.ts'
+import { checkError } from '../client/index.ts'
+import { commitOffsets, listStartAndEndOffsets, outsider } from '../client/offsets/index.ts'
 import { openStateMachine } from '../log/embedded/index.ts'
 import { deleteQueue } from '../queue/admin/queues.ts'
 import { layoutOf } from '../queue/storage/layout.ts'
@@ -87,13 +88,43 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     title: 'backup restore --log',
-    rights: restoreRights,
+    rights: (name) => [...restoreRights(name), 'READ GROUP audit'],
     hasBackup: true,
     async prepare(world, name) {
       await world.commit('a', name)
+      await askCoordinator(world.client(), 'audit', async (node) => {
+        const offset = {
+          topic: `${name}.meta`,
+          partition: 0,
+          offset: 1,
+          leaderEpoch: -1,
+          metadata: '',
+        }
+        for (const { errorCode } of await commitOffsets(node, outsider('audit'), [offset]))
+          checkError(errorCode, 'commit')
+      })
       const timeMs = await world.backedUpMs()
       await world.deleteLog(name)
       return () => world.restoreLog(timeMs, name)
+    },
+  },
+  {
+    title: 'backup restore --queue',
+    rights: (name) => [
+      `READ GROUP ${name}`,
+      `ALTER_CONFIGS GROUP ${name}`,
+      `READ GROUP ${name}.delayed`,
+      'ALTER CLUSTER kafka-cluster',
+      ...onTopics('CREATE READ WRITE DESCRIBE_CONFIGS ALTER_CONFIGS', ...queueTopics(name)),
+      ...onTopics('DESCRIBE', ...['', '.meta', '.history'].map((it) => `${name}.queue-state${it}`)),
+    ],
+    hasBackup: true,
+    async prepare(world, name) {
+      await finishOneJob(world, name)
+      const timeMs = await world.backedUpMs()
+      await deleteQueue(world.client(), layoutOf(name))
+      await world.sleep(100)
+      return () => world.restoreLog(timeMs, name, 'queue')
     },
   },
   {

@@ -104,10 +104,10 @@ export class RightsWorld extends QueueWorld {
     return timeMs
   }
 
-  async restoreLog(timeMs?: number, name = 'log'): Promise<void> {
+  async restoreLog(timeMs?: number, name = 'log', kind: 'log' | 'queue' = 'log'): Promise<void> {
     const reader = await ArchiveReader.open(this.io, this.#store, {})
     await restoreTopics(this.client('alice'), reader, [], {
-      owners: [{ kind: 'log', name }],
+      owners: [{ kind, name }],
       timeMs,
     })
   }

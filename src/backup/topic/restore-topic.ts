@@ -13,6 +13,7 @@ import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime, present } from '../../base/index.ts'
 import {
+  checkGroupRight,
   checkMayAlterCluster,
   checkMayCreateTopics,
   checkTopicRights,
@@ -38,7 +39,7 @@ import type { TopicPlan } from './plan.ts'
 import { laterStateWarnings } from './queue-state.ts'
 import { namedReadersIn, planShareGroups } from './readers.ts'
 import { withRestoreRetries } from './retries.ts'
-import { restorePlaces, restoreShareGroup } from './share-group.ts'
+import { checkShareGroupRights, restorePlaces, restoreShareGroup } from './share-group.ts'
 import type { ArchivedShares, SharePlaces } from './share-group.ts'
 import { checkBrokers, create, discard, handOver, describeTarget } from './target.ts'
 import type { Target } from './target.ts'
@@ -132,12 +133,16 @@ export async function restoreTopics(
         client,
         wishesAt(point).map((it) => it.as),
       )
+    const sources: Source[] = []
+    for (const wish of wishesAt(point))
+      sources.push(await readSource(client, reader, { ...wish, pointId }))
+    if (!dryRun) for (const source of sources) await checkRightsOnGroups(client, source)
     const restored: RestoredTopic[] = []
     const ofQueues = new Map<string, ArchivedShares>()
-    for (const wish of wishesAt(point)) {
-      const { archived, ...filled } = await fill(client, reader, { ...wish, pointId })
-      restored.push(filled)
-      if (queues.includes(wish.topic)) ofQueues.set(wish.topic, archived)
+    for (const source of sources) {
+      const { topic } = source.options
+      restored.push(await fill(client, reader, source))
+      if (queues.includes(topic)) ofQueues.set(topic, source.archived)
     }
     const names = restored.map(({ name }) => name)
     for (const [queue, archived] of ofQueues)
@@ -165,13 +170,24 @@ function checkRights(client: ClusterClient, names: readonly string[]): Promise<v
   })
 }
 
-/** Leaves the topic complete, and still marked. */
-async function fill(
+/** The same for the groups, which only the backup can name. */
+function checkRightsOnGroups(
   client: ClusterClient,
-  reader: ArchiveReader,
-  options: Options,
-): Promise<RestoredTopic & { readonly archived: ArchivedShares }> {
-  const { topic, as: name, dryRun = false, onProgress = () => {} } = options
+  { options, offsets, archived }: Source,
+): Promise<void> {
+  const { topic, as: name, queues } = options
+  return withRestoreRetries(client, async () => {
+    if (offsets.size > 0) await checkTopicRights(client, 'restore', [name], ['READ'])
+    for (const group of offsets.keys()) await checkGroupRight(client, 'restore', group, 'READ')
+    if (queues.includes(topic)) await checkShareGroupRights(client, topic, archived)
+  })
+}
+
+type Source = Awaited<ReturnType<typeof readSource>>
+
+/** What the backup has of one topic. It changes nothing. */
+async function readSource(client: ClusterClient, reader: ArchiveReader, options: Options) {
+  const { topic, as: name } = options
   const earlier = await describeTarget(client, name)
   const point = withStandIns(await findPoint(client, reader, options, earlier))
   const metadata = await reader.readFile(point, METADATA_FILE)
@@ -181,12 +197,22 @@ async function fill(
   const image = decodeMetadataFile(metadata)
   const whole = planTopic(point, image, topic)
   const damage = await findDamage(reader, point, logsFor(point, topic), options)
-  const { salvage, packs: damagedPacks } = damage
   const plan = withHoles(whole, damage)
-  const states = { read: (extents: readonly LogExtent[]) => salvage.read(reader, extents) }
+  const states = { read: (extents: readonly LogExtent[]) => damage.salvage.read(reader, extents) }
   const committing = await readCommitting(states, point)
   const offsets = await readOffsets(states, plan, committing)
   const archived = { point, image, shares: await readShares(states, point), reader: states }
+  return { options, earlier, point, plan, damage, committing, offsets, archived }
+}
+
+/** Leaves the topic complete, and still marked. */
+async function fill(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  { options, earlier, point, plan, damage, committing, offsets, archived }: Source,
+): Promise<RestoredTopic> {
+  const { topic, as: name, dryRun = false, onProgress = () => {} } = options
+  const { salvage, packs: damagedPacks } = damage
   const { shareGroups, warnings: lostPlaces } = await planShareGroups(client, archived, options)
   const readers = await namedReadersIn(archived, options)
   const sequel = await sequelOf(reader, point, topic)
@@ -218,8 +244,7 @@ async function fill(
     ...(name === topic ? await laterStateWarnings(client, point, topic) : []),
   ]
   for (const warning of warnings) options.onWarning(warning)
-  if (dryRun)
-    return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks, archived }
+  if (dryRun) return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks }
 
   const markerCount = await copyTopic(client, reader, {
     plan,
@@ -232,7 +257,7 @@ async function fill(
   for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
   for (const share of shareGroups.filter(({ group }) => !options.queues.includes(group)))
     await restorePlaces(client, share, name, options.onWarning)
-  return { ...start, markerCount, missing: missingRanges(damage), damagedPacks, archived }
+  return { ...start, markerCount, missing: missingRanges(damage), damagedPacks }
 }
 
 /** All that the restore of a topic reads. */

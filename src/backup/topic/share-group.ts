@@ -1,7 +1,13 @@
 /** Gives a queue's share group its settings back, and its record of which jobs are finished. */
 import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { counted, partitionName, present } from '../../base/index.ts'
-import { alterConfigs, describeTopics, setGroupOffsets } from '../../client/admin/index.ts'
+import {
+  alterConfigs,
+  checkGroupRight,
+  checkTopicRights,
+  describeTopics,
+  setGroupOffsets,
+} from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { NO_HISTORY } from '../../coordinators/runtime/index.ts'
@@ -72,13 +78,37 @@ export async function restoreShareGroup(
     else onWarning(lostPlaceWarning({ group, places: inTopic }, topic, 'that topic was deleted'))
   }
   if (dryRun) return
-  const settings = image.configs.of(configResourceTypes.GROUP, group)
-  const changes = Array.from(settings, ([name, value]) => ({ name, value }))
-  if (changes.length > 0) {
-    const target = { kind: 'group', name: group } as const
-    await withRestoreRetries(client, () => alterConfigs(client, target, changes, false))
-  }
+  await withRestoreRetries(client, () => setConfigs(client, group, image))
   await setPlaces(client, { group, places }, onWarning)
+}
+
+/** Rejects with KafkaError if {@link restoreShareGroup} would lack a right. */
+export async function checkShareGroupRights(
+  client: ClusterClient,
+  group: string,
+  { image, shares }: ArchivedShares,
+): Promise<void> {
+  await setConfigs(client, group, image, { validateOnly: true }).catch((error: unknown) => {
+    // A setting may name a topic that is not back yet.
+    if (isNotAllowed(error) || !(error instanceof KafkaError)) throw error
+  })
+  const topics = shares.flatMap(({ key }) =>
+    key.groupId === group ? (image.topics.byId(key.topicId)?.name ?? []) : [],
+  )
+  if (topics.length === 0) return
+  await checkGroupRight(client, 'restore', group, 'READ')
+  await checkTopicRights(client, 'restore', [...new Set(topics)], ['READ'])
+}
+
+async function setConfigs(
+  client: ClusterClient,
+  name: string,
+  { configs }: MetadataImage,
+  { validateOnly = false } = {},
+): Promise<void> {
+  const settings = configs.of(configResourceTypes.GROUP, name)
+  const changes = Array.from(settings, ([key, value]) => ({ name: key, value }))
+  if (changes.length > 0) await alterConfigs(client, { kind: 'group', name }, changes, validateOnly)
 }
 
 /** For a group that is not restored itself. A user without rights on it still gets the topic back. */
