@@ -6,7 +6,7 @@ import { readGroupKey, readSubjectKey } from './epochs/records.ts'
 import { findGroup, GroupsState, GroupStep } from './kind.ts'
 import type { GroupCoordinator, GroupKind, GroupOptions } from './kind.ts'
 import { groupKinds } from './kinds.ts'
-import { deleteOrphanedOffsets, onTopicsDeleted } from './offsets/delete.ts'
+import { addMissingTopicIds, deleteOrphanedOffsets, onTopicsDeleted } from './offsets/delete.ts'
 import { scheduleExpiry } from './offsets/expiry.ts'
 import { readValue } from './records.ts'
 
@@ -31,6 +31,7 @@ export function groupMachine(options: Pick<GroupOptions, 'config' | 'topics'>): 
       scheduleExpiry(step)
       // Topics may have been deleted while this partition had no leader.
       deleteOrphanedOffsets(step)
+      addMissingTopicIds(step)
     },
     topicsDeleted(step, topics) {
       onTopicsDeleted(step, topics)

@@ -2,12 +2,13 @@
  * OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules:
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
+import { ZERO_UUID } from '../../../base/index.ts'
 import { errorCodes, OffsetDeleteApi } from '../../../protocol/index.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import type { KnownTopic } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
-import { offsetTombstone } from '../records.ts'
+import { offsetCommitRecord, offsetTombstone } from '../records.ts'
 import { routed } from '../request.ts'
 import { isOffsetOf } from './stored.ts'
 
@@ -97,6 +98,27 @@ export function deleteOrphanedOffsets(step: GroupStep): void {
     }
   }
   awaitTombstones(step)
+}
+
+/**
+ * Gives the offsets of older brokers their topic's id. Otherwise a later topic of that name would get
+ * them, if a power cut takes their tombstone. The format of an offset with its own expiry has no id.
+ */
+export function addMissingTopicIds(step: GroupStep): void {
+  const { offsets } = step.state
+  for (const [groupId, byTopic] of offsets.committed) {
+    for (const [name, partitions] of byTopic) {
+      const topicId = step.topics.byName(name)?.id ?? ZERO_UUID
+      if (topicId === ZERO_UUID) continue
+      for (const [partition, stored] of partitions) {
+        if (stored.topicId !== ZERO_UUID || stored.expireTimestampMs !== -1) continue
+        // A later record would win over the transaction's offset.
+        if (offsets.isPending(groupId, name, partition)) continue
+        step.append(offsetCommitRecord(groupId, name, partition, { ...stored, topicId }))
+        step.isDivisible = true
+      }
+    }
+  }
 }
 
 function awaitTombstones(step: GroupStep): void {

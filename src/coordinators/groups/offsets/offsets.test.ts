@@ -306,6 +306,19 @@ describe('topics that are deleted', () => {
     expect(next.fetch('g', 'u', [0])).toEqual([11])
   })
 
+  it('lose them without a tombstone, if an older broker has stored them without an id', () => {
+    const old = new CoreHarness()
+    old.commit('g', 't', { 0: 10 })
+    old.commit('g', 't', { 1: 11 }, { retentionTimeMs: 1_000_000, apiVersion: 4 })
+    old.commit('other', 't', { 0: 1 }, { topicId: TOPIC_ID })
+    const core = old.reloaded()
+    expect(core.fetch('g', 't', [0, 1])).toEqual([10, 11])
+    expect(core.reloaded().log).toHaveLength(core.log.length)
+    // The topic is made anew.
+    core.commit('other', 't', { 0: 1 }, { topicId: OTHER_ID })
+    expect(core.reloaded().fetch('g', 't', [0])).toEqual([-1])
+  })
+
   it('lose them later when the log refuses it at first', () => {
     const core = new CoreHarness()
     core.commit('g', 't', { 0: 10 }, { topicId: TOPIC_ID })
