@@ -40,6 +40,7 @@ import type { Retention } from './history/retention.ts'
 import { countFailedSnapshot, measureSnapshot } from './instruments.ts'
 import { eraseFiles } from './erasure.ts'
 import { flatten } from './flatten.ts'
+import { confirmStart } from './losses/confirm-start.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
@@ -300,7 +301,9 @@ export class OpenedLog implements Log {
     this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
-    return this.reserve.trim(this.#partition, offset)
+    const start = await this.reserve.trim(this.#partition, offset)
+    await confirmStart(this.#partition)
+    return start
   }
 
   async truncateFrom(offset: number): Promise<void> {

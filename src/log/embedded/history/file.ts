@@ -7,6 +7,7 @@ import type { Disk } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import type { PartitionLog } from '../../partition-log.ts'
 import { READERS_FILE } from '../internals.ts'
+import { confirmStart } from '../losses/confirm-start.ts'
 import type { LogEvent, LogIo } from '../options.ts'
 import type { Reserve } from '../reserve.ts'
 import { asLogError, decodeSnapshot, encodeSnapshot } from '../snapshot-store.ts'
@@ -62,7 +63,11 @@ export function retentionFile(
       const { durableEnd } = partition
       return Math.min(durableEnd, (await partition.offsetForTimestamp(timeMs))?.offset ?? Infinity)
     },
-    trim: (offset) => reserve.trim(partition, offset),
+    async trim(offset) {
+      const start = await reserve.trim(partition, offset)
+      // The older of the two snapshots that stay shows the start as well.
+      if (start !== snapshots.offsets[1]) await confirmStart(partition)
+    },
     olderSnapshot: async () =>
       snapshots.read(partition.logStart + 1, (snapshots.latest ?? 0) - 1)?.offset ?? 0,
     snapshots: {
