@@ -31,7 +31,7 @@ const RIGHTS =
   'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta'
 
 const FULL_DISK =
-  "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them"
+  "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk"
 
 /** @param action follows "Cannot" */
 export function asLogError(cause: unknown, action: string): LogError {

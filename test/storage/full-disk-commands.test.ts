@@ -3,12 +3,22 @@
  *
  * @module-tag ci
  */
-import { chownSync, existsSync, readdirSync, statfsSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chownSync,
+  existsSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeDisk } from '../../src/io/index.ts'
 import * as embedded from '../../src/log/embedded/index.ts'
 import { openStateMachine } from '../../src/replicated/package/index.ts'
+import type { StateMachine } from '../../src/replicated/package/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { temporaryFolder } from '../harness/processes.ts'
@@ -151,3 +161,116 @@ test('log describe and doctor show failing snapshots until one succeeds', async 
   writeFileSync(file, note)
   for (const line of lines) expect(await printed(line)).not.toContain('last snapshot')
 })
+
+test('a program that runs as root goes on in the blocks that ext4 keeps for root', ({ skip }) =>
+  onExt4(
+    8,
+    skip,
+    async (folder) => {
+      const other = join(folder, 'other')
+      writeFileSync(other, Buffer.alloc(1 << 20))
+      await using log = await embedded.openLog(join(folder, 'log'), {
+        ...QUIET,
+        segmentBytes: 1 << 20,
+        journalBytes: 0,
+      })
+      const fill = async (): Promise<void> => {
+        await commitUntilFull(log)
+        fillUp(nodeDisk, folder)
+        // This takes from the reserve.
+        await log.saveSnapshot({ offset: log.end, data: Buffer.alloc(30_000) })
+      }
+      await fill()
+      await log.truncateBefore(20)
+      expect(freeBytes(folder)).toBe(0)
+      await log.commit(SALE)
+      await fill()
+      rmSync(other)
+      await expect.poll(() => log.commit(SALE), { timeout: 20_000 }).toBeDefined()
+    },
+    { percentForRoot: 40 },
+  ))
+
+test('if a trim cannot free a full disk, the messages ask for space, and that ends it', ({
+  skip,
+}) =>
+  onExt4(8, skip, async (folder) => {
+    const [path, other] = [join(folder, 'shop'), join(folder, 'other')]
+    writeFileSync(other, Buffer.alloc(1 << 20))
+    const options = { ...RULES, ...QUIET, keepChangesMs: Infinity }
+    await using shop = await embedded.openStateMachine(path, options)
+    const refusal = String(await commitUntilFull(shop))
+    const { sold } = shop.state
+    for (const message of [refusal, await run(`log trim ${path} --dry-run`)])
+      expect(message).toContain('remove other files or enlarge the disk')
+    rmSync(other)
+    await expect.poll(() => shop.commit(SALE), { timeout: 20_000 }).toBe(sold + 1)
+  }))
+
+test("no command moves or recovers a state machine's directory that lacks changes", async () => {
+  const node = await startInProcess({ listeners: 'PLAINTEXT://127.0.0.1:0' })
+  onTestFinished(() => node.stop())
+  const folder = temporaryFolder('copy')
+  const [path, away] = [join(folder, 'shop'), join(folder, 'away')]
+  const segment = join(path, 'log-0', `${'0'.repeat(20)}.log`)
+  const shop = await embedded.openStateMachine(path, SHOP)
+  await shop.openReader('mailer')
+  await shop.commit('a')
+  await shop.snapshot()
+  await shop.commit('b')
+  await shop.close()
+  renameSync(segment, away)
+  const move = `move ${path} --to shop -b 127.0.0.1:${node.port('PLAINTEXT')}`
+  for (const line of [move, `trim ${path} --force`, `remove-reader ${path} mailer`])
+    expect(await run(`log ${line}`, 1)).toContain('acceptLossFrom: 1')
+  renameSync(away, segment)
+  await using again = await embedded.openStateMachine(path, SHOP)
+  expect(again.state.sold).toBe(2)
+})
+
+type ReplicatedShop = StateMachine<object, string, number>
+
+test.for<[string, (shop: ReplicatedShop, brokers: string) => Promise<unknown>]>([
+  ['removeReader', (shop) => shop.removeReader('forgotten')],
+  ['log remove-reader', (_, brokers) => run(`log remove-reader shop forgotten -b ${brokers}`)],
+  ['log trim', (_, brokers) => run(`log trim shop -b ${brokers}`)],
+  ['erase with force', (shop) => shop.erase({ force: true })],
+  [
+    'a lower keepChangesMs',
+    async (_, brokers) =>
+      (await openStateMachine('shop', { ...RULES, brokers, keepChangesMs: 0 })).close(),
+  ],
+])(
+  'a node on a full ext4 takes commits again after %s',
+  { tags: 'long' },
+  ([name, takeWay], { skip }) =>
+    onExt4(24, skip, async (folder) => {
+      const node = await startInProcess({
+        listeners: 'PLAINTEXT://127.0.0.1:0',
+        'log.dirs': join(folder, 'data'),
+        'log.dir.reserve.bytes': '1048576',
+      })
+      try {
+        const brokers = `127.0.0.1:${node.port('PLAINTEXT')}`
+        const options = { ...RULES, ...QUIET, brokers }
+        const hasReader = name.includes('eader')
+        await using shop = await openStateMachine('shop', {
+          ...options,
+          keepChangesMs: hasReader ? 0 : Infinity,
+        })
+        if (hasReader) await shop.openReader('forgotten')
+        await run(`topic alter shop -s segment.bytes=1MiB -b ${brokers}`)
+        await using impatient = await openStateMachine('shop', { ...options, timeoutMs: 5_000 })
+        expect(String(await commitUntilFull(impatient))).toContain('highwater log describe')
+        fillUp(nodeDisk, folder)
+        const { sold } = impatient.state
+        expect(shop.log.start).toBe(0)
+        await takeWay(shop, brokers)
+        expect(await shop.commit(SALE)).toBe(sold + 1)
+        await using again = await openStateMachine('shop', options)
+        expect(again.state.sold).toBe(sold + 1)
+      } finally {
+        await node.stop()
+      }
+    }),
+)

@@ -1,5 +1,8 @@
 /** A replicated state machine's ways back from full nodes, in the simulated world. */
 import { expect, test } from 'vitest'
+import { alterConfigs } from '../../src/client/admin/index.ts'
+import { planLogTrim } from '../../src/log/embedded/description/index.ts'
+import type { OperatedLog } from '../../src/log/embedded/description/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import {
   describeLog,
@@ -8,6 +11,7 @@ import {
   planTopicTrim,
 } from '../../src/replicated/inspect/index.ts'
 import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
+import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
 import { openStore } from '../../src/replicated/storage/store.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
@@ -101,4 +105,51 @@ test(
     const sizes = world.events.map(({ message }) => /'forgotten' .* about (\d+)/.exec(message)?.[1])
     expect(sizes).toEqual(['70', '150'])
   }),
+)
+
+const trim = async (log: OperatedLog) => log.trim((await planLogTrim(log, null)).newStart)
+const remove = (log: OperatedLog) => log.removeReader('forgotten')
+const [DELETE, WRITE] = ['DELETE TOPIC log', 'WRITE TOPIC log.meta']
+
+test.for([
+  { command: 'log trim', work: trim, rights: [DELETE], isFull: true },
+  { command: 'log remove-reader', work: remove, rights: [WRITE], isFull: false },
+  { command: 'log remove-reader', work: remove, rights: [WRITE, DELETE], isFull: true },
+])(
+  '$command needs the rights that the manual names (a full node: $isFull)',
+  { tags: 'ci' },
+  ({ work, rights, isFull }) =>
+    RightsWorld.with(async (world) => {
+      world.node(1).kill()
+      await world.start(1, { 'log.dir.reserve.bytes': '262144' })
+      const shop = await ReplicatedMachine.open(world.client(), 'log', {
+        ...RULES,
+        timeoutMs: 8_000,
+        onEvent() {},
+      })
+      await shop.openReader('forgotten')
+      await alterConfigs(
+        world.client(),
+        { kind: 'topic', name: 'log' },
+        [{ name: 'segment.bytes', value: '1048576' }],
+        false,
+      )
+      for (let count = 0; count < 45; count++) await shop.commit(SALE)
+      const toLook = onTopics('READ', 'log', 'log.meta')
+      const operate = async (): Promise<unknown> => {
+        await findLog(world.client('alice'), 'log')
+        return operateLog(world.client('alice'), 'log', work)
+      }
+      await world.allowOnly(toLook)
+      expect(await codeOf(operate())).toBe('NOT_ALLOWED')
+      await world.allowOnly([...toLook, ...rights])
+      if (isFull) {
+        const { volume } = world.node(1).machine
+        volume.capacityBytes = volume.usedBytes
+        await expect(shop.commit(SALE)).rejects.toThrow('remove other files or enlarge the disk')
+      }
+      await operate()
+      expect(await shop.commit(SALE)).toBe(46)
+      expect(await shop.readers()).toMatchObject(work === trim ? [{ isLost: true }] : [])
+    })(),
 )

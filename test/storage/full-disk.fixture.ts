@@ -49,12 +49,13 @@ export async function onExt4(
   sizeMib: number,
   skip: (reason: string) => void,
   use: (folder: string) => Promise<void>,
+  { percentForRoot = 0 } = {},
 ): Promise<void> {
   if (process.getuid?.() !== 0 || !(await hasProgram(MKFS))) skip(`it needs root and ${MKFS}`)
   const root = temporaryFolder('ext4')
   const [image, folder] = [join(root, 'image'), join(root, 'disk')]
   mkdirSync(folder)
-  await runOk(MKFS, ['-q', '-F', '-m', '0', image, `${sizeMib}M`])
+  await runOk(MKFS, ['-q', '-F', '-m', String(percentForRoot), image, `${sizeMib}M`])
   await runOk(MOUNT, ['-o', 'loop', image, folder])
   const unmount = () => spawnSync(UNMOUNT, ['-l', folder])
   const forget = onEnd(unmount)

@@ -19,6 +19,8 @@ const DISK_FRACTION_MAX = 1 / 16
 /** On a larger disk, a log gets its reserve only when it has more than that to free. */
 const SMALL_DISK_BYTES = 1024 ** 3
 const NEARLY_FULL_BYTES = 16 * 1024 * 1024
+/** How long released space is left to the write that has asked for it. */
+const REFILL_PAUSE_MS = 1_000
 
 export class Reserve {
   /** On it, a write that finds the disk full takes from the reserve, unless it writes records. */
@@ -29,6 +31,7 @@ export class Reserve {
   /** 0 while the log needs no reserve. */
   #targetBytes = 0
   #isShort = false
+  #refillDueMs = 0
   #logBytes = 0
 
   constructor(io: LogIo, path: string) {
@@ -87,7 +90,9 @@ export class Reserve {
     if (!this.#isShort || !partition.isUsable) return
     if (this.#targetBytes === 0) this.open(this.#logBytes)
     // With less, this could take back what was just released for a write that is still under way.
-    if (this.freeBytes > this.#targetBytes) this.#refill()
+    // But the figure leaves out the blocks that only root may use, so it can stay at 0 for good.
+    if (this.freeBytes > this.#targetBytes || this.#io.clock.monotonicMs() >= this.#refillDueMs)
+      this.#refill()
     if (!this.#isShort) return
     const message = `Cannot append to ${this.#path}: the disk is full, except for the space reserved for deleting records`
     throw new LogError('NO_SPACE', message)
@@ -113,6 +118,7 @@ export class Reserve {
     }
     const start = await partition.deleteRecordsBefore(offset)
     if (partition.isUsable) await removeDeletedFiles(partition.state)
+    this.#refillDueMs = 0
     return start
   }
 
@@ -132,6 +138,7 @@ export class Reserve {
     const reservedBytes = disk.stat(this.#file)?.sizeBytes ?? 0
     if (reservedBytes === 0) return false
     this.#isShort = true
+    this.#refillDueMs = this.#io.clock.monotonicMs() + REFILL_PAUSE_MS
     const file = disk.open(this.#file, 'write')
     try {
       file.truncate(Math.max(0, reservedBytes - sizeBytes))

@@ -9,6 +9,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import {
   describeMove,
   hasEmbeddedLog,
+  isMachineDirectory,
   LogError,
   openIgnoringMoveMarker,
   readMoveMarker,
@@ -183,7 +184,13 @@ async function withDirectory<T>(
   { path, io }: MoveOptions,
   work: (log: EmbeddedLog) => Promise<T>,
 ): Promise<T> {
-  const log = await openIgnoringMoveMarker(path, { io, batchBytesMax: BATCH_BYTES_MAX })
+  // In a cluster nothing would show that a machine lacks changes. A move that has begun must still end.
+  const isMachine = isMachineDirectory(io.disk, path) && readMoveMarker(io.disk, path) === null
+  const log = await openIgnoringMoveMarker(
+    path,
+    { io, batchBytesMax: BATCH_BYTES_MAX },
+    { isMachine },
+  )
   try {
     return await work(log)
   } finally {

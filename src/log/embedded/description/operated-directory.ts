@@ -3,6 +3,7 @@ import { LogError } from '../../errors.ts'
 import { readTable } from '../history/file.ts'
 import { EMBEDDED_TOPIC, hasEmbeddedLog } from '../internals.ts'
 import type { OpenedLog } from '../log.ts'
+import { isMachineDirectory } from '../machine/fingerprint-file.ts'
 import { openForWriting } from '../open-log.ts'
 import type { LogEvent, LogIo } from '../options.ts'
 import { ReadOnlyLogFiles } from '../read-only/files.ts'
@@ -25,7 +26,11 @@ export async function operateDirectory(
   const { disk } = io
   if (!hasEmbeddedLog(disk, path))
     throw new LogError('NOT_FOUND', `Cannot find an embedded log in ${path}`)
-  const writable = isDryRun ? null : await openForWriting(path, { io, onEvent }).catch(explainLock)
+  // After a recovery, a machine's missing files could no longer be put back.
+  const how = { isMachine: isMachineDirectory(disk, path) }
+  const writable = isDryRun
+    ? null
+    : await openForWriting(path, { io, onEvent }, how).catch(explainLock)
   const log = writable ?? (await OpenedReadOnlyLog.open(path, io, onEvent))
   const writer = (): OpenedLog => present(writable, 'a dry run changes nothing')
   try {

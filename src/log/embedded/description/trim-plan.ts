@@ -72,10 +72,11 @@ export async function planLogTrim(
 }
 
 export function effectsOf({ freedBytes, cutReaders }: TrimPlan): string[] {
+  const step = freedBytes === 0 ? '. If it is full, remove other files or enlarge the disk' : ''
   const freed =
     freedBytes === null
       ? 'To learn how many bytes that frees, you need DESCRIBE on the cluster'
-      : `That frees about ${formatSize(freedBytes)}: only whole segments leave the disk`
+      : `That frees about ${formatSize(freedBytes)}: only whole segments leave the disk${step}`
   if (cutReaders.length === 0) return [freed]
   const names = cutReaders.map((name) => `'${name}'`).join(', ')
   return [

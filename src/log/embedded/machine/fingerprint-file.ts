@@ -2,10 +2,16 @@
 import { DiskError, writeDurably } from '../../../io/index.ts'
 import type { Disk } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
+import { READERS_FILE } from '../internals.ts'
 import { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 import type { Fingerprint } from './fingerprint.ts'
 
 const FILE = 'fingerprint.json'
+
+/** For tools. False too for a state machine that has never closed, and has no readers or history. */
+export function isMachineDirectory(disk: Disk, path: string): boolean {
+  return [FILE, READERS_FILE].some((name) => disk.exists(`${path}/${name}`))
+}
 
 /** Null if it is missing or damaged. */
 export function readFingerprint(disk: Disk, path: string): Fingerprint | null {

@@ -73,6 +73,7 @@ export { MachineDefinition } from './definition.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
+export { isMachineDirectory } from './fingerprint-file.ts'
 export {
   ANY_OFFSET,
   encodeUpgrade,

@@ -312,7 +312,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     if (!(error instanceof LogError && isDiskFull(error)) || this.#status.closing !== null)
       return error
     this.log.retention.onDiskFull()
-    const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them`
+    const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk`
     return new LogError(error.code, message, error.cause)
   }
 
