@@ -37,8 +37,8 @@ await addShop(app, {
   dataDir: DATA_DIR,
   isEmbedded: !BROKERS,
   surveyMs: Number(SURVEY_MS),
-  // Call your mail service here.
-  sendMail: ({ order, subject }) => app.log.info({ order, subject }, 'Sent a mail'),
+  // Call your mail service here, and give it the key, by which it drops repeats.
+  sendMail: ({ order, subject }, key) => app.log.info({ order, subject, key }, 'Sent a mail'),
 })
 
 const stop = () => void app.close().then(() => process.exit())

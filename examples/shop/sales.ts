@@ -2,9 +2,8 @@
 import { hostname } from 'node:os'
 import { DatabaseSync } from 'node:sqlite'
 import { LogError } from 'highwater/log'
-import { currentOrders, placedBy } from './orders.ts'
+import { placedBy } from './orders.ts'
 import type { Orders } from './orders.ts'
-import type { Order } from './rules.ts'
 
 type Position = { offset: number; timestampMs: number | null }
 
@@ -36,7 +35,8 @@ export class Sales {
           const countedEnd = (this.#position()?.offset ?? -1) + 1
           if (stored.offset < countedEnd) return
           if (countedEnd < end) throw new Error('The table of sales has gone back')
-          this.#count(placedBy(orders, stored))
+          const order = placedBy(stored)
+          if (order?.result === 'accepted') this.#count(order.item, order.cents)
           this.#setPosition(stored)
         })
         reader.ack(stored.offset)
@@ -57,27 +57,29 @@ export class Sales {
     const last = this.#position()
     try {
       if (last?.timestampMs)
-        return await orders.openReader(name, { after: { ...last, timestampMs: last.timestampMs } })
+        return await orders.openReader(name, {
+          results: true,
+          after: { ...last, timestampMs: last.timestampMs },
+        })
     } catch (error) {
       if (!(error instanceof LogError && error.code === 'OUT_OF_RANGE')) throw error
     }
-    await currentOrders(orders)
+    await orders.sync()
     const offset = orders.appliedEnd - 1
     this.#transaction(() => {
       this.#db.exec('DELETE FROM sales')
-      for (const order of Object.values(orders.state.orders)) this.#count(order)
+      for (const [item, cents] of Object.entries(orders.state.centsByItem)) this.#count(item, cents)
       this.#setPosition({ offset, timestampMs: null })
     })
-    return orders.openReader(name, { after: offset < 0 ? null : { offset } })
+    return orders.openReader(name, { results: true, after: offset < 0 ? null : { offset } })
   }
 
-  #count(order: Order | undefined): void {
-    if (order?.result !== 'accepted') return
+  #count(item: string, cents: number): void {
     this.#db
       .prepare(
         'INSERT INTO sales VALUES (?, ?) ON CONFLICT DO UPDATE SET cents = cents + excluded.cents',
       )
-      .run(order.item, order.cents)
+      .run(item, cents)
   }
 
   #position(): Position | undefined {

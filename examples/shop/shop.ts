@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { openQueue } from 'highwater/queue'
 import type { Queue } from 'highwater/queue'
-import { queueMails } from './mails.ts'
+import { queueMails, unsentMails } from './mails.ts'
 import type { Mail } from './mails.ts'
-import { currentOrders, openOrders } from './orders.ts'
+import { openOrders } from './orders.ts'
 import type { Connection, Orders } from './orders.ts'
 import { consumePayments } from './payments.ts'
 import { PRICES } from './rules.ts'
@@ -31,8 +31,6 @@ export async function addShop(app: FastifyInstance, options: ShopOptions): Promi
     options.isEmbedded ? join(dataDir, 'orders') : connection,
     ({ level, event, message }) => app.log[level]({ event }, message),
   )
-  // From here on the log keeps each change until it has its mails.
-  await (await orders.openReader('mails')).close()
   const mails = await openQueue<Mail>('mails', {
     ...(options.queueConnection ?? connection),
     onError: ({ code, message }) => app.log.warn({ event: code }, message),
@@ -71,17 +69,18 @@ function withBody(properties: object) {
 }
 
 function addRoutes(app: FastifyInstance, orders: Orders, sales: Sales, mails: Queue<Mail>): void {
-  const allOrders = async () => Object.values(await currentOrders(orders))
+  const allOrders = () => orders.sync().then(() => Object.values(orders.state.orders))
 
   // The buyer chooses the id, and after any failure sends the same request again.
-  app.post<{ Body: Purchase }>('/orders', withBody(PURCHASE), async ({ body }) => {
+  app.post<{ Body: Purchase }>('/orders', withBody(PURCHASE), async ({ body }, reply) => {
     const cents = PRICES[body.item] * body.quantity
-    const order = await orders.commit({ ...body, type: 'place', cents })
-    return { id: body.id, result: order?.result, cents: order?.cents }
+    const { order, isRepeat } = await orders.commit({ ...body, type: 'place', cents })
+    if (order === null) return reply.code(409).send({ message: 'This id belongs to another order' })
+    return { id: order.id, result: order.result, cents: order.cents, isRepeat }
   })
 
   // A machine that has stopped fails this, and a restart opens it again.
-  app.get('/health', () => currentOrders(orders).then(() => ({ version: orders.version })))
+  app.get('/health', () => orders.sync().then(() => ({ version: orders.version })))
 
   // Put your own login in front of these.
   app.get('/admin/orders', allOrders)
@@ -91,11 +90,13 @@ function addRoutes(app: FastifyInstance, orders: Orders, sales: Sales, mails: Qu
     '/admin/forget',
     withBody({ email: EMAIL }),
     async ({ body }) => {
-      const ids = (await allOrders())
-        .filter(({ email }) => email === body.email)
-        .map(({ id }) => id)
-      await orders.commit({ type: 'forget', ids })
-      return { ids }
+      const own = (await allOrders()).filter(({ email }) => email === body.email)
+      const ids = new Set(own.map(({ id }) => id))
+      // An order may leave the state before its survey is due.
+      for await (const { value } of unsentMails(mails))
+        if (value?.to === body.email) ids.add(value.order)
+      await orders.commit({ type: 'forget', ids: [...ids] })
+      return { ids: [...ids] }
     },
   )
   // Removes what is forgotten from the disks. The first call waits until its mails are cancelled.

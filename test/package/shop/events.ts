@@ -42,7 +42,17 @@ const events = {
   'old-disk': { run: rollDiskBack, from: [3], isAccident: true },
   'restore-one': { run: (world) => restore(world, [1]), from: [1, 3], to: 1, isAccident: true },
   'restore-three': { run: (world) => restore(world, ALL), from: [3], isAccident: true },
-  'restore-topics': { run: restoreTopics, from: [1, 3], isAccident: true },
+  'restore-topics': {
+    run: (world) => restoreTopics(world, ['queue mails', 'log orders']),
+    from: [1, 3],
+    isAccident: true,
+  },
+  'restore-log': {
+    run: (world) => restoreTopics(world, ['log orders']),
+    from: [1, 3],
+    isAccident: true,
+  },
+  'new-payments': { run: replacePayments, from: [1, 3], isAccident: true },
   erase: { run: erase, from: [0, 1, 3] },
 } satisfies Record<string, LifeEvent>
 
@@ -69,8 +79,8 @@ async function rollBack({ site, buyers }: World): Promise<void> {
 async function upgrade({ site, buyers }: World): Promise<void> {
   await site.deploy('release-2')
   await buyers.moreOrders()
-  assert.deepEqual(await site.ask('/health'), { version: 1 })
-  assert.deepEqual(await site.ask('/admin/upgrade', {}), { version: 2 })
+  assert.deepEqual(await site.ask('/health'), { version: 3 })
+  assert.deepEqual(await site.ask('/admin/upgrade', {}), { version: 4 })
 }
 
 /** docs/guides/embedded-node.md and docs/guides/replicated-log.md */
@@ -181,10 +191,10 @@ async function erase({ site, buyers }: World): Promise<void> {
   const disks = ['data-shop', ...site.machines.map((id) => `node-${id}`)].join(' ')
   // A file may vanish during the search, which is an error for grep.
   const search = (): Promise<string> => site.shell(`grep -rlsF ${email} ${disks} || true`)
-  await site.ask('/orders', { id: 'again', email, item: 'tea', quantity: 1 })
+  await buyers.order({ id: 'again', email, item: 'tea', quantity: 1 })
   await until('the address in a job', async () => assert.match(await search(), /mails\.delayed/))
   assert.deepEqual(await site.ask('/admin/forget', { email }), { ids: ['order-0', 'again'] })
-  order.email = null
+  buyers.forget(email)
   await site.ask('/admin/erase', {})
   assert.equal(await search(), '')
   await site.deploy()
@@ -227,18 +237,30 @@ async function restore(world: World, machines: readonly number[]): Promise<void>
   await reopen(world, point)
 }
 
-/** Somebody has deleted the log and the queue. */
-async function restoreTopics(world: World): Promise<void> {
+/** Somebody has deleted these. The topic `payments` survives, so no payment may be lost. */
+async function restoreTopics(world: World, owners: readonly string[]): Promise<void> {
   const { site } = world
+  const unpaid = world.buyers.toPay()
   const archive = await backedUp(world)
   const beforeMs = Date.now()
+  await world.buyers.pay(unpaid)
   await world.buyers.moreOrders()
   await site.stopShop()
-  await site.shell('highwater queue delete mails --yes; highwater log delete orders --yes')
+  for (const owner of owners) await site.shell(`highwater ${owner.replace(' ', ' delete ')} --yes`)
   const { topics } = await site.json<{ topics: [{ point: Point }] }>(
-    `highwater backup restore --from backups --archive ${archive} --time ${beforeMs} --log orders --queue mails`,
+    `highwater backup restore --from backups --archive ${archive} --time ${beforeMs} --${owners.join(' --')}`,
   )
   await reopen(world, topics[0].point)
+}
+
+/** docs/guides/once.md: the topic uses its offsets again, and its new records are no repeats. */
+async function replacePayments({ site }: World): Promise<void> {
+  await site.stopShop()
+  await site.shell('highwater topic delete payments --yes; highwater topic create payments')
+  await site.deploy()
+  await until('the consumer to join', async () =>
+    assert.match(await site.shell('highwater group describe payments'), /Stable/i),
+  )
 }
 
 async function reopen({ site, buyers }: World, point: Point): Promise<void> {

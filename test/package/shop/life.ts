@@ -5,7 +5,7 @@ import { Prng } from '../../../src/base/index.ts'
 import { Buyers } from './buyers.ts'
 import { EVENTS } from './events.ts'
 import type { EventName, LifeEvent, World } from './events.ts'
-import { Site } from './site.ts'
+import { Site, V4 } from './site.ts'
 
 /** As a node, Fastify, a command and Node.js write one. */
 const WARNING = /^.*("level":("warn"|"error"|[456]0)|\bwarning:).*\n/gim
@@ -81,7 +81,7 @@ export async function live(
 
 async function loseAnOrder({ site }: World): Promise<void> {
   const migrate = "(state) => (delete state.orders['order-1'], state)"
-  site.addRelease('faulty', `{ ...v2, version: 3, previous: v2, migrate: ${migrate} }`)
+  site.addRelease('faulty', `{ ...v3, version: 5, previous: ${V4}, migrate: ${migrate} }`)
   await site.deploy('faulty')
   await site.ask('/admin/upgrade', {})
 }

@@ -11,6 +11,10 @@ import { Project } from '../project.ts'
 
 export const PATIENCE_MS = 180_000
 export const ALL = [1, 2, 3]
+/** In place of the example's, so that orders leave the state even in a short life. */
+export const FINISHED_MAX = 8
+/** The rules of the second release, as source text. */
+export const V4 = '{ version: 4, previous: v3, initial, apply: applyWithLimit(4000) }'
 
 /** The ports that the manual names. Each machine has free ones in their place. */
 const PORTS = [9092, 9093, 9094, 9095, 9096, 9644]
@@ -65,8 +69,8 @@ export class Site {
   static async create(): Promise<Site> {
     const site = new Site((await projectWithShop()).folder)
     await site.shell('mkdir backups')
-    site.addRelease('release-1', 'v1')
-    site.addRelease('release-2', 'v2')
+    site.addRelease('release-1', 'v3')
+    site.addRelease('release-2', V4)
     for (const id of ALL) await site.newAddress(id)
     return site
   }
@@ -84,7 +88,10 @@ export class Site {
     cpSync(this.path('node_modules/highwater/examples/shop'), this.path(name), { recursive: true })
     writeFileSync(this.path(name, 'package.json'), '{ "type": "module" }')
     const file = this.path(name, 'rules.ts')
-    writeFileSync(file, readFileSync(file, 'utf8').replace('rules = v2', `rules = ${rules}`))
+    const source = readFileSync(file, 'utf8')
+      .replace('rules = v3', `rules = ${rules}`)
+      .replace(/FINISHED_MAX = \d+/, `FINISHED_MAX = ${FINISHED_MAX}`)
+    writeFileSync(file, source)
   }
 
   async newAddress(id: number): Promise<void> {
@@ -182,8 +189,24 @@ export class Site {
       ...(body && { method: 'POST', headers, body: JSON.stringify(body) }),
     })
     const text = await response.text()
-    assert(response.ok, `${path}: ${text}`)
+    assert(response.ok, `${path}: ${response.status} ${text}`)
     return JSON.parse(text) as T
+  }
+
+  /** As `ORDER SUBJECT`. The mail service never forgets a key, and drops each mail that repeats one. */
+  deliveredMails(): string[] {
+    const output = this.outputs.map(({ of }) => of.stdout).join('')
+    const sent = output.matchAll(/"order":"([^"]+)","subject":"(\w+)","key":"([^"]+)"/g)
+    const byKey = new Map<unknown, string>()
+    const orderByChange = new Map<string, unknown>()
+    for (const [, id, subject, key = ''] of sent) {
+      if (!byKey.has(key)) byKey.set(key, `${id} ${subject}`)
+      // By luck, two orders with one id may have different subjects, and lose no mail.
+      const change = key.replace(`${subject}-`, '')
+      assert.equal(orderByChange.get(change) ?? id, id, `Two orders have the id ${change}`)
+      orderByChange.set(change, id)
+    }
+    return [...byKey.values()]
   }
 
   /** Ends everything, and leaves its output in `processes.log`, for `HIGHWATER_KEEP=1`. */
