@@ -39,6 +39,7 @@ const WRITE_METHODS = ['commit', 'commitAll', 'truncateBefore', 'erase', 'saveSn
 export class ReplicatedLog implements Log {
   readonly name: string
   readonly #store: Store
+  readonly #beforeTruncation: ((offset: number) => Promise<void>) | undefined
   readonly #syncs: CoalescingTask
   readonly #tails = new Set<Reader>()
   /** Resolves when the snapshots so far have ended, in whichever way. */
@@ -46,7 +47,9 @@ export class ReplicatedLog implements Log {
   #closing: Promise<void> | null = null
   readonly #closed = Promise.withResolvers<void>()
 
-  constructor(store: Store) {
+  /** @param beforeTruncation lets a state machine first store a snapshot that covers the offset */
+  constructor(store: Store, beforeTruncation?: (offset: number) => Promise<void>) {
+    this.#beforeTruncation = beforeTruncation
     this.name = store.records.topic.name
     this.#store = store
     this.#syncs = new CoalescingTask(() => sync(store.records))
@@ -152,6 +155,7 @@ export class ReplicatedLog implements Log {
     return this.#call(options, async () => {
       await this.sync()
       this.#checkOffset(offset, -Infinity)
+      if (this.#beforeTruncation) await this.#beforeTruncation(offset)
       await this.#store.records.trim(offset)
       return this.start
     })

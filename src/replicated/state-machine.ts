@@ -97,7 +97,11 @@ export class ReplicatedMachine<
   #deferred: { isSnapshotDue: boolean } | null = null
 
   private constructor(store: Store, definition: MachineDefinition) {
-    this.log = new ReplicatedLog(store)
+    this.log = new ReplicatedLog(store, async (offset) => {
+      if (offset <= this.#applied.lastSnapshot.offset) return
+      await this.#follower.reach(offset)
+      await this.snapshot()
+    })
     this.#store = store
     this.#applied = new AppliedState(definition)
     this.#status = new MachineStatus(definition.path, store.records.client.io.clock)

@@ -6,6 +6,7 @@ import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
 import { failureOf, LogWorld } from './log-world.fixture.ts'
 import { indexedAccounts, MISTAKE_STORIES, spoiledBy } from './mistakes-suite.fixture.ts'
+import { SLIP_STORIES } from './slips-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from './snapshot-suite.fixture.ts'
 import {
   expectRefusal,
@@ -60,6 +61,7 @@ describe('an embedded state machine', () => {
     ...VERSION_STORIES,
     ...SNAPSHOT_STORIES,
     ...MISTAKE_STORIES,
+    ...SLIP_STORIES,
   }))
     it(title, story)
 
@@ -191,6 +193,7 @@ describe('a replicated state machine', () => {
     ...ROLLING_STORIES,
     ...SNAPSHOT_STORIES,
     ...MISTAKE_STORIES,
+    ...SLIP_STORIES,
   }))
     it(title, story)
 

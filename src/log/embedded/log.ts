@@ -78,6 +78,8 @@ const READER_CHECK_BYTES = 1024 * 1024
 export class OpenedLog implements Log {
   readonly path: string
   readonly recovery: Recovery
+  /** No part of {@link Log}. Lets a state machine first store a snapshot that covers the offset. */
+  beforeTruncation: ((offset: number) => Promise<void>) | null = null
   /** No part of {@link Log}. */
   readonly retention: Retention
   /** No part of {@link Log}. */
@@ -301,6 +303,10 @@ export class OpenedLog implements Log {
     this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
+    if (this.beforeTruncation !== null) {
+      await this.beforeTruncation(offset)
+      this.#throwIfTruncating('truncate the start of')
+    }
     const start = await this.reserve.trim(this.#partition, offset)
     await confirmStart(this.#partition)
     return start
@@ -389,7 +395,7 @@ export class OpenedLog implements Log {
     const { start, end } = this
     const state = this.#snapshots.read(start, end)
     if (state !== null || start === 0) return state
-    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no valid snapshot covers the earlier records`
+    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no valid snapshot covers the earlier records. Put back its snapshot files, or restore a backup`
     throw new LogError('CORRUPT', message)
   }
 

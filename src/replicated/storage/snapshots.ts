@@ -89,7 +89,7 @@ export class Snapshots {
       const { topic, start } = this.#records
       if ((await this.#list()).listed.some(({ listedAt }) => listedAt >= listedEnd)) continue
       if (start === 0) return null
-      const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before`
+      const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before. Restore the log from a backup`
       throw new LogError('CORRUPT', message)
     }
   }

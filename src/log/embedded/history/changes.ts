@@ -77,7 +77,7 @@ export class ChangeFeed<Change, Result = unknown> {
       const offsetEnd = follow ? Infinity : applied.end
       let next = await this.#call(signal, follow, () => this.offsetOf(from, results))
       if (typeof from === 'number' && from > applied.end) {
-        const message = `Cannot read the changes of ${source.label} from offset ${from}: they end at ${applied.end}`
+        const message = `Cannot read the changes of ${source.label} from offset ${from}: they end at ${applied.end}. To begin at a time, pass a Date`
         throw new LogError('OUT_OF_RANGE', message)
       }
       while (next < offsetEnd) {

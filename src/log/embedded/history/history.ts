@@ -116,7 +116,9 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
     const choose: ChoosePosition = (stored, { start, end }) => {
       if (start === Infinity) throw noResultsError(label, end, start)
       const offset = wanted ?? stored ?? first ?? start
-      if (offset > end) throw notInLog(`it wants offset ${offset}, and the log ends at ${end}`)
+      const hint = offset === from ? '. To begin at a time, pass a Date' : ''
+      if (offset > end)
+        throw notInLog(`it wants offset ${offset}, and the log ends at ${end}${hint}`)
       // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
       if (foundMs !== after?.timestampMs && (foundMs !== undefined || offset > start))
         throw notInLog(`the log has another change at offset ${offset - 1}`)

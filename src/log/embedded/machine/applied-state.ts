@@ -188,7 +188,15 @@ export class AppliedState implements CheckedState {
     const target = this.definition.rulesOf(version, 'the upgrade')
     if (this.end === 0) return target.initial()
     const { rules, definition } = this
-    const state = this.#migrate(rules.copyState(this.state), version)
+    if (definition.misspelled !== null) {
+      const { found, meant } = definition.misspelled
+      const message = `Cannot upgrade ${definition.path} to version ${version}: the unknown option '${found}' seems to forbid that. Write ${meant}, or remove it`
+      throw new LogError('INVALID', message)
+    }
+    const state = this.#stepsTo(version).reduce(
+      (old, next) => next.tryMigrate(old),
+      rules.copyState(this.state),
+    )
     const removed = missingFields(this.state, rules.fields)
     const missing = missingFields(state, target.fields).filter((it) => !removed.includes(it))
     if (missing.length === 0 || definition.acceptDifference) return state
@@ -240,7 +248,8 @@ export class AppliedState implements CheckedState {
     if (offset === 0) return this.#adopt(target, target.initial())
     const { state } = this
     try {
-      this.#adopt(target, this.#migrate(state, version))
+      const migrated = this.#stepsTo(version).reduce((old, next) => next.migrate(old), state)
+      this.#adopt(target, migrated)
     } catch (error) {
       const { message, cause } = error as LogError
       const advice = `It succeeded when the upgrade was stored at offset ${offset}: run the migrate of that program`
@@ -248,10 +257,10 @@ export class AppliedState implements CheckedState {
     }
   }
 
-  #migrate(state: object, version: number): object {
-    return this.definition.versions
-      .filter((rules) => rules.version > this.version && rules.version <= version)
-      .reduce((migrated, rules) => rules.migrate(migrated), state)
+  #stepsTo(version: number): Rules[] {
+    return this.definition.versions.filter(
+      (rules) => rules.version > this.version && rules.version <= version,
+    )
   }
 
   #adopt(rules: Rules, state: object): void {

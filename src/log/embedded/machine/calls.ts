@@ -21,6 +21,16 @@ export function checkCommitOptions({ ifEnd, signal }: CommitOptions): void {
   if (signal?.aborted) throw ofCommit(aborted(signal), false)
 }
 
+/** Takes what a condition of `waitFor` has returned. Throws LogError INVALID for a promise. */
+export function isMet(answer: unknown): boolean {
+  if (!(answer instanceof Promise)) return Boolean(answer)
+  answer.catch(() => undefined)
+  throw new LogError(
+    'INVALID',
+    'Cannot wait for a condition that returns a promise. Remove async from it',
+  )
+}
+
 /** The same error, for a commit whose fate is known this far. */
 export function ofCommit({ code, message, cause }: LogError, mayBeStored: boolean): LogError {
   const fate = mayBeStored ? 'The commit may be stored' : 'The commit is not stored'

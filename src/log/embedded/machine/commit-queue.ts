@@ -10,6 +10,7 @@ import { LogError } from '../../errors.ts'
 import type { LogEvent } from '../options.ts'
 import type { AppliedState } from './applied-state.ts'
 import { copyResult } from './encoding/copy-result.ts'
+import { ReducerCheck } from './reducer-check.ts'
 import { ResultCheck } from './result-check.ts'
 import type { EncodedChange } from './rules.ts'
 
@@ -46,6 +47,7 @@ export interface CommitSink<Options> {
 export class CommitQueue<Options extends { readonly signal?: AbortSignal | undefined }> {
   readonly #applied: AppliedState
   readonly #sink: CommitSink<Options>
+  readonly #reducerCheck: ReducerCheck
   readonly #resultCheck: ResultCheck
   /** In the order of the calls, each with a function that stops listening to its signal. */
   #waiting = new Map<Commit<Options>, () => void>()
@@ -64,6 +66,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   constructor(applied: AppliedState, sink: CommitSink<Options>) {
     this.#applied = applied
     this.#sink = sink
+    this.#reducerCheck = new ReducerCheck(applied, sink.report)
     this.#resultCheck = new ResultCheck(applied.definition, sink.report)
   }
 
@@ -105,6 +108,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   /** Call it before the next change is applied. Returns what {@link resolve} must get. */
   takeResult(commit: Commit<Options>, returned: unknown): unknown {
     const result = this.#applied.definition.copyResults ? copyResult(returned) : returned
+    this.#reducerCheck.see(returned)
     commit.checkResult = this.#resultCheck.watch(result)
     return result
   }

@@ -26,6 +26,8 @@ export class MachineDefinition {
   readonly skip: ReadonlySet<number>
   readonly snapshotBytes: number
   readonly history: HistoryOptions
+  /** An unknown option that was meant to prevent an upgrade. */
+  readonly misspelled: { readonly found: string; readonly meant: string } | null
 
   /** Takes {@link MachineOptions}. Throws LogError INVALID. */
   constructor(path: string, unchecked: object) {
@@ -40,6 +42,7 @@ export class MachineDefinition {
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
     this.copyResults = options.copyResults
+    this.misspelled = findMisspelled({ ...unchecked })
     this.skip = new Set(options.skip)
     this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
   }
@@ -71,6 +74,18 @@ export class MachineDefinition {
     const { upgrades, state } = splitSnapshot(data)
     return this.rulesOf(versionAt(upgrades, Infinity), 'its snapshot').decodeState(state)
   }
+}
+
+function findMisspelled(options: Unchecked): MachineDefinition['misspelled'] {
+  if (options['readOnly'] === true) return null
+  for (const [meant, value] of Object.entries({ readOnly: true, autoUpgrade: false })) {
+    const found = Object.keys(options).find(
+      (name) => name.replaceAll(/[-_]/g, '').toLowerCase() === meant.toLowerCase(),
+    )
+    if (found !== undefined && options[found] === value && options[meant] === undefined)
+      return { found, meant }
+  }
+  return null
 }
 
 function versionsOf(newest: AnyVersion): AnyVersion[] {

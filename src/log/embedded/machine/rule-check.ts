@@ -142,7 +142,7 @@ export class RuleCheck {
     const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
     if (skipped.length > 0) {
       return this.#warn(
-        `The option skip drops a change of ${path} that an earlier run has applied, at offset ${skipped.join(', ')}`,
+        `The option skip drops a change of ${path} that an earlier run has applied, at offset ${skipped.join(', ')}. If that is a mistake, open without skip, read it with changes(), and commit it again`,
       )
     }
     const gained = applied.rules.fields.filter((field) => !stored.fields.includes(field))
@@ -208,7 +208,7 @@ export class RuleCheck {
     const { path, namesVersion, acceptDifference } = this.#definition
     const advice = acceptDifference
       ? 'The option acceptDifference accepts this. Remove it after a clean close'
-      : `Keep version ${version} as it was, and put the new rules into a new version. Or, if these are the right rules, open once with acceptDifference: true. See ${manualPage('docs/guides/deploys.md')}`
+      : `Keep version ${version} as it was, and put the new rules into a new version. Or, if these are the right rules, open once with acceptDifference: true. If the rules use the clock or random numbers, do both, and put those into the changes. See ${manualPage('docs/guides/deploys.md')}`
     const message = `Version ${version} of this program does not match ${path}: ${found}. ${advice}`
     if (namesVersion && isCertain && !acceptDifference) throw new LogError('DIVERGED', message)
     this.#warn(message)

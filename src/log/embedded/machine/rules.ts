@@ -110,7 +110,11 @@ export class Rules {
   }
 
   decodeState(bytes: Buffer): object {
-    return this.#decodeState('FAILED', 'the snapshot', bytes)
+    try {
+      return this.#decodeState('FAILED', 'the snapshot', bytes)
+    } catch (error) {
+      throw withStep(error, formatStep('stateFormat'))
+    }
   }
 
   /** The state as a snapshot would restore it, or as it is if none can. It shares no data with `state`. */
@@ -153,6 +157,22 @@ export class Rules {
     }
   }
 
+  /**
+   * {@link migrate} for an upgrade that is not stored yet. `{ ...v2, version: 3 }` copies the `migrate`
+   * of version 2, which would convert or reset values a second time. Such a copy may only add fields.
+   */
+  tryMigrate(state: object): object {
+    const previous = this.#options.previous as AnyVersion | undefined
+    if (previous?.migrate === undefined || previous.migrate !== this.#options.migrate)
+      return this.migrate(state)
+    const before = this.copyState(state)
+    const migrated = this.migrate(state)
+    const changed = allSteps(findLoss(before, migrated))
+    if (changed === null) return migrated
+    const message = `Cannot upgrade ${this.#path}: version ${this.version} has the same migrate as version ${previous.version}, which would change ${changed} again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
+    throw new LogError('INVALID', message)
+  }
+
   /** Returns a refusal as LogError INVALID, and a promise only if the schema does. */
   encodeChange(change: unknown): EncodedChange | LogError | Promise<EncodedChange | LogError> {
     const { schema } = this.#options
@@ -176,7 +196,8 @@ export class Rules {
       const isCopied = bytes === null || this.#options.changeFormat !== undefined
       return this.#changeFormat.decode(isCopied ? Buffer.from(bytes ?? []) : bytes)
     } catch (error) {
-      throw this.#error('FAILED', `decode the change at offset ${offset}`, error)
+      const failure = this.#error('FAILED', `decode the change at offset ${offset}`, error)
+      throw withStep(failure, formatStep('changeFormat'))
     }
   }
 
@@ -273,7 +294,11 @@ export class Rules {
 /** Adds to a LogError what the user can do about it. */
 export function withStep(error: unknown, step: string): unknown {
   if (!(error instanceof LogError)) return error
-  return new LogError(error.code, `${error.message}. ${step}`, error.cause)
+  return new LogError(error.code, `${error.message.replace(/\.$/, '')}. ${step}`, error.cause)
+}
+
+function formatStep(name: string): string {
+  return `If ${name} has changed, put the old one back, and give the new one to a new version`
 }
 
 /** These functions are known to keep no reference to their result. */

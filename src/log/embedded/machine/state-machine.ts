@@ -87,6 +87,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       },
       log.retention,
     )
+    log.beforeTruncation = (offset) => this.#snapshotUpTo(offset)
     this.#commits = new CommitQueue(applied, {
       clock: io.clock,
       report: (event) => emitOrWarn(event, onEvent),
@@ -386,6 +387,14 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     if (this.#bytesSinceSnapshot < thresholdBytes || this.#status.closing !== null) return
     this.#bytesSinceSnapshot = 0
     void this.#snapshotOrReport()
+  }
+
+  async #snapshotUpTo(offset: number): Promise<void> {
+    if (offset <= this.#applied.lastSnapshot.offset) return
+    while (this.#upgrading !== null) await this.#upgrading
+    await this.#status.until(() => this.appliedEnd >= offset || this.#storingCount === 0)
+    if (this.appliedEnd < offset) this.#checkNext(offset)
+    await this.snapshot()
   }
 
   #snapshotOrReport(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Whether a state machine runs, has failed or is closed, and the calls that wait for its state. */
 import type { Clock } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
-import { aborted, ofCommit } from './calls.ts'
+import { aborted, isMet, ofCommit } from './calls.ts'
 
 export class MachineStatus {
   /** Set once the state may differ from what a replay would give. Call {@link wake} afterwards. */
@@ -63,7 +63,7 @@ export class MachineStatus {
         try {
           this.throwIfFailed()
           if (signal?.aborted) throw aborted(signal)
-          if (isSo()) resolve(true)
+          if (isMet(isSo())) resolve(true)
           else if (this.#isClosed) throw this.#closedError()
           else return
         } catch (error) {

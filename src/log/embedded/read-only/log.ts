@@ -161,7 +161,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
     const state = await this.#readSnapshot(0, Infinity)
     if (state !== null || this.start === 0) return state
-    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records`
+    const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records. Put back its snapshot files, or restore a backup`
     throw new LogError('CORRUPT', message)
   }
 

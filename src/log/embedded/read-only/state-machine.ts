@@ -8,7 +8,7 @@ import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import { ChangeFeed } from '../history/changes.ts'
 import type { ChangesOptions } from '../history/contracts.ts'
 import type { AppliedState } from '../machine/applied-state.ts'
-import { abortable, CALL_OPTIONS, disableWriteMethods } from '../machine/calls.ts'
+import { abortable, CALL_OPTIONS, disableWriteMethods, isMet } from '../machine/calls.ts'
 import type { CallOptions } from '../machine/interface.ts'
 import { optionCheckFor } from '../warnings.ts'
 import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
@@ -79,7 +79,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
     this.#feed.source.checkOptions('waitFor', options, CALL_OPTIONS)
     this.#feed.throwIfOver(options?.signal)
-    while (!condition(this.state)) await this.#awaitRecord(this.appliedEnd, options?.signal)
+    while (!isMet(condition(this.state))) await this.#awaitRecord(this.appliedEnd, options?.signal)
   }
 
   changes(options?: ChangesOptions) {
