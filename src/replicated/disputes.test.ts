@@ -112,6 +112,15 @@ it('a replay that may yet be refused takes no snapshot', async (place) => {
   expect(request).not.toHaveBeenCalled()
 })
 
+it('edited rules that are refused store no snapshot after a skipped change', async (place) => {
+  const other = await place.open(V1)
+  await run(place, V1, 300)
+  for (const cents of [1, 2]) await other.commit(cents)
+  await other.close()
+  await expectRefusal(place.open({ ...EDITED, skip: [1] }), 'DIVERGED', /offset 1/)
+  expect(await run(place, V1)).toEqual({ paid: [1, 2] })
+})
+
 it('only an instance with a version leaves fingerprints, and none while it is idle', async (place, world) => {
   const write = vi.spyOn(Fingerprints.prototype, 'write')
   await place.running(UNNAMED)

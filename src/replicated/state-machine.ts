@@ -424,8 +424,10 @@ export class ReplicatedMachine<
     if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)
     const isSkipped = result === NOT_APPLIED && this.#applied.definition.skip.has(offset)
     const beginsPeriod = this.#metaLimit.beginsPeriod(record.timestampMs) && this.#hasReplayed
-    if (isSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
-    else if (
+    if (isSkipped) {
+      this.#applied.check?.afterSkip()
+      this.#awaitedSnapshot = this.#snapshotOrReport(true)
+    } else if (
       this.#snapshotter.isDue(bytesBefore, this.#appliedBytes) &&
       !this.#applied.check?.isUndecided
     ) {

@@ -116,6 +116,11 @@ export class RuleCheck {
     return closed ? 'closed' : 'running'
   }
 
+  /** A skipped change needs its snapshot at once, so the verdict cannot wait. Throws LogError DIVERGED. */
+  afterSkip(): void {
+    this.#refuseUncontested(this.#matched)
+  }
+
   #compare(applied: CheckedState): void {
     const { end, lastRecord } = applied
     const here = this.#ahead.filter((it) => it.offset === end && it.lastRecord === lastRecord)
@@ -128,8 +133,7 @@ export class RuleCheck {
     this.#refuseUncontested()
   }
 
-  #refuseUncontested(): void {
-    const others = [...this.#matched, ...this.#ahead]
+  #refuseUncontested(others = [...this.#matched, ...this.#ahead]): void {
     for (const { stored, rules, found } of this.#differences) {
       if (isClosed(stored) && !others.some((other) => contests(other, stored)))
         this.#differs(rules, found, true)
