@@ -95,7 +95,7 @@ export class Operator {
   async #move(of: TopicPartition): Promise<void> {
     const prng = this.#prng
     const from = this.#replicasOf(of)
-    const kind = prng.pick(MOVES)
+    const kind = prng.chance(0.25) ? 'to other brokers' : prng.pick(MOVES)
     await this.#beginMove(of, kind, this.#targetOf(kind, from))
     if (prng.chance(0.4)) {
       await this.#router.client.sleep(prng.float() * prng.pick([10, 500]))
@@ -137,9 +137,9 @@ export class Operator {
     const all = this.#shuffledIds()
     const old = all.filter((id) => from.includes(id))
     const others = all.filter((id) => !from.includes(id))
-    const count = this.#prng.int(1, 3)
+    const count = this.#prng.pick([1, 2, 2, 3])
     const target = {
-      'to other brokers': others.slice(0, from.length),
+      'to other brokers': others.slice(0, Math.max(2, from.length)),
       'of one replica': [...others.slice(0, 1), ...old.slice(1)],
       'that add': [...others.slice(0, count), ...old],
       'that remove': old.slice(1, 1 + count),
@@ -166,7 +166,7 @@ export class Operator {
 
   async #create({ topic }: Topic): Promise<void> {
     const prng = this.#prng
-    const replicas = this.#shuffledIds().slice(0, topic === 'single' ? 1 : prng.int(2, 3))
+    const replicas = this.#shuffledIds().slice(0, topic === 'single' ? 1 : prng.pick([2, 2, 3]))
     const flush = prng.chance(0.7) ? { 'flush.before.ack': 'true' } : { 'flush.messages': '1' }
     await admin.createOn(this.#router, topic, replicas, topic === 'flushing' ? flush : {})
     this.#replicas.set(topic, replicas)

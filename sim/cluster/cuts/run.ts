@@ -1,5 +1,5 @@
 /**
- * Runs one seed with aimed power cuts. In each round clients write, an operator changes a partition,
+ * Runs one seed with aimed power cuts. In each round clients write, an operator changes partitions,
  * and all nodes lose power. What was on disk must survive, and what was reported as done stays done.
  */
 import type { Trace } from '../../index.ts'
@@ -54,27 +54,29 @@ export class CutsScenario extends Scenario<Scene> {
     this.cluster.kill()
   }
 
-  /** Returns the operation at which the cut aims. Another one may have just ended. */
-  async #prepareOperation(): Promise<() => Promise<void>> {
+  /** Returns the operations at which the cut aims, one for each partition. Others may have just ended. */
+  async #prepareOperation(): Promise<() => Promise<unknown>> {
     const operator = this.#operator
     const partition = this.#prng.pick(operator.partitions)
     const returnedId = this.#prng.chance(0.2) ? await operator.keepReplicaAway(partition) : null
     this.#power.slowSomeDisks()
+    const others = operator.partitions.filter(({ topic }) => topic !== partition.topic)
+    const operateOn = (some: typeof others) => Promise.all(some.map((it) => operator.operate(it)))
     if (returnedId !== null && this.#prng.chance(0.6)) {
-      return () => operator.leaveOnly(partition, returnedId)
+      return () => Promise.all([operator.leaveOnly(partition, returnedId), operateOn(others)])
     }
-    if (this.#prng.chance(0.4)) await operator.operate(partition)
-    return () => operator.operate(partition)
+    if (this.#prng.chance(0.4)) await operateOn(operator.partitions)
+    return () => operateOn(operator.partitions)
   }
 
   /** A step is a change of the cluster's metadata. An interrupted operation ends after the restart. */
-  async #cutDuring(operate: () => Promise<void>): Promise<void> {
+  async #cutDuring(operate: () => Promise<unknown>): Promise<void> {
     const { scene } = this
     let isDone = false
     const operating = operate().then(() => (isDone = true))
     this.spawn(operating)
     await this.#power.aim(
-      this.#prng.pick([1, 2, 3, 4, Infinity, Infinity]),
+      this.#prng.pick([this.#prng.int(1, 10), Infinity]),
       () => scene.views[0]?.offsetLast ?? -1,
       () => isDone,
     )

@@ -6,7 +6,7 @@ export const reassignedBeforeTheFlush: Exhibit = {
   source: 'Highwater 0.4',
   profile: 'cluster',
   needs: ({ aimsCuts }) => aimsCuts === true,
-  complaint: /^was on disk:/,
+  complaint: /^(was on disk|flush promised):/,
   seeds: 40,
   patches: [
     {
@@ -18,6 +18,11 @@ export const reassignedBeforeTheFlush: Exhibit = {
       file: 'src/replication/follower/follower.ts',
       find: 'return this.#flushOnceCaughtUp(wasBehind, highWatermark)',
       replace: "return 'ok'",
+    },
+    {
+      file: 'src/metadata/configs/flush-rules.ts',
+      find: 'replicas.filter((id) => !others.includes(id)).map(rackOf)',
+      replace: 'replicas.map(rackOf)',
     },
   ],
 }
