@@ -45,7 +45,7 @@ export async function startEarlier(
   program: string,
   nodes: number,
   settings: Settings,
-  settingsOf: (id: number) => Settings = () => ({}),
+  settingsOf: (id: number, planned: ReadonlyMap<string, string>) => Settings = () => ({}),
 ): Promise<HighwaterCluster> {
   const dataDir = temporaryFolder('upgrade')
   const httpPorts = await freePorts(nodes)
@@ -54,10 +54,10 @@ export async function startEarlier(
     dataDir,
     program,
     settings,
-    settingsOf: (id) => ({
+    settingsOf: (id, planned) => ({
       'http.listener': `127.0.0.1:${httpPorts[id - 1]}`,
       'log.dirs': `${dataDir}/node-${id},${dataDir}/second-${id}`,
-      ...settingsOf(id),
+      ...settingsOf(id, planned),
     }),
   })
   const formats = cluster.nodes.map(({ logDir, properties }) => {

@@ -24,7 +24,7 @@ export class PoweredCluster {
 
   static async start(
     random: () => number,
-    options: Pick<ClusterOptions, 'settings' | 'settingsOf' | 'placeOf'>,
+    options: Pick<ClusterOptions, 'settings' | 'settingsOf' | 'placeOf' | 'program'>,
   ): Promise<PoweredCluster> {
     const names = NODE_IDS.map((id) => `node-${id}`)
     const disks = await PoweredDisks.create(names, { sizeMib: DISK_MIB, random })

@@ -8,13 +8,10 @@ import { join } from 'node:path'
 import { test } from 'vitest'
 
 import { expectEqual } from '../../clients/records.ts'
-import { ApacheNode, newClusterId } from '../../harness/apache.ts'
 import { testsApache } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
-import { MAIN } from '../../harness/command.ts'
-import { HighwaterNode } from '../../harness/highwater.ts'
-import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { asHighwater, nodesWithOneController } from './one-controller.ts'
 
 const VALUES = ['a', 'b', 'c', 'd']
 /** Node 2 leads both. The other replica is on Apache Kafka, or on a node that comes back late. */
@@ -68,20 +65,7 @@ async function withClient(bootstrap: string, use: (client: TestClient) => Promis
 }
 
 /** Apache Kafka as the controller and broker 1, and two Highwater brokers. */
-async function nodes(): Promise<[ApacheNode, HighwaterNode, HighwaterNode]> {
-  const [controller, ...addresses] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`)
-  const clusterId = newClusterId()
-  const formatted = async (id: number): Promise<ApacheNode> => {
-    const bootstrap = addresses[id - 1] ?? ''
-    const node = await ApacheNode.adopt(temporaryFolder('short'), bootstrap, String(id), {
-      'process.roles': id === 1 ? 'broker,controller' : 'broker',
-      'controller.quorum.voters': `1@${controller}`,
-      listeners: `PLAINTEXT://${bootstrap}${id === 1 ? `,CONTROLLER://${controller}` : ''}`,
-    })
-    await runOk(process.execPath, [MAIN, 'format', '-t', clusterId, '-c', node.configFile])
-    return node
-  }
-  const ours = ({ configFile: file, bootstrap, logDir }: ApacheNode): Promise<HighwaterNode> =>
-    HighwaterNode.create({ config: { file, bootstrap, logDir } })
-  return Promise.all([formatted(1), formatted(2).then(ours), formatted(3).then(ours)])
+async function nodes() {
+  const [one, two, three] = await nodesWithOneController()
+  return [one, await asHighwater(two), await asHighwater(three)] as const
 }
