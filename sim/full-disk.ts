@@ -17,7 +17,7 @@ const PADDING = '.'.repeat(40_000)
 const HELD_CHANGES = 20
 
 type Machine = Pick<
-  StateMachine<object, never>,
+  StateMachine<object, never, unknown>,
   'readers' | 'openReader' | 'removeReader' | 'snapshot' | 'erase' | 'close'
 >
 

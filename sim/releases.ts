@@ -40,6 +40,7 @@ export interface Result {
 export interface Release extends MachineVersion<State, Change, Result> {
   readonly version: number
   readonly autoUpgrade: boolean
+  readonly copyResults?: true
 }
 
 export interface ReleaseHooks {
@@ -91,7 +92,12 @@ export class Releases {
     const oldest = prng.chance(0.15) ? prng.int(1, version) : 1
     const autoUpgrade = prng.chance(0.4)
     this.upgrading(autoUpgrade ? version : oldest)
-    return { ...this.#rules(version, oldest, hooks), version, autoUpgrade }
+    return {
+      ...this.#rules(version, oldest, hooks),
+      version,
+      autoUpgrade,
+      ...(version === 2 && { copyResults: true }),
+    }
   }
 
   /** It may be ahead of all writers, and must not upgrade the log even so. */
@@ -115,7 +121,7 @@ export class Releases {
     return message.endsWith(MIGRATE_FAILS) || message.endsWith('in the option previous')
   }
 
-  /** For a commit's result, and for each call of `apply`. */
+  /** For the result of a commit, of a reader, and of each call of `apply`. So all three are equal. */
   compare(id: number, result: Result): void {
     const [first, now] = [this.#results.get(id), result].map((it) => JSON.stringify(it))
     if (first !== now)

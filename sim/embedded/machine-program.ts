@@ -56,11 +56,17 @@ export async function runMachine(life: MachineLife): Promise<void> {
     }
     reading = null
   }
-  const erase = (): Promise<void> =>
-    list.erase({ waitMs: 0 }).catch((error: unknown) => {
-      const isClosed = closing !== null && error instanceof LogError && error.code === 'CLOSED'
-      if (!isClosed && !String(error).includes('has not passed offsets')) notStored(error)
-    })
+  /** It succeeds if the reader catches up meanwhile. */
+  const erase = async (): Promise<void> => {
+    const erasing = list.erase({ waitMs: life.prng.pick([0, 250]) }).then(
+      () => life.count('erasures'),
+      (error: unknown) => {
+        const isClosed = closing !== null && error instanceof LogError && error.code === 'CLOSED'
+        if (!isClosed && !String(error).includes('has not passed offsets')) notStored(error)
+      },
+    )
+    await Promise.all([erasing, life.reader.isActive && (reading ??= read())])
+  }
   const caller = async (): Promise<void> => {
     for (;;) {
       await sleep(life.process.io.clock, life.prng.float() * life.profile.thinkMs)

@@ -79,7 +79,9 @@ export class EmbeddedRun {
       Math.ceil(profile.operations / 3),
       profile.machine?.bug,
     )
-    this.#reader = new SlowReader('slow', this.world.prng('reader'), this.#releases.applied)
+    this.#reader = new SlowReader('slow', this.world.prng('reader'), this.#releases, (what) =>
+      this.#count(what),
+    )
     this.#operationsLeft = profile.operations
     this.#faultsLeft = profile.faults
   }

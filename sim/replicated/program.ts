@@ -62,7 +62,7 @@ export class Program {
     this.#history = history
     this.#releases = releases
     this.#prng = world.prng(name)
-    this.#reader = new SlowReader(name, world.prng(`reader of ${name}`), releases.applied)
+    this.#reader = new SlowReader(name, world.prng(`reader of ${name}`), releases, history.count)
     this.process = this.#start()
   }
 

@@ -32,7 +32,7 @@ export class ReadOnlyProgram {
     this.machine = run.world.machine('report')
     this.#run = run
     this.#prng = run.world.prng('report')
-    this.#reader = new SlowReader('report', this.#prng, run.releases.applied)
+    this.#reader = new SlowReader('report', this.#prng, run.releases, run.history.count)
     this.process = this.#start()
   }
 
