@@ -40,3 +40,5 @@ const report = await runSeeds(simulation, {
   print: (line) => console.log(line),
 })
 process.exitCode = report.failures.length === 0 ? 0 : 1
+// A simulated program that is killed while `erase` waits leaves a real timer, which would keep us alive.
+process.stdout.write('', () => process.exit())
