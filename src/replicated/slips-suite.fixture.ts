@@ -24,7 +24,7 @@ export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<voi
     expect(await run(place, { ...v3, migrate: undefined })).toEqual({ paid: [500, 5] })
   },
 
-  async 'repeats a migrate that only adds, or that has its own function'(place) {
+  async 'repeats a migrate that is idempotent, or that has its own function'(place) {
     const defaults = { points: 0 }
     const v2 = { ...V2, migrate: (state: Shop) => ({ ...defaults, ...state }) }
     await run(place, v2, 5)
@@ -34,9 +34,12 @@ export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<voi
     const v4 = { ...V2, version: 4, previous: v3 }
     await run(place, v4, 6)
     const v5 = { ...v4, version: 5, previous: v4 }
-    await expectRefusal(place.open(v5), 'INVALID', /at points again.*its own function/)
-    const migrate = (state: Shop) => v4.migrate(state)
-    expect(await run(place, { ...v5, migrate })).toMatchObject({ points: 0 })
+    expect(await run(place, v5)).toMatchObject({ points: 0 })
+    const doubling = () => (state: Shop) => ({ ...state, paid: state.paid.map((it) => 2 * it) })
+    const v6 = { ...v5, version: 6, previous: v5, migrate: doubling() }
+    const v7 = { ...v6, version: 7, previous: v6 }
+    await expectRefusal(place.open(v7), 'INVALID', /again.*its own function/)
+    expect(await run(place, { ...v7, migrate: doubling() })).toMatchObject({ paid: [20, 24] })
   },
 
   async 'refuses an upgrade that a misspelled option was to prevent'(place) {

@@ -159,15 +159,15 @@ export class Rules {
 
   /**
    * {@link migrate} for an upgrade that is not stored yet. `{ ...v2, version: 3 }` copies the `migrate`
-   * of version 2, which would convert or reset values a second time. Such a copy may only add fields.
+   * of version 2, which would convert values a second time. Released programs may share one on purpose,
+   * as to recompute a total, so only one whose every run changes a value is refused.
    */
   tryMigrate(state: object): object {
     const previous = this.#options.previous as AnyVersion | undefined
     if (previous?.migrate === undefined || previous.migrate !== this.#options.migrate)
       return this.migrate(state)
-    const before = this.copyState(state)
     const migrated = this.migrate(state)
-    const changed = allSteps(findLoss(before, migrated))
+    const changed = allSteps(findLoss(migrated, this.migrate(this.copyState(migrated))))
     if (changed === null) return migrated
     const message = `Cannot upgrade ${this.#path}: version ${this.version} has the same migrate as version ${previous.version}, which would change ${changed} again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
     throw new LogError('INVALID', message)
