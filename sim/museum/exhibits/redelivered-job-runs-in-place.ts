@@ -11,8 +11,9 @@ export const redeliveredJobRunsInPlace: Exhibit = {
   patches: [
     {
       file: 'src/queue/worker/leader-session.ts',
-      find: 'const { offset, deliveryCount, unreadable } = acquired',
-      replace: 'const { offset, deliveryCount, unreadable } = { ...acquired, deliveryCount: 1 }',
+      find: 'const { offset, deliveryCount, leaderEpoch, unreadable } = acquired',
+      replace:
+        'const { offset, deliveryCount, leaderEpoch, unreadable } = { ...acquired, deliveryCount: 1 }',
     },
   ],
 }

@@ -89,6 +89,7 @@ function setup(): Setup {
     },
     registration: () => ({ listeners: [] }) as never,
     cordonedDirs: () => null,
+    metadataOffset: () => metadata.offsetLast,
     offlineDirs: () => [],
     heartbeatIntervalMs: 2_000,
     registrationTimeoutMs: 5_000,
