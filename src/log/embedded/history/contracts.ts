@@ -108,31 +108,40 @@ export interface ReaderStatus {
   readonly results?: true
 }
 
+// TypeScript ignores type parameters when it compares overloads. So a wrapper or a `Pick` that was
+// written before readers had results still fits. Both overloads need the same type parameter, or such
+// a wrapper's parameters get no types.
+/* oxlint-disable typescript/no-unnecessary-type-parameters -- see above */
 export interface MachineHistory<Change, Result = unknown> {
   /**
    * The kept changes with their results. Also throws LogError FAILED if `apply` throws in the replay, and
    * DIVERGED if the replay differs from a snapshot. The machine goes on.
    */
-  changes(
+  changes<Item extends ChangeWithResult<Change, Result>>(
     options: ChangesOptions & { readonly results: true },
-  ): AsyncGenerator<ChangeWithResult<Change, Result>, void, undefined>
+  ): AsyncGenerator<NoInfer<Item>, void, undefined>
   /**
    * The kept changes in order, decoded, with all that were confirmed before the iteration begins.
    * The state includes each change when it is yielded. Throws LogError OUT_OF_RANGE if the next
    * change is deleted, FAILED if it cannot be decoded, INVALID if `previous` lacks its version, and
    * the errors of `log.read`.
    */
-  changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
+  changes<_Item extends ChangeWithResult<Change, Result>>(
+    options?: ChangesOptions,
+  ): AsyncGenerator<StoredChange<Change>, void, undefined>
   /** Opens a named reader whose changes have their results. */
-  openReader(
+  openReader<Opened extends ResultReader<Change, Result>>(
     name: string,
     options: OpenReaderOptions & { readonly results: true },
-  ): Promise<ResultReader<Change, Result>>
+  ): Promise<NoInfer<Opened>>
   /**
    * Opens a named reader, and creates it if it is new. Rejects with LogError INVALID, BUSY (this
    * machine has it open), and OUT_OF_RANGE if the log lacks its position.
    */
-  openReader(name: string, options?: OpenReaderOptions): Promise<ChangeReader<Change>>
+  openReader<_Opened extends ResultReader<Change, Result>>(
+    name: string,
+    options?: OpenReaderOptions,
+  ): Promise<ChangeReader<Change>>
   /** All named readers of the log, sorted by name. */
   readers(): Promise<ReaderStatus[]>
   /** Trimming no longer waits for this reader. Resolves with false if there is none. */
