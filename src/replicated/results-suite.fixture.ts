@@ -244,4 +244,15 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     await machine.close()
     expect(await readLedger(await place.open())).toEqual([90])
   },
+
+  async 'ends an erasure that waits for a reader when the machine closes'(place) {
+    const machine = await place.open()
+    await readLedger(machine)
+    await charge(machine, 1)
+    const refused = expectRefusal(machine.erase({ waitMs: Infinity }), 'CLOSED', /closed/)
+    // By the time that this one gives up, the first is waiting.
+    await expectRefusal(machine.erase({ waitMs: 500 }), 'BUSY', /'ledger' has not passed/)
+    await machine.close()
+    await refused
+  },
 }

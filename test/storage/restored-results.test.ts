@@ -1,0 +1,89 @@
+/**
+ * A restore brings back a reader with results, its snapshot, and the ids of the changes.
+ *
+ * @module-tag ci
+ */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
+import { openStateMachine } from '../../src/log/embedded/index.ts'
+import { allOf } from '../../src/replicated/history-suite.fixture.ts'
+import { ReplicatedMachine } from '../../src/replicated/index.ts'
+import { charge, CREDIT, readLedger, RESULTS } from '../../src/replicated/results-suite.fixture.ts'
+import type { Place } from '../../src/replicated/results-suite.fixture.ts'
+import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import { temporaryFolder } from '../harness/processes.ts'
+
+// Simulated time would pass while a node imports these.
+await import('../../src/backup/service/archiving.ts')
+await import('../../src/backup/service/index.ts')
+
+const OPTIONS = { ...CREDIT, onEvent() {} }
+
+/** @param backUp resolves with the function that restores this point */
+async function expectRestored(
+  open: Place['open'],
+  backUp: () => Promise<() => Promise<void>>,
+): Promise<void> {
+  {
+    await using first = await open()
+    await readLedger(first)
+    await charge(first, 4)
+    await readLedger(first, 3)
+    await charge(first, 4)
+  }
+  const restore = await backUp()
+  await using lost = await open()
+  await charge(lost, 1)
+  const before = await allOf(lost.changes(RESULTS))
+  await lost.close()
+  await restore()
+
+  await using restored = await open()
+  // These trim before the reader opens, so only its stored flag keeps the snapshot at offset 2.
+  await charge(restored, 4)
+  expect(restored.log.start).toBe(2)
+  expect(await restored.readers()).toMatchObject([{ offset: 3, results: true, isLost: false }])
+  expect(await readLedger(restored)).toEqual([96, 95, 94, 93, 92, 91, 90, 89, 88])
+  const after = await allOf(restored.changes(RESULTS))
+  expect(after.slice(0, 6)).toEqual(before.slice(0, 6))
+  expect([before[6], after[6]]).toMatchObject([
+    { offset: 8, change: 1 },
+    { offset: 8, change: 1 },
+  ])
+  expect(after[6]?.id).not.toBe(before[6]?.id)
+}
+
+test('an embedded machine has its results and ids after a restore', () => {
+  let path = join(temporaryFolder('results'), 'log')
+  const url = pathToFileURL(temporaryFolder('store')).href
+  const open = () => openStateMachine(path, OPTIONS)
+  return expectRestored(open, async () => {
+    await using machine = await open()
+    await (await startBackup(machine.log, { url })).close()
+    return async () => {
+      path += '.restored'
+      await restoreLog(path, { url })
+    }
+  })
+})
+
+test(
+  'a replicated machine has its results and ids after a restore',
+  RightsWorld.with(
+    (world) =>
+      expectRestored(
+        () => ReplicatedMachine.open(world.client(), 'log', OPTIONS),
+        async () => {
+          const timeMs = await world.backedUpMs()
+          return async () => {
+            await world.deleteLog()
+            await world.allowOnly(restoreRights())
+            await world.restoreLog(timeMs)
+          }
+        },
+      ),
+    { hasBackup: true },
+  ),
+)
