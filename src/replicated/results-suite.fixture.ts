@@ -255,4 +255,18 @@ export const RESULT_STORIES: Readonly<Record<string, (place: Place) => Promise<v
     await machine.close()
     await refused
   },
+
+  async 'refuses results while decode may keep an index of the live state'(place) {
+    const stateFormat = {
+      encode: (state: Credit) => Buffer.from(JSON.stringify(state)),
+      decode: (bytes: Buffer) => JSON.parse(String(bytes)) as Credit,
+    }
+    const machine = await place.open({ version: undefined, stateFormat })
+    await charge(machine, 1)
+    expect(() => machine.changes(RESULTS)).toThrow('write version: 1')
+    await expectRefusal(readLedger(machine), 'INVALID', /write version: 1/)
+    expect(await allOf(machine.changes())).toHaveLength(1)
+    await machine.close()
+    expect(await readLedger(await place.open({ stateFormat }))).toEqual([99])
+  },
 }

@@ -125,11 +125,9 @@ export class ChangeFeed<Change, Result = unknown> {
   /** Throws LogError INVALID. */
   checkResultsOption(results: unknown = false): void {
     const { applied, label } = this.source
-    if (results === false || (results === true && applied instanceof AppliedState)) return
-    const problem =
-      results === true
-        ? `it was opened without initial and apply. Pass the writer's rules`
-        : `results is ${typeof results}, need true or false`
+    if (results === false) return
+    const problem = results === true ? obstacleToReplay(applied) : `results is ${typeof results}, need true or false`
+    if (problem === null) return
     throw new LogError('INVALID', `Cannot read the results of ${label}: ${problem}`)
   }
 
@@ -222,6 +220,15 @@ export class ChangeFeed<Change, Result = unknown> {
       }
     }
   }
+}
+
+function obstacleToReplay(applied: ChangeSource['applied']): string | null {
+  if (!(applied instanceof AppliedState))
+    return `it was opened without initial and apply. Pass the writer's rules`
+  // An index that `decode` keeps would point into the replay's state, and new changes would be lost there.
+  return applied.definition.versions.every((rules) => rules.mayDecodeCopies)
+    ? null
+    : 'they need a second state from your stateFormat. Make sure that its decode only returns the state, and keeps no index beside it. Then write version: 1'
 }
 
 /** Programs store these ids, so the formula is a public promise. */
