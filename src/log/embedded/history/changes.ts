@@ -126,7 +126,10 @@ export class ChangeFeed<Change, Result = unknown> {
   checkResultsOption(results: unknown = false): void {
     const { applied, label } = this.source
     if (results === false) return
-    const problem = results === true ? obstacleToReplay(applied) : `results is ${typeof results}, need true or false`
+    const problem =
+      results === true
+        ? obstacleToReplay(applied)
+        : `results is ${typeof results}, need true or false`
     if (problem === null) return
     throw new LogError('INVALID', `Cannot read the results of ${label}: ${problem}`)
   }

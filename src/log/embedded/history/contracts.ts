@@ -109,8 +109,8 @@ export interface ReaderStatus {
 }
 
 // TypeScript ignores type parameters when it compares overloads. So a wrapper or a `Pick` that was
-// written before readers had results still fits. Both overloads need the same type parameter, or such
-// a wrapper's parameters get no types.
+// written before readers had results still fits. The plain overloads have none, or nobody could
+// call them on a union of two machines.
 /* oxlint-disable typescript/no-unnecessary-type-parameters -- see above */
 export interface MachineHistory<Change, Result = unknown> {
   /**
@@ -126,9 +126,7 @@ export interface MachineHistory<Change, Result = unknown> {
    * change is deleted, FAILED if it cannot be decoded, INVALID if `previous` lacks its version, and
    * the errors of `log.read`.
    */
-  changes<_Item extends ChangeWithResult<Change, Result>>(
-    options?: ChangesOptions,
-  ): AsyncGenerator<StoredChange<Change>, void, undefined>
+  changes(options?: ChangesOptions): AsyncGenerator<StoredChange<Change>, void, undefined>
   /** Opens a named reader whose changes have their results. */
   openReader<Opened extends ResultReader<Change, Result>>(
     name: string,
@@ -138,10 +136,7 @@ export interface MachineHistory<Change, Result = unknown> {
    * Opens a named reader, and creates it if it is new. Rejects with LogError INVALID, BUSY (this
    * machine has it open), and OUT_OF_RANGE if the log lacks its position.
    */
-  openReader<_Opened extends ResultReader<Change, Result>>(
-    name: string,
-    options?: OpenReaderOptions,
-  ): Promise<ChangeReader<Change>>
+  openReader(name: string, options?: OpenReaderOptions): Promise<ChangeReader<Change>>
   /** All named readers of the log, sorted by name. */
   readers(): Promise<ReaderStatus[]>
   /** Trimming no longer waits for this reader. Resolves with false if there is none. */

@@ -28,11 +28,18 @@ test('code that only reads need not name the type of the results', () => {
 })
 
 const wrap = (machine: Machine): Pick<Machine, Reading> => ({
-  changes: (options) => machine.changes(options),
-  openReader: (name, options) => machine.openReader(name, options),
+  changes: (options?: ChangesOptions) => machine.changes(options),
+  openReader: (name: string, options?: OpenReaderOptions) => machine.openReader(name, options),
 })
 
 test('a wrapper without results stands in for a machine', () => {
   expectTypeOf<OwnHistory>().toExtend<ReturnType<typeof wrap>>()
   expectTypeOf<Awaited<ReturnType<Machine['openReader']>>>().toEqualTypeOf<ChangeReader<string>>()
+})
+
+const openEither = (machine: Machine | StateMachine<State, number, string, number>) =>
+  machine.openReader('audit')
+
+test('one call takes machines with different changes', () => {
+  expectTypeOf<Awaited<ReturnType<typeof openEither>>>().toExtend<ChangeReader<string | number>>()
 })
