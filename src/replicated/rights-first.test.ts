@@ -36,9 +36,10 @@ async function fill(list: {
 }
 
 async function finishOneJob(world: RightsWorld, name: string): Promise<void> {
-  await using queue = await world.open(name)
+  const queue = await world.open(name)
   await queue.add('job')
   await new Promise((resolve) => queue.work(resolve))
+  await queue.close()
 }
 
 const queueTopics = (name: string): string[] => [name, `${name}.delayed`, `dlq.${name}`]
@@ -146,8 +147,8 @@ const OPERATIONS: readonly Operation[] = [
     async prepare(world, name) {
       await finishOneJob(world, name)
       return async () => {
-        await using queue = await world.open(name, {}, world.client('alice'))
-        await queue.erase()
+        const queue = await world.open(name, {}, world.client('alice'))
+        await queue.erase().finally(() => queue.close())
       }
     },
   },

@@ -81,8 +81,8 @@ export class RightsWorld extends QueueWorld {
 
   /** One run of the program. Resolves with all items. */
   async commit(item: string, name = 'log'): Promise<readonly string[]> {
-    await using list = await this.openList({}, name)
-    await list.commit(item)
+    const list = await this.openList({}, name)
+    await list.commit(item).finally(() => list.close())
     return list.state.items
   }
 

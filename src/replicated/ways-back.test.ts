@@ -225,8 +225,8 @@ test(
       await expect(move()).rejects.toThrow('Interrupted')
     }
     const commit = async (path: string, item: string): Promise<number> => {
-      await using log = await openLog(path, { io: there.io, journalBytes: 0 })
-      return await log.commit(JSON.stringify(item))
+      const log = await openLog(path, { io: there.io, journalBytes: 0 })
+      return log.commit(JSON.stringify(item)).finally(() => log.close())
     }
     await commit('/old', 'a')
     await interrupt(() => moveToCluster(there))
