@@ -148,7 +148,11 @@ const OPERATIONS: readonly Operation[] = [
       await finishOneJob(world, name)
       return async () => {
         const queue = await world.open(name, {}, world.client('alice'))
-        await queue.erase().finally(() => queue.close())
+        try {
+          await queue.erase()
+        } finally {
+          await queue.close()
+        }
       }
     },
   },

@@ -82,8 +82,12 @@ export class RightsWorld extends QueueWorld {
   /** One run of the program. Resolves with all items. */
   async commit(item: string, name = 'log'): Promise<readonly string[]> {
     const list = await this.openList({}, name)
-    await list.commit(item).finally(() => list.close())
-    return list.state.items
+    try {
+      await list.commit(item)
+      return list.state.items
+    } finally {
+      await list.close()
+    }
   }
 
   moveOptions(path: string, name = 'log'): MoveOptions {

@@ -226,7 +226,11 @@ test(
     }
     const commit = async (path: string, item: string): Promise<number> => {
       const log = await openLog(path, { io: there.io, journalBytes: 0 })
-      return log.commit(JSON.stringify(item)).finally(() => log.close())
+      try {
+        return await log.commit(JSON.stringify(item))
+      } finally {
+        await log.close()
+      }
     }
     await commit('/old', 'a')
     await interrupt(() => moveToCluster(there))
