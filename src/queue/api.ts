@@ -66,7 +66,8 @@ export interface Queue<T = unknown> {
   /**
    * Runs jobs until {@link close}. A job is done when the handler returns, and retried if it
    * throws. The worker takes no job while the queue's topics cannot be written, and recreates them
-   * if the broker restarts without its data.
+   * if the broker restarts without its data. Throws `NOT_ALLOWED` if the program could read jobs
+   * but not write to all three topics when it opened the queue.
    *
    * A handler that blocks the event loop for over 30 s loses its lock, so other workers may run the
    * job too. If it returns within a minute, the job counts as done and does not become a dead

@@ -140,6 +140,32 @@ describe("the guide's table of rights", () => {
   }
 })
 
+it(
+  'lets a program that may read but not write count, and refuses it a worker',
+  inWorld(async (world) => {
+    await (await world.open('q')).add(1)
+    const rights = ['q', 'dlq.q']
+      .flatMap((name) => [`READ TOPIC ${name}`, `DESCRIBE_CONFIGS TOPIC ${name}`])
+      .concat('READ GROUP q', 'DESCRIBE_CONFIGS GROUP q')
+    const creations = rights.map((right) =>
+      grant('alice', right, {
+        resourceName: right.split(' ')[2],
+        resourcePatternType: patternTypes.PREFIXED,
+      }),
+    )
+    await ask(await world.admin(), 'CreateAcls', { creations })
+    await world.sleep(1_000)
+    const queue = await world.open('q', {}, world.client('alice'))
+    expect(await queue.counts()).toEqual({ waiting: 1, delayed: 0, dead: 0 })
+    expect(() => queue.work(() => {})).toThrow(
+      expect.objectContaining({
+        code: 'NOT_ALLOWED',
+        message: expect.stringContaining("write to topic 'q'") as string,
+      }),
+    )
+  }),
+)
+
 describe('a queue does not open', () => {
   const refusal = (code: string, message: RegExp) => ({
     code,

@@ -58,6 +58,8 @@ export interface QueueLimits {
   readonly heartbeatMsMax?: number
   /** It has {@link NEW_QUEUE_MARK}. */
   readonly isMarked?: boolean
+  /** One that the user may not write to, although it may fetch jobs. See {@link checkMayWork}. */
+  readonly unwritableTopic?: string | undefined
 }
 
 type Settings = Readonly<Record<string, string>>
@@ -237,7 +239,7 @@ async function setUpTopics(
     for (const topic of names) await waitForTopic(client, topic)
     topics = await findTopics(client, names)
   }
-  checkTopics(layout, topics, externalTopic)
+  checkDelayLevels(layout, topics)
 
   const configs = await describeTopicConfigs(client, names, null)
   const valueOf = (topic: string, key: string): string => settingOf(configs.get(topic), key) ?? ''
@@ -267,7 +269,8 @@ async function setUpTopics(
     )
   }
   const isMarked = valueOf(layout.delayed, NEW_QUEUE_MARK.name) === NEW_QUEUE_MARK.value
-  return { ...sizeLimitsIn(configs, layout), isMarked }
+  const unwritableTopic = findUnwritableTopic(layout, topics, externalTopic)
+  return { ...sizeLimitsIn(configs, layout), isMarked, unwritableTopic }
 }
 
 /**
@@ -391,27 +394,32 @@ async function waitForTopic(client: ClusterClient, topic: string): Promise<void>
   })
 }
 
-function checkTopics(
-  layout: QueueLayout,
-  topics: ReadonlyMap<string, TopicMetadata>,
-  externalTopic: string | undefined,
-): void {
-  const { name, delayed, dead } = layout
-  const partitionCount = topics.get(delayed)?.partitions.length ?? 0
+function checkDelayLevels(layout: QueueLayout, topics: ReadonlyMap<string, TopicMetadata>): void {
+  const partitionCount = topics.get(layout.delayed)?.partitions.length ?? 0
   if (partitionCount < DELAY_LEVEL_COUNT) {
-    const reason = `topic '${delayed}' has ${partitionCount} partitions, but ${DELAY_LEVEL_COUNT} are required`
+    const reason = `topic '${layout.delayed}' has ${partitionCount} partitions, but ${DELAY_LEVEL_COUNT} are required`
     throw unsuitableClusterError(layout, reason)
   }
-  const isAllowed = (operation: number, topic: string): boolean =>
-    allows(topics.get(topic), operation)
-  // A user who can consume jobs also needs WRITE. If a worker could not requeue a job, the job
-  // would be redelivered until it reached the delivery limit.
-  if (!isAllowed(READ, name) && (externalTopic === undefined || !isAllowed(READ, externalTopic)))
-    return
-  for (const topic of [name, delayed, dead]) {
-    if (isAllowed(WRITE, topic)) continue
-    checkError(errorCodes.TOPIC_AUTHORIZATION_FAILED, `write to topic '${topic}'`)
-  }
+}
+
+function findUnwritableTopic(
+  { name, delayed, dead }: QueueLayout,
+  topics: ReadonlyMap<string, TopicMetadata>,
+  externalTopic = name,
+): string | undefined {
+  if (![name, externalTopic].some((it) => allows(topics.get(it), READ))) return undefined
+  return [name, delayed, dead].find((it) => !allows(topics.get(it), WRITE))
+}
+
+/**
+ * Throws QueueError if a worker could fetch jobs but not requeue them, so that they would be
+ * redelivered until they reached the delivery limit. Opening allows that: counting needs only READ.
+ */
+export function checkMayWork(layout: QueueLayout, { unwritableTopic }: QueueLimits): void {
+  if (unwritableTopic === undefined) return
+  const action = `write to topic '${unwritableTopic}'`
+  const cause = new KafkaError(errorCodes.TOPIC_AUTHORIZATION_FAILED, action)
+  throw asQueueError(cause, `work on queue '${layout.name}'`, layout)
 }
 
 /**

@@ -27,6 +27,7 @@ import type { JobHistory, NewEntry } from '../storage/history.ts'
 import { decodeJob } from '../storage/job-record.ts'
 import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
+import { checkMayWork } from '../storage/setup.ts'
 import type { SetupOptions } from '../storage/setup.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { Attempt } from './attempt.ts'
@@ -127,6 +128,7 @@ export class Worker<T> {
     options: WorkerOptions<T>,
   ) {
     const { client, layout } = store
+    checkMayWork(layout, store.limits)
     const context = { store, report, stopping: this.#stop.signal }
     // Every background loop, and every job that waits for the cluster, listens to this signal.
     setMaxListeners(0, context.stopping)
