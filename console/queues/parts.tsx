@@ -7,11 +7,6 @@ import type { Live } from '../state/live.ts'
 
 const EXCERPT_CHARS = 200
 
-/** Jobs are due, and nothing will run them. */
-export function lacksWorker({ waiting, hasWorkers, isPaused }: JobQueueRow): boolean {
-  return Boolean(waiting) && hasWorkers === false && !isPaused
-}
-
 export function rateText(row: JobQueueRow, name: 'incoming' | 'finished'): string {
   if (row.rates === null) return row.waiting === null ? 'unknown' : '…'
   return number(row.rates[name])

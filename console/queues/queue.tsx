@@ -16,8 +16,9 @@ import { ConfirmAction } from './actions.tsx'
 import type { Action, OnAction } from './actions.tsx'
 import { FindJob } from './find-job.tsx'
 import { Jobs } from './jobs.tsx'
-import { lacksWorker, rateText } from './parts.tsx'
+import { rateText } from './parts.tsx'
 import { Schedules } from './schedules.tsx'
+import { lacksWorker, stateOf } from './state.ts'
 
 const TABS = {
   waiting: 'Waiting',
@@ -129,18 +130,6 @@ function Summary(detail: JobQueueDetail) {
       <Unknown reasons={unknown} />
     </Lead>
   )
-}
-
-function stateOf(detail: JobQueueDetail): [state: string, advice?: string] {
-  const { isPaused, workers, waiting, running } = detail
-  if (isPaused)
-    return ['is paused', 'No job starts until you resume it. Programs can still add jobs.']
-  if (lacksWorker(detail))
-    return ['has jobs but no worker', 'Start a program that calls work() on this queue.']
-  if (workers === null || waiting === null) return ['cannot be read in full']
-  if (workers.length === 0) return ['has no worker, and no job is waiting']
-  const isIdle = waiting === 0 && !running && !detail.rates?.finished
-  return [`is ${isIdle ? 'idle' : 'working'}, with ${count(workers.length, 'worker')}`]
 }
 
 function Figures(detail: JobQueueDetail) {

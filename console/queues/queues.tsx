@@ -7,7 +7,8 @@ import type { JobQueueRow, JobState, Listed } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href, useListQuery } from '../state/route.ts'
-import { lacksWorker, rateText } from './parts.tsx'
+import { rateText } from './parts.tsx'
+import { lacksWorker } from './state.ts'
 
 const COLUMNS: Array<Column<JobQueueRow>> = [
   ['Queue', ({ queue }) => <a href={href('queue', { queue })}>{queue}</a>, 'name', 'queue'],

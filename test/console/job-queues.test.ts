@@ -125,6 +125,29 @@ test(
 )
 
 test(
+  'a worker with `topic` counts once, and so do the jobs that it runs from there',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const { view } = consoleOf(world)
+    let started = 0
+    const startWorker = async () => {
+      const mails = await world.open('mails', { topic: 'orders' })
+      mails.work(() => (started++, world.sleep(60_000)))
+      await world.sleep(10_000)
+    }
+    const orders = await world.open('orders')
+    await startWorker()
+    await orders.add('from another program')
+    await world.until(() => started === 1)
+    expect(await view('jobQueue')).toMatchObject({ running: 1, workers: [{ running: 1 }] })
+    await startWorker()
+    // Nothing tells which of two workers on one host has it.
+    const workers = [{ running: null }, { running: null }]
+    expect(await view('jobQueue')).toMatchObject({ running: 1, workers })
+  }),
+)
+
+test(
   'jobs are listed by state, searched and cut, and a dead letter has its causes',
   inWorld(async (world) => {
     const { read } = consoleOf(world)

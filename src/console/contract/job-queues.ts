@@ -37,6 +37,7 @@ export interface JobQueueDetail extends JobQueueRow {
 export interface QueueWorker {
   memberId: string
   host: string
+  /** Null also if it shares its host with another, and one of them runs jobs from the queue's `topic`. */
   running: number | null
 }
 

@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { slices } from '../../base/index.ts'
 import { findGroup, listGroups, unreadRecords } from '../../client/admin/index.ts'
-import type { GroupRef, PartitionLag } from '../../client/admin/index.ts'
+import type { GroupMember, GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { DELAYED_SUFFIX, nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
@@ -79,18 +79,15 @@ export const jobQueue: Endpoint<Views['jobQueue']> = {
     const { row, partitions } = await countQueue(context, layout)
     const unknown = new Set(row.unknown)
     const onMissing: OnMissing = ({ message }) => void unknown.add(message)
-    const [workers, letters, topics] = await Promise.all([
+    const [working, letters, topics] = await Promise.all([
       nullOnError(workersOf(context, queue, partitions), onMissing),
       nullOnError(countDeadLetters(client, layout), onMissing),
       cluster.topics.get(),
     ])
     return {
       ...row,
-      hasWorkers: workers && workers.length > 0,
-      workers,
-      running: workers?.every(({ running }) => running !== null)
-        ? workers.reduce((sum, { running }) => sum + (running ?? 0), 0)
-        : null,
+      hasWorkers: working && working.workers.length > 0,
+      ...(working ?? { workers: null, running: null }),
       // A dialog shows this count, and takes out the letters below these ends.
       dead: letters?.count ?? null,
       letterEnds: letters?.ends ?? null,
@@ -122,18 +119,36 @@ function totalsOf(partitions: readonly PartitionLag[]): { incoming: number; fini
   return { incoming, finished: incoming - unreadRecords(partitions) }
 }
 
+/**
+ * A worker is one member for the queue's topic, and with the option `topic` a second one for that.
+ * Only their host and client id tell which belong together.
+ */
 async function workersOf(
   { cluster, client }: Context,
   queue: string,
   partitions: readonly PartitionLag[] | null,
-): Promise<QueueWorker[]> {
+): Promise<{ workers: QueueWorker[]; running: number | null }> {
   const group = await findGroup(client, queue)
   const members = group?.kind === 'share' ? group.members : []
-  if (members.length === 0) return []
+  if (members.length === 0) return { workers: [], running: 0 }
   const facts = partitions && (await queueFacts(cluster, client, queue, partitions))
-  return members.map(({ memberId, host }) => {
-    return { memberId, host, running: facts?.inFlightWith(memberId) ?? null }
+  const runningIn = (some: readonly GroupMember[]): number | null => {
+    const counts = some.map(({ memberId }) => facts?.inFlightWith(memberId) ?? null)
+    return counts.every((it) => it !== null) ? counts.reduce((sum, it) => sum + it, 0) : null
+  }
+  const rowOf = ({ memberId, host }: GroupMember, running: number | null): QueueWorker => {
+    return { memberId, host, running }
+  }
+  const byOrigin = Map.groupBy(members, ({ host, clientId }) => `${host} ${clientId}`)
+  const workers = [...byOrigin.values()].flatMap((alike) => {
+    const first = alike.filter(({ topics }) => topics.includes(queue))
+    const second = alike.filter(({ topics }) => !topics.includes(queue))
+    if (first.length === 1) return first.map((it) => rowOf(it, runningIn(alike)))
+    if (first.length === 0) return second.map((it) => rowOf(it, runningIn([it])))
+    const isKnown = runningIn(second) === 0
+    return first.map((it) => rowOf(it, isKnown ? runningIn([it]) : null))
   })
+  return { workers, running: runningIn(members) }
 }
 
 /** Throws KafkaError if the queue does not exist. */
