@@ -1,8 +1,9 @@
 import { defaultExclude, defineConfig } from 'vitest/config'
 import { testsApache } from './test/harness/broker.ts'
-import { byDepth, isTooDeep } from './test/harness/depth.ts'
+import { byDepth, depth, isTooDeep } from './test/harness/depth.ts'
 import { LongFilesFirst } from './test/harness/runner/long-files-first.ts'
 import { passedBefore } from './test/harness/runner/passed-before.ts'
+import { Progress } from './test/harness/runner/progress.ts'
 import { Verdict } from './test/harness/runner/verdict.ts'
 
 /** The folders of `test/` whose `*.e2e.ts` need more than Node: each is a project. */
@@ -25,7 +26,7 @@ export default defineConfig({
   test: {
     globalSetup: 'test/harness/runner/global-setup.ts',
     setupFiles: 'test/harness/runner/file-setup.ts',
-    reporters: ['default', new Verdict()],
+    reporters: [depth === 'quick' ? new Progress() : 'default', new Verdict()],
     sequence: { sequencer: LongFilesFirst },
     tags: ['ci', 'long'].map((name) => ({ name, ...(isTooDeep(name) && { skip: true }) })),
     // Node loads the sources itself, as it does for a user: rewritten by the runner, simulations take half as long again.
