@@ -1,3 +1,4 @@
+import { performance as nodePerformance } from 'node:perf_hooks'
 import type { Clock, Timer } from '../clock.ts'
 import { Histogram, LATENCY_BUCKETS_MS } from '../histogram.ts'
 
@@ -53,7 +54,8 @@ export const nodeClock: Clock = {
   soon: (callback) => {
     setImmediate(callback)
   },
-  idleMs: () => performance.nodeTiming?.idleTime ?? 0,
+  // The console's tests are checked with the browser's types, where the global has no `nodeTiming`.
+  idleMs: () => nodePerformance.nodeTiming?.idleTime ?? 0,
 }
 
 /** A monotonic time that all processes of one machine share. */
