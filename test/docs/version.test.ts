@@ -17,7 +17,12 @@ test.for([
   expect([...new Set(read(file).match(version))]).toEqual([manifest.version])
 })
 
-test('so has every tarball and image that a page names', () => {
+test('the changelog gives the date of each release after the first', () => {
+  const releases = read('CHANGELOG.md').match(/(?<=^## )\d.*/gm) ?? []
+  expect(releases.filter((it) => !/^\S+ \(\d{4}-\d\d-\d\d\)$/.test(it))).toEqual(['0.1.0'])
+})
+
+test('every tarball and image that a page names has the version of package.json', () => {
   const pages = globSync(['*.md', '{deploy,docs,test}/**/*.md'], { cwd: projectRoot })
   const named = pages.flatMap(
     (page) => read(page).match(/(?<=highwater[-:])\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?/g) ?? [],
