@@ -105,3 +105,20 @@ it(
     expect(await world.countRecords('shop.meta')).toBe(0)
   }),
 )
+
+it(
+  'a log that has moved here is erased as soon as its queue has run each change, and no sooner',
+  inWorld(async (world) => {
+    const moved = new ReplicatedLog(await openStore(world.client(), 'shop', {}, { base: 100 }))
+    await moved.saveSnapshot({ offset: 100, data: Buffer.from('{"items":[]}') })
+    const shop = await openShop(world)
+    const queue = await world.open<string>('q', { topic: 'shop' })
+    const mayEnd = Promise.withResolvers<void>()
+    queue.work(({ value }) => (value === 'b' ? mayEnd.promise : undefined))
+    await fill(shop, 'ab')
+    await expect(shop.erase({ waitMs: 5_000 })).rejects.toThrow('has not passed offsets 101 to 101')
+    mayEnd.resolve()
+    await shop.erase({ waitMs: 2_000 })
+    expect(shop.log.start).toBe(102)
+  }),
+)

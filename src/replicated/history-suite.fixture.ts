@@ -48,6 +48,8 @@ export async function readTo(machine: Machine, name: string, last: string): Prom
   await reader.close()
 }
 
+export const NEXT_VERSION = { version: 2, previous: LIST, migrate: (state: List) => state }
+
 export const HISTORY_STORIES: Readonly<Record<string, (place: Place) => Promise<void>>> = {
   async 'keeps all changes until a program says otherwise, not when it omits the option'(place) {
     await (await place.open({ keepChangesMs: Infinity })).close()
@@ -205,6 +207,33 @@ export const HISTORY_STORIES: Readonly<Record<string, (place: Place) => Promise<
     expect(changes.map((it) => `${it.offset}${it.change}${it.version}`).join()).toBe(
       '1b1,3c2,4d2,5e2',
     )
+  },
+
+  async 'repeats a change that was not acknowledged, although an upgrade follows it'(place) {
+    const old = await place.open({ keepChangesMs: Infinity })
+    await fill(old, 'ab')
+    await old.close()
+    const list = await place.open(NEXT_VERSION)
+    await readTo(list, 'reader', 'a')
+    expect(await lettersOf((await list.openReader('reader')).changes())).toBe('b')
+  },
+
+  async 'keeps more changes from before its upgrade on, and fewer only if it has opened'(place) {
+    const old = await place.open()
+    await fill(old, 'ab')
+    await old.close()
+    const second = await place.open({ ...NEXT_VERSION, keepChangesMs: Infinity })
+    await fill(second, 'c')
+    expect(await lettersOf(second.changes())).toBe('bc')
+    await second.close()
+    const migrate = (): List => {
+      throw new Error('a bug')
+    }
+    const third = { version: 3, previous: { ...LIST, ...NEXT_VERSION }, migrate, keepChangesMs: 0 }
+    expect((await failureOf(place.open(third))).message).toContain('a bug')
+    const list = await place.open(NEXT_VERSION)
+    await fill(list, 'de')
+    expect(await lettersOf(list.changes())).toBe('bcde')
   },
 
   async 'refuses wrong arguments, and creates no reader for them'(place) {

@@ -1,7 +1,14 @@
 /** History and named readers in simulated time. `test/queue/history.e2e.ts` has real brokers. */
 import { describe, expect, test } from 'vitest'
 import { openLog, openStateMachine } from '../log/embedded/index.ts'
-import { allOf, fill, HISTORY_STORIES, lettersOf, readTo } from './history-suite.fixture.ts'
+import {
+  allOf,
+  fill,
+  HISTORY_STORIES,
+  lettersOf,
+  NEXT_VERSION,
+  readTo,
+} from './history-suite.fixture.ts'
 import type { Place } from './history-suite.fixture.ts'
 import { moveToCluster, moveToDirectory } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
@@ -185,5 +192,22 @@ test(
     await fill(back, 'ef')
     expect(await lettersOf((await back.openReader('reader')).changes())).toBe('cdef')
     expect(eventsOf(world)).toEqual(['log.reader.lagging'])
+  }),
+)
+
+test(
+  'a reader resumes after its last change, although the late writes behind that were deleted',
+  LogWorld.with(1, async (world) => {
+    const old = await world.openList()
+    await old.openReader('table')
+    await fill(old, 'a')
+    await old.close()
+    const list = await world.openList(NEXT_VERSION)
+    await (await world.openLog()).commitAll(['"x"', '"y"'])
+    await readTo(list, 'table', 'a')
+    await fill(list, 'bc')
+    expect(list.log.start).toBe(4)
+    const reader = await list.openReader('table', { after: { offset: 0 } })
+    expect(await lettersOf(reader.changes())).toBe('bc')
   }),
 )

@@ -39,3 +39,15 @@ it('in the old format, a cancelled job is erased although a slower clock has use
   claim(state, jobOf(2, 1000))
   expect(nextCopyOf(state, first).value).toBeNull()
 })
+
+it.each([true, false])(
+  'a job keeps its value until its cancellation is decided (in time: %s)',
+  (isWaiting) => {
+    const [state, job] = [initialState(), jobOf(1, 1000)]
+    claim(state, job)
+    COMMANDS.beginCancel(state, { jobs: [job], nowMs: 0 })
+    expect(nextCopyOf(state, job)).toBe(job)
+    COMMANDS.endCancel(state, { jobs: [job], duplicates: [], isWaiting })
+    expect(nextCopyOf(state, job).value).toEqual(isWaiting ? null : job.value)
+  },
+)

@@ -79,6 +79,25 @@ it('rows outlast a snapshot and the removal of others, and those of vanished job
   expect([state.rows.size, statusOf('later')]).toEqual([1, 'waiting'])
 })
 
+it('the row of an own id stays for its whole window, and that of a due time only for a day', () => {
+  const { take, record, statusOf } = newMachine()
+  const forWeek = (id: string, key: string): JobRef => ({
+    id,
+    dueMs: 0,
+    claim: { key, token: 1, fromMs: 0, untilMs: 7 * DAY_MS },
+  })
+  record('done', [forWeek('own', 'own'), forWeek('s@0', 'schedule s@0')])
+  const statusesOn = (day: number) => {
+    take(day, [])
+    return ['own', 's@0'].map(statusOf)
+  }
+  expect(statusesOn(0.5)).toEqual(['done', 'done'])
+  expect(statusesOn(6)).toEqual(['done', undefined])
+  expect(take(6, [jobWith('own', 2, 6)])).toEqual(['drop'])
+  expect(statusesOn(7.5)).toEqual(['done', undefined])
+  expect(statusesOn(8)).toEqual([undefined, undefined])
+})
+
 it('due times beyond their limit push out only other due times', { tags: 'long' }, () => {
   const { state, record, statusOf } = newMachine()
   record('done', [jobWith('own', 1)])
