@@ -1,150 +1,195 @@
 /**
- * node tools/break-conditions.ts [--seed N] [--count N] [--only N,...] [--minutes N] [--list]
+ * node tools/break-conditions.ts [--rooms NAME,...] [--seed N] [--count N] [--only N,...] [--minutes N] [--list]
  *
- * Measures how many mistakes the tests notice. It picks `if` statements of the rooms below at random,
- * and makes one condition at a time always true or always false. Then it runs the tests of the file's
- * folder, the room's profile of the simulator, and the room's other tests, until one fails: all as deep as
- * `TEST_DEPTH` says. It changes the sources in place and restores them, so use a checkout in which nobody else works.
+ * Measures how many mistakes the tests notice. It picks `if` statements of the rooms at random, and
+ * makes one condition at a time always true or always false.
+ *
+ * First the rooms' own tests run unbroken, to find those in which each mistake would change something.
+ * Only these run with the mistake, the nearest and quickest first, until one fails. For the mistakes that are
+ * left, it does the same with the tests outside the rooms. All run as deep as `TEST_DEPTH` says.
+ *
+ * It changes the sources in place and restores them, so use a checkout in which nobody else works.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Prng } from '../src/base/index.ts'
-import { Child, onEnd, projectRoot, temporaryFolder } from '../test/harness/processes.ts'
+import { projectRoot, temporaryFolder } from '../test/harness/processes.ts'
+import { describe, pickMistakes, whileBroken, whileWatched } from './conditions/mistakes.ts'
+import type { Mistake } from './conditions/mistakes.ts'
+import type { Result } from './conditions/reporter.ts'
+import { linesOf, runTests } from './conditions/run-tests.ts'
+import type { Run, Selection } from './conditions/run-tests.ts'
 
-/** The simulator's profile for each room. */
-const PROFILES = {
-  log: 'storage',
-  replication: 'cluster',
-  quorum: 'cluster',
-  controller: 'cluster',
-  coordinators: 'transactions',
+const SEEDS = 'sim/seeds'
+const QUEUE_USERS = ['test/{queue,samples}/*', 'test/**/*{queue,owners}*']
+const LOG_USERS = ['src/queue/**/*', 'test/cli/log*', 'test/storage/*{replicated,results}']
+const CLIENT_USERS = [
+  'src/{replicated,durability,console,backup,cli}/**/*',
+  'test/{cli,console,testing,registry}/*',
+  'test/cluster/restore*',
+]
+
+/** For each room, the simulator's profile and the other test files that use it, without `.test.ts`. */
+const ROOMS: Partial<Record<string, { profile?: string; users?: readonly string[] }>> = {
+  log: { profile: 'storage' },
+  replication: { profile: 'cluster' },
+  quorum: { profile: 'cluster' },
+  controller: { profile: 'cluster' },
+  coordinators: { profile: 'transactions' },
+  queue: { profile: 'queue', users: QUEUE_USERS },
+  replicated: { profile: 'replicated', users: [...LOG_USERS, ...QUEUE_USERS] },
+  client: { users: [...CLIENT_USERS, ...LOG_USERS, ...QUEUE_USERS] },
 }
-type Room = keyof typeof PROFILES
 
-const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--bail=1', '--maxWorkers=1']
-
-/** Each of the many runs would compile all sources again. */
-const env = { NODE_COMPILE_CACHE: temporaryFolder('compiled') }
-
-interface Mistake {
-  readonly room: Room
-  readonly file: string
-  /** Where the condition begins and ends in the file's text. */
-  readonly start: number
-  readonly end: number
-  readonly always: boolean
-}
+/** A test that fails after this long may only have given up waiting on a busy machine. */
+const SLOW_FAILURE_MS = 20_000
 
 const { values } = parseArgs({
   options: {
+    rooms: { type: 'string', default: 'log,replication,quorum,controller,coordinators' },
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: '40' },
     only: { type: 'string' },
-    // A check that takes longer counts as hanging. On a busy machine, the tests of `log` need more.
-    minutes: { type: 'string', default: '5' },
+    // How long a run may take, beyond three times what its tests took unbroken.
+    minutes: { type: 'string', default: '1.5' },
     list: { type: 'boolean', default: false },
   },
 })
-const chosen = [...pickMistakes(Number(values.seed), Number(values.count)).entries()].filter(
-  ([index]) => values.only?.split(',').includes(String(index + 1)) ?? true,
+const rooms = values.rooms.split(',')
+for (const room of rooms) {
+  if (Object.hasOwn(ROOMS, room)) continue
+  throw new Error(`Cannot break the room "${room}": allowed are ${Object.keys(ROOMS).join(', ')}`)
+}
+const chosen = pickMistakes(rooms, Number(values.seed), Number(values.count)).filter(
+  ({ number }) => values.only?.split(',').includes(String(number)) ?? true,
 )
-let noticedCount = 0
-for (const [index, mistake] of chosen) {
-  console.log(`${index + 1}. ${describe(mistake)}`)
-  if (values.list) continue
-  const witness = await whileBroken(mistake, () => firstToFail(mistake))
-  console.log(witness === null ? '   NOT NOTICED' : `   noticed by ${witness}`)
-  if (witness !== null) noticedCount += 1
-}
-if (!values.list) console.log(`${noticedCount} of ${chosen.length} were noticed`)
+if (values.list) for (const mistake of chosen) console.log(titleOf(mistake))
+else await measure()
 
-/** The rooms take turns, so that the largest one does not get half of the mistakes. */
-function pickMistakes(seed: number, count: number): Mistake[] {
-  const prng = new Prng(seed)
-  const rooms = (Object.keys(PROFILES) as Room[]).map(conditionsOf)
-  return Array.from({ length: count }, (_, index) => {
-    const left = rooms[index % rooms.length] ?? []
-    const [condition] = left.splice(prng.int(0, left.length - 1), 1)
-    if (condition === undefined) throw new Error(`Cannot break ${count} conditions: too few exist`)
-    return { ...condition, always: prng.chance(0.5) }
-  })
-}
-
-function conditionsOf(room: Room): Array<Omit<Mistake, 'always'>> {
-  const files = globSync(`src/${room}/**/*.ts`, { cwd: projectRoot })
-  return files
-    .filter((file) => !/(\.test|\.fixture|invariants)\.ts$/.test(file))
-    .toSorted()
-    .flatMap((file) => {
-      const text = textOf(file)
-      return Array.from(text.matchAll(/^ *(?:\} else )?if \(/gm), (found) => {
-        const start = found.index + found[0].length
-        return { room, file, start, end: closingBracket(text, start) }
-      })
-    })
-}
-
-function closingBracket(text: string, start: number): number {
-  let depth = 1
-  for (let at = start; at < text.length; at++) {
-    if (text[at] === '(') depth += 1
-    if (text[at] === ')' && --depth === 0) return at
+async function measure(): Promise<void> {
+  const own = testFiles(rooms.map((room) => `src/${room}/**/*`))
+  const users = testFiles([SEEDS, ...rooms.flatMap((room) => ROOMS[room]?.users ?? [])])
+  const left = new Set(chosen)
+  for (const files of [own, users.filter((file) => !own.includes(file))]) {
+    if (left.size === 0) break
+    console.log(`Running ${files.length} test files unbroken`)
+    for (const [mistake, tests] of await findAffectedTests([...left], files)) {
+      console.log(titleOf(mistake))
+      const witness = await firstToFail(mistake, tests)
+      console.log(`   ${witness ?? `it affects ${tests.length} of these tests, and none fails`}`)
+      if (witness !== null) left.delete(mistake)
+    }
   }
-  throw new Error(`The condition at ${start} has no end`)
+  for (const mistake of left) console.log(`NOT NOTICED: ${titleOf(mistake)}`)
+  console.log(`${chosen.length - left.size} of ${chosen.length} were noticed`)
 }
 
-function textOf(file: string): string {
-  return readFileSync(join(projectRoot, file), 'utf8')
+function titleOf(mistake: Mistake): string {
+  return `${mistake.number}. ${describe(mistake)}`
 }
 
-function describe({ file, start, end, always }: Mistake): string {
-  const text = textOf(file)
-  const line = text.slice(0, start).split('\n').length
-  const condition = text.slice(start, end).replaceAll(/\s+/g, ' ').trim()
-  return `${file}:${line}: \`${condition}\` is always ${always}`
+function testFiles(patterns: readonly string[]): string[] {
+  return globSync(
+    patterns.map((pattern) => `${pattern}.test.ts`),
+    { cwd: projectRoot },
+  )
 }
 
-/** The condition is still evaluated, because it may have effects. */
-async function whileBroken<T>(mistake: Mistake, work: () => Promise<T>): Promise<T> {
-  const { file, end, always } = mistake
-  const text = textOf(file)
-  const write = (content: string): void => writeFileSync(join(projectRoot, file), content)
-  const forget = onEnd(() => write(text))
-  write(`${text.slice(0, end)}, ${always}${text.slice(end)}`)
-  try {
-    return await work()
-  } finally {
-    write(text)
-    forget()
-  }
-}
-
-/** Runs the checks from the nearest to the farthest, and names the first that fails. */
-async function firstToFail({ room, file }: Mistake): Promise<string | null> {
-  const folder = dirname(file)
-  const near = globSync(`${folder}/*.test.ts`, { cwd: projectRoot })
-  const all = globSync(`src/${room}/**/*.test.ts`, { cwd: projectRoot })
-  const far = all.filter((test) => !near.includes(test))
-  const seeds = [...VITEST, 'sim/seeds.test.ts', '-t', `the seeds of ${PROFILES[room]} hold`]
-  const checks = [
-    ...(near.length > 0 ? [{ name: `the tests in ${folder}`, args: [...VITEST, ...near] }] : []),
-    { name: `the ${PROFILES[room]} profile`, args: seeds },
-    ...(far.length > 0 ? [{ name: `the tests of ${room}`, args: [...VITEST, ...far] }] : []),
-  ]
-  for (const { name, args } of checks) {
-    const child = new Child(process.execPath, args, { stdin: '', env })
-    let isHanging = false
-    const timer = setTimeout(
-      () => {
-        isHanging = true
-        child.kill('SIGKILL')
-      },
-      Number(values.minutes) * 60_000,
+/** For each mistake, the tests that pass unbroken, and in which its condition has the other value. */
+async function findAffectedTests(
+  mistakes: readonly Mistake[],
+  files: readonly string[],
+): Promise<Map<Mistake, Result[]>> {
+  const notes = join(temporaryFolder('affected'), 'notes')
+  writeFileSync(notes, '')
+  const profiles = rooms.flatMap((room) => ROOMS[room]?.profile ?? []).join('|')
+  const pattern = `^(?!the seeds of (?!(${profiles}) hold))`
+  const run = await whileWatched(mistakes, notes, () => runTests({ files, pattern }))
+  const failed = run.results.filter(({ error }) => error !== null)
+  if (run.outcome === 'failed' && failed.length === 0) {
+    throw new Error(
+      `Cannot measure: the unbroken run has failed outside its tests. ${run.lastWords}`,
     )
-    const { code } = await child.ended
-    clearTimeout(timer)
-    if (code !== 0) return isHanging ? `${name}, which did not end` : name
+  }
+  console.log(`${run.results.length - failed.length} tests have passed`)
+  for (const test of failed) console.log(`Left out, because it fails unbroken: ${nameOf(test)}`)
+  const noted = Map.groupBy(
+    linesOf(notes).map((line) => line.split(' ').map(Number)),
+    ([number]) => number,
+  )
+  const tests = run.results.toSorted((a, b) => a.startMs - b.startMs)
+  const sharing = new Set(files.filter(sharesSteps))
+  return new Map(
+    mistakes.map((mistake) => {
+      const times = noted.get(mistake.number) ?? []
+      const affected = new Set(times.flatMap(([, timeMs = 0]) => testsAt(timeMs, tests, sharing)))
+      return [mistake, [...affected].filter(({ error }) => error === null)]
+    }),
+  )
+}
+
+/** What happens in a hook, or in a step that tests share, can affect each test of the file. */
+function testsAt(timeMs: number, tests: readonly Result[], sharing: Set<string>): Result[] {
+  const unfinished = tests.filter(({ startMs, durationMs }) => timeMs <= startMs + durationMs + 1)
+  const running = unfinished.filter(({ startMs }) => startMs <= timeMs)
+  const file = unfinished[0]?.file
+  if (file === undefined) return []
+  return running.length > 0 && !sharing.has(file) ? running : tests.filter((it) => it.file === file)
+}
+
+function sharesSteps(file: string): boolean {
+  return readFileSync(join(projectRoot, file), 'utf8').includes('harness/once.ts')
+}
+
+/** Each start of vitest costs seconds, so each run takes four times as many tests as the one before. */
+async function firstToFail(mistake: Mistake, tests: readonly Result[]): Promise<string | null> {
+  const costOf = ({ file, durationMs }: Result): number =>
+    (durationMs + 100) * (dirname(file) === dirname(mistake.file) ? 1 : 10)
+  const left = tests.toSorted((a, b) => costOf(a) - costOf(b))
+  for (let count = 8; left.length > 0; count = Math.min(4 * count, 256)) {
+    const witness = await tryTests(mistake, left.splice(0, count))
+    if (witness !== null) return witness
   }
   return null
+}
+
+/** Unless a named test fails soon, the same tests must then pass unbroken, and much faster than a run that hung. */
+async function tryTests(mistake: Mistake, tests: readonly Result[]): Promise<string | null> {
+  const selection = select(tests)
+  const usualMs = tests.reduce((sum, { durationMs }) => sum + durationMs, 0)
+  let limitMs = 3 * usualMs + Number(values.minutes) * 60_000
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const options = { bail: true, limitMs }
+    const broken = await whileBroken(mistake, () => runTests(selection, options))
+    if (broken.outcome === 'passed') {
+      const lostCount = tests.length - broken.results.length
+      if (lostCount > 0) console.log(`   Left out, because their names change: ${lostCount} tests`)
+      return null
+    }
+    const failed = failureOf(broken)
+    const witness = failed === undefined ? null : `noticed by ${nameOf(failed)}`
+    if (failed?.name && failed.durationMs < SLOW_FAILURE_MS) return witness
+
+    const unbroken = await runTests(selection, { bail: true })
+    if (unbroken.outcome !== 'passed') continue
+    const where = selection.files.join(', ')
+    if (broken.outcome === 'failed') return witness ?? `noticed by an uncaught error in ${where}`
+    if (3 * unbroken.durationMs < limitMs) return `noticed by a test that hangs, in ${where}`
+    limitMs = 5 * unbroken.durationMs
+  }
+  console.log(`   Left out, because they are not reliable unbroken: ${selection.files.join(', ')}`)
+  return null
+}
+
+function select(tests: readonly Result[]): Selection {
+  const names = tests.map(({ name }) => (name ?? '').replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
+  return { files: [...new Set(tests.map(({ file }) => file))], pattern: `^(${names.join('|')})$` }
+}
+
+function failureOf({ results }: Run): Result | undefined {
+  return results.find(({ error }) => error !== null)
+}
+
+function nameOf({ file, name, error }: Result): string {
+  return `${file}${name === null ? '' : ` > ${name}`} (${error})`
 }
