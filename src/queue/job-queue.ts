@@ -102,7 +102,10 @@ export class JobQueue<T> implements Queue<T> {
     this.name = store.layout.name
     this.#store = store
     this.#options = options
-    this.#sharedState = new SharedState(store.client, store.layout, options.report)
+    this.#sharedState = new SharedState(store.client, store.layout, {
+      report: options.report,
+      warn,
+    })
     this.#admin = new QueueAdmin(store.client.patient, store.layout, this.#sharedState)
     this.#codec =
       options.codec ?? (plainJson((type) => warnOfJsonConversion(type, this.name)) as Codec<T>)

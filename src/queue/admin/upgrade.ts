@@ -13,6 +13,7 @@ import { checkQueueExists } from './queues.ts'
 export async function upgradeQueue(client: ClusterClient, shared: SharedState): Promise<void> {
   const { layout } = shared
   await checkQueueExists(client, layout)
+  shared.expectUpgrade()
   await withRetries(client, () => shared.refresh())
   if (!hasRows(shared.current)) {
     const { older } = await findWorkers(client, layout)

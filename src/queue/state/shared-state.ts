@@ -37,7 +37,7 @@ import { readSummary, summarize, SUMMARY_OFFSET_MIN } from './summary.ts'
 import type { StoredSummary, Summary } from './summary.ts'
 import { TopicExistenceChecker } from './topic-finder.ts'
 import type { TopicPresence } from './topic-finder.ts'
-import { beginsWithRows, findWorkers } from './versions.ts'
+import { findWorkers, oldFormatWarning, whyOldFormat } from './versions.ts'
 
 /** A `Change` is a command of the state machine. */
 type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
@@ -59,6 +59,13 @@ const CHANGE_FORMAT = {
   decode: (bytes: Buffer) => JSON.parse(bytes.toString()) as QueueCommand,
 }
 
+/** A program that has opened the queue. */
+interface Program {
+  /** Gets errors that concern snapshots, as REFUSED, the catch-all code of QueueError. */
+  readonly report: (error: QueueError) => void
+  readonly warn: (code: string, message: string) => void
+}
+
 export class SharedState {
   readonly client: ClusterClient
   readonly layout: QueueLayout
@@ -66,6 +73,7 @@ export class SharedState {
   readonly listeners = new Set<() => void>()
   /** The last request of an erasure, which is no part of the state. */
   earlyMoves: EarlyMoves = {}
+  readonly #program: Program | undefined
   readonly #topicFinder: TopicExistenceChecker
   readonly #machine: LazyHandle<StateMachine>
   readonly #log: LazyHandle<ReplicatedLog>
@@ -86,20 +94,21 @@ export class SharedState {
   #part: { readonly copy: PartialState | null; readonly expiresMs: number } | null = null
   #lastPartRead: Promise<unknown> = Promise.resolve()
   #hadRows: boolean | null = null
+  #warnsOfOldFormat = true
   #isClosed = false
 
   /**
-   * @param onSnapshotError called with errors that concern snapshots. They have the code REFUSED,
-   * the catch-all code of QueueError.
+   * @param program undefined for a command or a console, which is warned through its client
    * @param peers those of other users, which together load only one copy of a state for reading
    */
   constructor(
     client: ClusterClient,
     layout: QueueLayout,
-    onSnapshotError?: (error: QueueError) => void,
+    program?: Program,
     peers?: Set<SharedState>,
   ) {
     this.#peers = peers?.add(this)
+    this.#program = program
     this.client = client
     this.layout = layout
     this.#topicFinder = new TopicExistenceChecker(client, layout.state)
@@ -113,7 +122,7 @@ export class SharedState {
       if (event === 'log.machine.stopped') return
       // A close gives up on a snapshot that an outage has held up.
       const isOutage = code === 'UNAVAILABLE' || code === 'CLOSED'
-      onSnapshotError?.(new QueueError(isOutage ? 'UNAVAILABLE' : 'REFUSED', message))
+      program?.report(new QueueError(isOutage ? 'UNAVAILABLE' : 'REFUSED', message))
     }
     this.#machine = new LazyHandle(
       client,
@@ -278,6 +287,11 @@ export class SharedState {
   /** As {@link refresh}, but it creates the state if there is none. */
   async load(): Promise<void> {
     await this.#useWithRetry(this.#machine, (machine) => machine.sync())
+  }
+
+  /** Keeps an opening from advising the upgrade that follows. */
+  expectUpgrade(): void {
+    this.#warnsOfOldFormat = false
   }
 
   /** Stops every program of Highwater 0.3 that has loaded the state. Throws QueueError. */
@@ -471,13 +485,24 @@ export class SharedState {
     upgrade: () => Promise<void>,
   ): Promise<T> {
     try {
-      if (end === 0 && (await beginsWithRows(client.patient, this.layout))) await upgrade()
+      if (end > 0) return opened
+      const reason = await whyOldFormat(client.patient, this.layout, this.#program === undefined)
+      if (reason === null) await upgrade()
+      else this.#warnOfOldFormat(reason)
       return opened
     } catch (error) {
       void client.end()
       void opened.close()
       throw error
     }
+  }
+
+  #warnOfOldFormat(reason: string): void {
+    if (!this.#warnsOfOldFormat) return
+    this.#warnsOfOldFormat = false
+    const message = oldFormatWarning(this.layout, reason)
+    if (this.#program === undefined) this.client.onWarning?.(message)
+    else this.#program.warn('OLD_FORMAT', message)
   }
 
   #findLender(): SharedState | null {

@@ -22,23 +22,40 @@ export async function findWorkers(
   return { current, older: members.filter((it) => !current.includes(it)) }
 }
 
-/** True unless an older release has created the queue, or may work on it. Throws the client's errors. */
-export function beginsWithRows(client: ClusterClient, layout: QueueLayout): Promise<boolean> {
+/**
+ * Why an empty shared state must begin at version 1: an older release has created the queue, or may
+ * work on it. Null if it can begin with rows. Throws the client's errors.
+ *
+ * @param isTool the release of a command or a console says nothing about that of stopped workers
+ */
+export function whyOldFormat(
+  client: ClusterClient,
+  layout: QueueLayout,
+  isTool: boolean,
+): Promise<string | null> {
+  const { name, delayed } = layout
   return retry(client, async () => {
-    const { name, value } = NEW_QUEUE_MARK
+    let right = `DESCRIBE_CONFIGS on topic '${delayed}'`
     try {
-      const configs = (await describeTopicConfigs(client, [layout.delayed], null)).get(
-        layout.delayed,
-      )
-      if (!configs?.some((it) => it.name === name && it.value === value)) return false
-      return (await findWorkers(client, layout)).older.length === 0
+      const configs = (await describeTopicConfigs(client, [delayed], null)).get(delayed)
+      const { name: key, value } = NEW_QUEUE_MARK
+      if (!configs?.some((it) => it.name === key && it.value === value))
+        return `topic '${delayed}' lacks ${key}=${value}, the mark of a new queue`
+      right = `DESCRIBE on group '${name}'`
+      const members = (await findGroup(client, name))?.members
+      if (members?.some(({ memberId }) => !memberId.startsWith(MEMBER_ID_PREFIX)))
+        return 'it has workers of an older Highwater or of another client'
+      return isTool && members?.length === 0 ? 'its workers are down, and may be that old' : null
     } catch (error) {
       if (!(error instanceof KafkaError) || !error.code.endsWith('_AUTHORIZATION_FAILED'))
         throw error
-      // Who only adds jobs need not be allowed to describe the group, and then cannot see old workers.
-      return false
+      return `its first user needs ${right} to rule out older workers`
     }
   })
+}
+
+export function oldFormatWarning({ name }: QueueLayout, reason: string): string {
+  return `Queue '${name}' gets the format of Highwater 0.3, because ${reason}. That format has no get(), and can hide a lost job. Unless the queue has programs of 0.3, run 'highwater queue upgrade ${name}'`
 }
 
 export function needsUpgradeError(action: string, { name }: QueueLayout): QueueError {
