@@ -41,6 +41,7 @@ function describeRequiredAcls({ name, delayed, dead }: QueueLayout): string {
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +
     `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the topic in the 'topic' option, if set. ` +
     `Shared state, the history and erasing need CREATE, READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics with the prefix '${name}.queue-state'. ` +
-    `Whoever opens it first, or runs 'highwater queue create ${name}', also needs CREATE on its topics and ALTER_CONFIGS on group '${name}'`
+    `Whoever opens it first, or runs 'highwater queue create ${name}', also needs CREATE on its topics and ALTER_CONFIGS on group '${name}'. ` +
+    `'highwater acl create --queue ${name} --role ROLE' grants only what a role needs`
   )
 }

@@ -28,7 +28,7 @@ const CODES = new Map<number, LogErrorCode>([
 ])
 
 const RIGHTS =
-  'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta'
+  "A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta. 'highwater acl create --log NAME --role ROLE' grants them"
 
 const FULL_DISK =
   "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk"

@@ -33,7 +33,8 @@ it.each([0, 1, 2, 4, 8, 30])('opens a queue whose node is killed %i ms later and
   })(),
 )
 
-describe("the guide's table of rights", () => {
+// Clusters have ACLs by that table, which must keep working. test/security/roles.test.ts has today's roles.
+describe('the table of rights in the manual of 0.4', () => {
   /** `OPERATION TYPE name`, where Q stands for the queue's name. */
   const on = (operations: string, type: string, names: string): string[] =>
     operations.split(' ').flatMap((one) => names.split(' ').map((it) => `${one} ${type} ${it}`))

@@ -1,9 +1,12 @@
 /** Turns the flags of `highwater acl` into ACLs. */
 import { aclsOf } from '../../client/security/index.ts'
 import type { Grantee, Resource } from '../../client/security/index.ts'
-import { CLUSTER_NAME, WILDCARD } from '../../security/acls/index.ts'
+import { QueueError } from '../../queue/index.ts'
+import { CLUSTER_NAME, formatAcl, WILDCARD } from '../../security/acls/index.ts'
 import type { Acl, ResourceType } from '../../security/acls/index.ts'
 import { UsageError } from '../failure.ts'
+import { logPresets, queuePresets } from './presets.ts'
+import type { Presets, Rights } from './presets.ts'
 
 export interface ResourceFlags {
   readonly topic?: readonly string[]
@@ -20,6 +23,9 @@ export interface AclFlags extends ResourceFlags {
   readonly prefixed?: true
   readonly producer?: true
   readonly consumer?: true
+  readonly queue?: readonly string[]
+  readonly log?: readonly string[]
+  readonly role?: readonly string[]
 }
 
 export function resourcesOf(flags: ResourceFlags): Resource[] {
@@ -42,12 +48,46 @@ export function aclsOfFlags(flags: AclFlags): Acl[] {
   const grantees = [...named('ALLOW', flags.allow), ...named('DENY', flags.deny)]
   const resources = resourcesOf(flags).map((it) => ({ ...it, isPrefixed: flags.prefixed }))
   if (grantees.length === 0) throw new UsageError('Name a principal with --allow or --deny')
-  if (resources.length === 0)
-    throw new UsageError('Name a resource with --topic, --group, --transactional-id or --cluster')
+  if (flags.queue ?? flags.log ?? flags.role) return aclsOfRoles(flags, grantees)
+  if (resources.length === 0) {
+    throw new UsageError(
+      'Name a resource with --topic, --group, --transactional-id, --cluster, --queue or --log',
+    )
+  }
   return aclsOf({
     grantees,
     resources,
     roles: (['producer', 'consumer'] as const).filter((role) => flags[role]),
     operations: flags.operation?.flatMap((list) => list.split(',')) ?? [],
   })
+}
+
+function aclsOfRoles(flags: AclFlags, grantees: readonly Grantee[]): Acl[] {
+  const { queue = [], log = [] } = flags
+  if (queue.length + log.length === 0) throw new UsageError('--role needs --queue or --log')
+  const roles = flags.role?.flatMap((list) => list.split(',')) ?? []
+  const acls = [
+    ...queue.flatMap((name) => rightsOf('queue', presetsOfQueue(name), roles)),
+    ...log.flatMap((name) => rightsOf('log', logPresets(name), roles)),
+  ].flatMap(({ operations, type, names }) =>
+    aclsOf({ grantees, resources: names.map((name) => ({ type, name })), roles: [], operations }),
+  )
+  return [...new Map(acls.map((acl) => [formatAcl(acl), acl])).values()]
+}
+
+function presetsOfQueue(name: string): Presets {
+  try {
+    return queuePresets(name)
+  } catch (error) {
+    throw error instanceof QueueError ? new UsageError(error.message) : error
+  }
+}
+
+function rightsOf(kind: string, { common, roles }: Presets, wanted: readonly string[]): Rights[] {
+  const known = Object.keys(roles)
+  const allowed = `the roles on a ${kind} are ${known.join(', ')}`
+  if (wanted.length === 0) throw new UsageError(`--${kind} needs --role: ${allowed}`)
+  const unknown = wanted.find((role) => !known.includes(role))
+  if (unknown !== undefined) throw new UsageError(`Cannot use the role '${unknown}': ${allowed}`)
+  return [...common, ...wanted.flatMap((role) => roles[role]?.rights ?? [])]
 }

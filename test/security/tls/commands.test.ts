@@ -178,6 +178,38 @@ test('acl create refuses an ACL that can never match', async () => {
   )
 })
 
+test('acl create and delete take roles on a queue and on a log', async () => {
+  const listed = async () => (await hw('acl list --principal roles')).replaceAll(/ +/g, ' ')
+  const queue = '--allow roles --queue mails --role add,erase --role work'
+  expect(await hw(`acl create ${queue} --dry-run`)).toMatch(/^0.*dlq\.mails/s)
+  expect(await listed()).not.toContain('mails')
+  expect(await hw(`acl create ${queue}`)).toMatch(/^0/)
+  expect(await hw('acl create --allow roles --log one --log two --role read')).toMatch(/^0/)
+  const all = await listed()
+  for (const acl of ['DELETE TOPIC dlq.mails', 'DESCRIBE GROUP mails', 'READ TOPIC two.meta'])
+    expect(all).toContain(`User:roles ALLOW ${acl} LITERAL`)
+  expect(all).not.toContain('WRITE TOPIC one')
+  expect(await hw(`acl delete ${queue}`)).toMatch(/^0.*Roles share ACLs/s)
+  expect(await listed()).not.toContain('mails')
+  expect(await hw('acl delete --principal roles')).toMatch(/^0/)
+})
+
+test.for([
+  ['--queue q', /--queue needs --role: the roles on a queue are add, work/],
+  ['--role add', /--role needs --queue or --log/],
+  ['--log l --role add', /role 'add': the roles on a log are read, follow/],
+  ['--queue q --role constructor', /role 'constructor'/],
+  ['--queue * --role add', /Cannot name a queue/],
+  ['--log * --role read', /never match/],
+  ['--queue q --role add --prefixed', /cannot be used with/],
+  ['--queue q --role add --topic t', /cannot be used with/],
+  ['--queue q --role add --deny bob', /cannot be used with/],
+] as const)('acl create refuses %s', async ([flags, reason]) => {
+  const output = await hw(`acl create --allow nobody ${flags}`)
+  expect(output).toMatch(/^2/)
+  expect(output).toMatch(reason)
+})
+
 test('the start and the doctor report an expiring certificate; the doctor an open topic', async () => {
   expect(node.log.join('\n')).toMatch(/warn security.risk: .*30 days: CN=node in ssl.keystore.loc/)
   const { findings } = JSON.parse((await hw('doctor --format json')).slice(3)) as {

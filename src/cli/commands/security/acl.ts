@@ -29,6 +29,8 @@ import { aclsOfFlags, resourcesOf } from '../../security/acl-flags.ts'
 import type { AclFlags } from '../../security/acl-flags.ts'
 import { confirmedIfRisky, confirmedPlan, withWarnings } from '../../security/confirm-plan.ts'
 import type { PlanOptions } from '../../security/confirm-plan.ts'
+import { logPresets, queuePresets } from '../../security/presets.ts'
+import type { Presets } from '../../security/presets.ts'
 
 interface AclOptions extends PlanOptions, AclFlags {
   readonly principal?: string
@@ -52,6 +54,8 @@ export function register(program: Command): void {
       examples(
         'highwater acl create --allow User:shop --producer --topic orders',
         'highwater acl create --allow User:billing --consumer --topic orders --group billing',
+        'highwater acl create --allow User:shop --queue mails --role add,work',
+        'highwater acl create --allow User:shop --log orders --role write',
         'highwater acl create --deny User:intern --operation delete,alter --topic prod. --prefixed',
       ),
     )
@@ -101,6 +105,26 @@ function withAclFlags(command: Command): Command {
     )
     .option('--producer', 'write, describe and create the topics; use the transactional ids')
     .option('--consumer', 'read and describe the topics; read the groups')
+    .addOption(roleOption('--queue <name>', 'the topics and groups of a job queue, with --role'))
+    .addOption(roleOption('--log <name>', 'the topics of a replicated log, with --role'))
+    .addOption(
+      roleOption(
+        '--role <name,...>',
+        `on a queue: ${roleNames(queuePresets)}; on a log: ${roleNames(logPresets)}`,
+      ),
+    )
+}
+
+/** A role names its own resources and operations. To deny one would deny a part of all others. */
+function roleOption(flags: string, description: string): Option {
+  const resources = ['topic', 'group', 'transactionalId', 'cluster', 'prefixed']
+  return new Option(flags, description)
+    .argParser(collect)
+    .conflicts([...resources, 'operation', 'producer', 'consumer', 'deny'])
+}
+
+function roleNames(presetsOf: (name: string) => Presets): string {
+  return Object.keys(presetsOf('any').roles).join(', ')
 }
 
 const COLUMNS = [
@@ -151,6 +175,8 @@ async function remove(client: ClusterClient, options: AclOptions): Promise<void>
     const detail = "none matches exactly; compare --host and --prefixed with 'highwater acl list'"
     throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, 'delete ACLs', detail)
   }
+  if (options.role !== undefined)
+    note("Roles share ACLs. Afterwards, give the roles that shall stay again with 'acl create'")
   const isConfirmed = await confirmedPlan(options, 'Delete these ACLs?', async () => {
     const plan = await planAclDeletion(client, wanted, callerOf(client))
     checkFound(plan.lines.length)

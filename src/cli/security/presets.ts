@@ -1,0 +1,172 @@
+/**
+ * The rights of each role on a job queue and on a replicated log. `acl create --role` grants them,
+ * docs/reference/roles.md is generated from them, and test/security/roles.test.ts tries them.
+ */
+import { layoutOf, topicsOf } from '../../queue/index.ts'
+import type { Operation } from '../../security/acls/index.ts'
+
+/** Each of the operations on each of the resources. */
+export interface Rights {
+  readonly operations: readonly Operation[]
+  readonly type: 'TOPIC' | 'GROUP'
+  readonly names: readonly string[]
+}
+
+export interface Preset {
+  /** Who takes the role, in Markdown. */
+  readonly who: string
+  /** The library's functions and methods that it allows, besides opening and closing. */
+  readonly calls: readonly string[]
+  readonly rights: readonly Rights[]
+}
+
+export interface Presets {
+  /** A part of every role. */
+  readonly common: readonly Rights[]
+  readonly roles: Readonly<Record<string, Preset>>
+}
+
+function onTopics(operations: readonly Operation[], ...names: string[]): Rights {
+  return { operations, type: 'TOPIC', names }
+}
+
+function onGroups(operations: readonly Operation[], ...names: string[]): Rights {
+  return { operations, type: 'GROUP', names }
+}
+
+/** Throws QueueError if no queue can have this name. */
+export function queuePresets(queue: string): Presets {
+  const layout = layoutOf(queue)
+  const { name, delayed, dead, state, history } = layout
+  const stateTopics = [state, `${state}.meta`]
+  // Its first use creates the shared state. Whoever has loaded it stores snapshots, and trims it.
+  const useState = onTopics(['CREATE', 'READ', 'WRITE', 'DELETE'], ...stateTopics)
+  const takeJobs = [
+    onTopics(['READ', 'WRITE', 'DELETE'], name, delayed),
+    onGroups(['READ'], name, delayed),
+  ]
+  return {
+    common: [
+      onTopics(['DESCRIBE', 'DESCRIBE_CONFIGS'], ...topicsOf(layout)),
+      // Who cannot see the workers must expect old ones, and gives a new queue the old format.
+      onGroups(['DESCRIBE'], name, delayed),
+      onGroups(['DESCRIBE_CONFIGS'], name),
+    ],
+    roles: {
+      add: {
+        who: 'a program that adds or schedules jobs',
+        calls: ['add', 'addIfAbsent', 'get', 'schedule', 'runSchedule', 'removeSchedule'],
+        rights: [onTopics(['WRITE'], name, delayed), useState],
+      },
+      work: {
+        who: 'a worker',
+        calls: ['work'],
+        rights: [
+          ...takeJobs,
+          onTopics(['WRITE'], dead),
+          useState,
+          onTopics(['CREATE', 'WRITE'], history),
+        ],
+      },
+      watch: {
+        who: 'a dashboard, or a person who changes nothing',
+        calls: ['counts', 'jobs', 'get', 'history', 'deadLetters', 'schedules', 'isPaused', 'idle'],
+        rights: [onTopics(['READ'], ...topicsOf(layout))],
+      },
+      manage: {
+        who: 'an operator, or a program that cancels jobs',
+        calls: ['cancel', 'pause', 'resume', 'retryDeadLetters', 'deleteDeadLetters', 'upgrade'],
+        rights: [
+          onTopics(['READ', 'WRITE'], name),
+          onTopics(['READ'], delayed),
+          onTopics(['READ', 'WRITE', 'DELETE'], dead),
+          useState,
+          onTopics(['WRITE'], history),
+        ],
+      },
+      erase: {
+        who: 'whoever [erases](../operations/erase.md#a-job-queue) finished jobs',
+        calls: ['erase'],
+        rights: [
+          ...takeJobs,
+          onTopics(['WRITE', 'DELETE'], dead),
+          onTopics(['READ', 'WRITE', 'DELETE'], ...stateTopics),
+          onTopics(['DELETE'], history),
+        ],
+      },
+      create: {
+        who: 'whoever opens the queue first, runs `queue create`, or changes `keepHistoryMs`',
+        calls: [],
+        rights: [
+          onTopics(['CREATE'], name, delayed, dead, history),
+          onTopics(['WRITE', 'ALTER_CONFIGS'], dead),
+          onTopics(['ALTER_CONFIGS'], history),
+          onGroups(['ALTER_CONFIGS'], name),
+        ],
+      },
+      delete: {
+        who: 'whoever deletes the queue',
+        calls: ['deleteQueue'],
+        rights: [
+          onTopics(['DELETE'], ...topicsOf(layout)),
+          onGroups(['DELETE'], name, delayed),
+          onGroups(['ALTER_CONFIGS'], name),
+        ],
+      },
+    },
+  }
+}
+
+export function logPresets(name: string): Presets {
+  const meta = `${name}.meta`
+  return {
+    common: [onTopics(['READ', 'DESCRIBE_CONFIGS'], name, meta)],
+    roles: {
+      read: {
+        who: 'a program with `readOnly`',
+        calls: [
+          'sync',
+          'read',
+          'iterate',
+          'tail',
+          'loadSnapshot',
+          'waitFor',
+          'changes',
+          'readers',
+          'checkStateMachine',
+        ],
+        rights: [],
+      },
+      follow: {
+        who: 'the same with named readers, or a queue whose `topic` is the log',
+        calls: ['openReader'],
+        rights: [onTopics(['WRITE'], meta)],
+      },
+      write: {
+        who: 'a program without `readOnly`',
+        calls: [
+          'commit',
+          'commitAll',
+          'saveSnapshot',
+          'truncateBefore',
+          'snapshot',
+          'upgrade',
+          'erase',
+          'openReader',
+          'removeReader',
+        ],
+        rights: [onTopics(['WRITE', 'DELETE'], name, meta)],
+      },
+      create: {
+        who: 'whoever opens the log first, unless its topics are declared',
+        calls: [],
+        rights: [onTopics(['CREATE'], name, meta), onTopics(['WRITE'], meta)],
+      },
+      delete: {
+        who: 'whoever runs `log delete`',
+        calls: [],
+        rights: [onTopics(['DELETE'], name, meta)],
+      },
+    },
+  }
+}

@@ -1,0 +1,73 @@
+/** The page of roles, from the presets of `acl create`. */
+import { logPresets, queuePresets } from '../../../src/cli/security/presets.ts'
+import type { Presets, Rights } from '../../../src/cli/security/presets.ts'
+import { code, table } from '../markdown.ts'
+
+function renderRights(rights: readonly Rights[]): string {
+  const texts = rights.map(({ operations, type, names }) => {
+    const kind = type === 'TOPIC' ? '' : `the group${names.length > 1 ? 's' : ''} `
+    return `${operations.join(', ')} on ${kind}${names.map(code).join(', ')}`
+  })
+  return texts.join('; ') || 'nothing more'
+}
+
+function renderPresets({ common, roles }: Presets): string {
+  const entries = Object.entries(roles)
+  const uses = entries.map(([role, it]) => [code(role), it.who, it.calls.map(code).join(', ')])
+  const acls = entries.map(([role, it]) => [code(role), renderRights(it.rights)])
+  return `${table(['role', 'for', 'calls'], uses)}
+
+${table(['role', 'ACLs'], [['every role', renderRights(common)], ...acls])}`
+}
+
+export function render(): string {
+  return `
+# Roles on queues and logs
+
+On a cluster with [ACLs](../operations/security/acls.md), give each program the roles for what it does:
+
+\`\`\`sh
+highwater acl create --allow User:shop --queue mails --role add,work
+highwater acl create --allow User:shop --log orders --role write
+highwater acl create --allow User:report --log orders --role read
+\`\`\`
+
+A role is a set of ordinary ACLs with literal names, so it works on Apache Kafka too. The tables list them for other tools, such as Terraform, and \`--dry-run\` prints them for your names.
+
+Roles share ACLs. \`acl delete\` with the same flags removes all of a role's, so afterwards create the roles that shall stay again.
+
+## A job queue
+
+For the [queue](../guides/job-queue.md) \`mails\`. Every role may open and close it once it is set up.
+
+${renderPresets(queuePresets('mails'))}
+
+- **No role includes another.** An operator usually gets \`watch,manage\`.
+- **Roles prevent mistakes, and do not contain an attacker.** Whoever may write the shared state can also pause the queue or cancel a job. In Kafka, DELETE on a topic allows both trimming and deleting it.
+- **\`share.version\` must be 2.** Raising it needs ALTER on the cluster, which also allows changing ACLs, so \`create\` lacks it. An administrator runs \`highwater feature upgrade share.version=2\` once, or \`queue create\`.
+- **With the option \`topic\`**, every program that passes it needs DESCRIBE and DESCRIBE_CONFIGS on that topic, and a worker also READ. If it is a replicated log, give them \`follow\` on the log.
+- **With \`keepHistoryMs\`**, the first program to pass it creates the history's topic, and so needs \`work\` or \`create\`.
+- **\`watch\` stores no snapshot** of the shared state. If one is due and no other program stores it, as while no worker runs, \`onError\` gets \`REFUSED\`, and reading goes on.
+- **CLUSTER_ACTION** on the cluster is optional. It makes [\`cancel\` of a generated id](queue-limits.md#cancelling-and-pausing) more exact.
+
+## A replicated log
+
+For the [log or state machine](../guides/replicated-log.md) \`orders\`. Every role may make the calls of \`read\`.
+
+${renderPresets(logPresets('orders'))}
+
+- **\`follow\` would let a program without \`readOnly\` store snapshots**, so give it only to those you trust.
+- **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
+- [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further rights.
+
+## Denials that do no harm
+
+A missing right shows in a node's log as \`authorizer.denied\`. With these roles you may still see three kinds, because the libraries ask and then do without:
+
+| denied | when |
+|---|---|
+| DESCRIBE on \`__consumer_offsets\` | a queue starts |
+| DESCRIBE on another name that ends in \`.meta\` or \`.delayed\` | a deletion, or a queue with \`topic\`, looks for [a topic's owner](../operations/owned-topics.md#how-the-owner-is-found) |
+| CLUSTER_ACTION on the cluster | \`cancel\` |
+`
+}
