@@ -18,38 +18,82 @@ concurrency:
 
 jobs:
   linux:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 120
     # The suites run as root, and install kcat, Chromium, wine and qemu by Debian's package names.
-    container:
+    container: &debian
       image: node:22-bookworm
       # Some tests mount file systems on loop devices and make network namespaces.
       # --init reaps the children of the nodes that tests kill.
       options: --privileged --init
     steps:
-      - name: Install what the suites expect
+      - &packages
+        name: Install what the suites expect
         run: |
           apt-get update -q
           apt-get install -y -q --no-install-recommends \
             default-jdk-headless iproute2 maven nftables procps python3-venv
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - &checkout
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
           # npm cannot always clone a shallow checkout, and test:package installs from this one.
           fetch-depth: 0
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - &go
+        uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: test/clients/franz-go/go.mod
           cache: false
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - &micromamba
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
-      - name: Give the checkout to root, or git refuses to read it
+      - &owner
+        name: Give the checkout to root, or git refuses to read it
         run: chown -R root:root .
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: npm ci && npm run test:long
+      - run: .ci/run
+
+  # "Re-run failed jobs" repeats only the shards that have failed.
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        # Those of test/harness/runner/shards.ts.
+        shard:
+          - seeds-1
+          - seeds-2
+          - seeds-3
+          - museum
+          - shop-1
+          - shop-2
+          - soak-libraries
+          - soak-cluster
+          - soak
+          - apache-mixed
+          - apache
+          - clients
+          - upgrades
+          - deploy
+          - platforms
+          - sources
+          - package
+          - docs-console
+          - backup-queue
+          - nodes
+          - rooms
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container: *debian
+    steps:
+      - *packages
+      - *checkout
+      - *go
+      - *micromamba
+      - *owner
+      - run: npm ci
+      - run: npm run test:long -- --shard ${{ matrix.shard }}
 
   smoke:
     strategy:
