@@ -24,6 +24,15 @@ test.each(ENTRY_POINTS)('the entry point $name has a page', ({ name }) => {
   expect(pageOf(name)).toContain(`\n# highwater/${name}\n`)
 })
 
+test.for(ENTRY_POINTS.filter(({ name }) => name !== 'protocol'))(
+  'the page of $name begins with the call that opens, and what that returns',
+  ({ name }) => {
+    const [, call = '', returned = ''] = pageOf(name).split('\n### ')
+    expect(call).toMatch(/^(open|start)[A-Z]/)
+    expect(call).toMatch(new RegExp(`\\): (Promise<)?${/^\w+/.exec(returned)?.[0]}\\b`))
+  },
+)
+
 describe('the reference', { tags: 'ci' }, () => {
   // The protocol's page checks its own tables, and does not list the fields of the messages.
   const libraries = ENTRY_POINTS.filter(({ name }) => name !== 'protocol')

@@ -1,4 +1,5 @@
 /** The reference page of a library, from its declarations and their comments. */
+import { present } from '../../../src/base/index.ts'
 import { code } from '../markdown.ts'
 import type { Declaration, Export } from './declarations.ts'
 import { checkTypesExported, pageNameOf } from './libraries.ts'
@@ -6,12 +7,28 @@ import type { Library } from './libraries.ts'
 
 const SECTIONS = { value: 'Functions and constants', class: 'Classes', type: 'Types' }
 
-export function libraryPage(library: Library, introduction: string): string {
+/** @param first the calls that open, each with what it returns. The other exports follow by name. */
+export function libraryPage(
+  library: Library,
+  introduction: string,
+  first: readonly string[] = [],
+): string {
   checkTypesExported(library)
-  const sorted = library.exports.toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
-  const sections = Object.entries(SECTIONS)
-    .map(([kind, title]) => ({ title, exports: sorted.filter((it) => it.kind === kind) }))
-    .filter(({ exports }) => exports.length > 0)
+  const named = (name: string): Export =>
+    present(
+      library.exports.find((it) => it.name === name),
+      `highwater/${library.name} exports ${name}`,
+    )
+  const others = library.exports
+    .filter(({ name }) => !first.includes(name))
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+  const sections = [
+    { title: 'Start here', exports: first.map(named) },
+    ...Object.entries(SECTIONS).map(([kind, title]) => ({
+      title,
+      exports: others.filter((it) => it.kind === kind),
+    })),
+  ].filter(({ exports }) => exports.length > 0)
   const contents = sections.map(
     ({ title, exports }) => `- ${title}: ${exports.map((it) => link(library, it.name)).join(', ')}`,
   )

@@ -5,5 +5,6 @@ export function render(): string {
   return libraryPage(
     libraryNamed('log'),
     'A write-ahead log and a state machine in your own process. The guides are [Embedded log](../guides/embedded-log.md), [Snapshots](../guides/snapshots.md), [Deploying new rules](../guides/deploys.md) and [History and readers](../guides/history.md).',
+    ['openLog', 'Log', 'openStateMachine', 'StateMachine'],
   )
 }

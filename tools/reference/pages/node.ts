@@ -5,5 +5,6 @@ export function render(): string {
   return libraryPage(
     libraryNamed('node'),
     'A Kafka broker in your own process. The guide is [Embedded node](../guides/embedded-node.md).',
+    ['startNode', 'EmbeddedNode'],
   )
 }

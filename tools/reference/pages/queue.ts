@@ -5,5 +5,6 @@ export function render(): string {
   return libraryPage(
     libraryNamed('queue'),
     'Background jobs on share groups. The guide is [Job queue](../guides/job-queue.md).',
+    ['openQueue', 'Queue'],
   )
 }

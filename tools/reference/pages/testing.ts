@@ -5,5 +5,6 @@ export function render(): string {
   return libraryPage(
     libraryNamed('testing'),
     'A cluster with faults, inside the test process. The guide is [Testing](../guides/testing.md).',
+    ['startCluster', 'TestCluster'],
   )
 }
