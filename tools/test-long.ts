@@ -81,7 +81,8 @@ function codeNow(): string {
     execFileSync('git', words, { encoding: 'utf8', maxBuffer: Infinity })
   const commit = git('rev-parse', '--short=8', 'HEAD').trim()
   const added = git('ls-files', '-z', '-o', '--exclude-standard').split('\0').filter(Boolean)
-  const changes = git('diff', '--binary', 'HEAD') + added.join() + git('hash-object', '--', ...added)
+  const changes =
+    git('diff', '--binary', 'HEAD') + added.join() + git('hash-object', '--', ...added)
   if (changes === '') return commit
   return `${commit}+${createHash('sha256').update(changes).digest('hex').slice(0, 8)}`
 }
