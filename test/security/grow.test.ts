@@ -22,7 +22,7 @@ it('a node with TLS, SASL and an authorizer grows without further security setti
     'security.inter.broker.protocol': 'SASL_SSL',
     'sasl.enabled.mechanisms': 'PLAIN',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
-    'listener.name.sasl_ssl.plain.sasl.jaas.config': `${LOGIN} user_admin="secret";`,
+    'listener.name.sasl_ssl.plain.sasl.jaas.config': `${LOGIN} user_admin="secret" user_alice="secret";`,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:admin',
   }
@@ -52,8 +52,33 @@ it('a node with TLS, SASL and an authorizer grows without further security setti
     const node = await startInProcess({ ...secured, ...joining })
     onTestFinished(() => node.stop())
   }
-  const { code, stdout } = await command(port, 'cluster', 'grow')
-  expect(stdout).toMatch(/copy 1 partitions .* of orders[^]*survives the loss of any one node/)
-  expect(code).toBe(0)
+  const alice = join(temporaryFolder('client'), 'alice.properties')
+  writeFileSync(alice, lines.join('\n').replace('username="admin"', 'username="alice"'))
+  const asAlice = ['-b', `127.0.0.1:${port}`, '--command-config', alice, '--timeout', '60s']
+  const grow = (...args: string[]) => highwater(['cluster', 'grow', ...args, ...asAlice])
+  const allow = async (operation: string, ...resource: string[]) => {
+    const acl = ['--allow', 'User:alice', '--operation', operation, ...resource]
+    expect(await command(port, 'acl', 'create', ...acl)).toMatchObject({ code: 0 })
+  }
+  for (const operation of ['describe', 'describe-configs'])
+    await allow(operation, '--cluster', '--topic', '*')
+  await expect.poll(async () => (await grow('--dry-run')).stdout).toContain('of orders')
+  const { stdout: plan } = await grow('--dry-run')
+  for (const [lacks = '', operation = '', ...resource] of [
+    ['ALTER, ALTER_CONFIGS on the cluster', 'alter-configs', '--cluster'],
+    ['ALTER on the cluster', 'alter', '--cluster'],
+    ["ALTER_CONFIGS on topic 'orders'", 'alter-configs', '--topic', '*'],
+  ]) {
+    const refusal = `lacks ${lacks}. Nothing was changed`
+    await expect.poll(async () => (await grow('--throttle', '50MB')).stderr).toContain(refusal)
+    expect((await grow('--dry-run')).stdout).toBe(plan)
+    await allow(operation, ...resource)
+  }
+  let last = refused
+  await expect
+    .poll(async () => (last = await grow('--throttle', '50MB')).stderr)
+    .not.toContain('lacks')
+  expect(last.stdout).toMatch(/copy 1 partitions .* of orders[^]*survives the loss of any one node/)
+  expect(last.code).toBe(0)
   await expect(connectTo(port + 1), 'the controller wants TLS').rejects.toThrow(/./)
 })

@@ -14,7 +14,7 @@ import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime, present } from '../../base/index.ts'
 import {
   checkGroupRight,
-  checkMayAlterCluster,
+  checkClusterRights,
   checkMayCreateTopics,
   checkTopicRights,
 } from '../../client/admin/index.ts'
@@ -164,7 +164,7 @@ type Options = RestoreTopicOptions & {
 /** Without these, the restore would stop when it has created topics that no client can use. */
 function checkRights(client: ClusterClient, names: readonly string[]): Promise<void> {
   return withRestoreRetries(client, async () => {
-    await checkMayAlterCluster(client, 'restore')
+    await checkClusterRights(client, 'restore', ['ALTER'])
     await checkTopicRights(client, 'restore', names, ['WRITE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'])
     await checkMayCreateTopics(client, 'restore', names)
   })

@@ -77,7 +77,7 @@ export { alterReassignments, listReassignments } from './reassignments.ts'
 export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'
 export {
   checkGroupRight,
-  checkMayAlterCluster,
+  checkClusterRights,
   checkMayCreateTopics,
   checkTopicRights,
 } from './rights.ts'

@@ -95,15 +95,24 @@ export async function checkGroupRight(
 }
 
 /** Throws KafkaError CLUSTER_AUTHORIZATION_FAILED. */
-export async function checkMayAlterCluster(client: ClusterClient, action: string): Promise<void> {
+export async function checkClusterRights(
+  client: ClusterClient,
+  action: string,
+  rights: ReadonlyArray<'ALTER' | 'ALTER_CONFIGS'>,
+): Promise<void> {
   const { clusterAuthorizedOperations: bits } = await withRetries(client, () =>
     client.send(DescribeClusterRequest, DescribeClusterResponse, {
       includeClusterAuthorizedOperations: true,
     }),
   )
   // ALTER implies DESCRIBE, without which a caller is shown no operations.
-  if (bits === 0 || isMissing('ALTER', bits))
-    throw refusal(errorCodes.CLUSTER_AUTHORIZATION_FAILED, action, 'ALTER on the cluster')
+  const missing = rights.filter((it) => (bits === 0 && it === 'ALTER') || isMissing(it, bits))
+  if (missing.length > 0)
+    throw refusal(
+      errorCodes.CLUSTER_AUTHORIZATION_FAILED,
+      action,
+      `${missing.join(', ')} on the cluster`,
+    )
 }
 
 /** Whoever gets a description may describe, so bits without DESCRIBE say nothing. */

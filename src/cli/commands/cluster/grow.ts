@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { formatSize, partitionName, someOf } from '../../../base/index.ts'
-import { targetText } from '../../../client/admin/index.ts'
+import { checkClusterRights, checkTopicRights, targetText } from '../../../client/admin/index.ts'
 import { formatAddress } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
@@ -62,6 +62,7 @@ async function grow(client: ClusterClient, options: Options): Promise<void> {
   const isJson = options.format === 'json'
   const found = await fetchClusterState(client)
   const plan = planGrowth(found)
+  if (!options.dryRun) await checkRights(client, plan, options)
   for (const warning of pauseWarning(found)) note(warning)
   if (!isJson) printText(planText(plan, found.sizes))
   const report = (state: string, outlook: Outlook): void =>
@@ -81,6 +82,27 @@ async function grow(client: ClusterClient, options: Options): Promise<void> {
   const outlook = outlookOf(grown)
   if (!outlook.survivesNodeLoss) failPartly()
   report('grown', outlook)
+}
+
+/** A run that stopped between its steps would leave a cluster that is neither single nor safe. */
+async function checkRights(
+  client: ClusterClient,
+  plan: GrowthPlan,
+  { throttle }: Options,
+): Promise<void> {
+  const { defaults, voters, moves, minimums } = plan
+  const settings = [...defaults, ...minimums]
+  const throttled = throttle === undefined ? [] : [...moves, ...plan.underway]
+  const isOfBroker = ({ target }: SettingChange): boolean => target.kind === 'broker'
+  await checkClusterRights(client, 'grow', [
+    ...(voters.length + moves.length > 0 ? (['ALTER'] as const) : []),
+    ...(throttled.length > 0 || settings.some(isOfBroker) ? (['ALTER_CONFIGS'] as const) : []),
+  ])
+  const topics = new Set([
+    ...settings.filter((it) => !isOfBroker(it)).map(({ target }) => target.name),
+    ...throttled.map(({ topic }) => topic),
+  ])
+  if (topics.size > 0) await checkTopicRights(client, 'grow', [...topics], ['ALTER_CONFIGS'])
 }
 
 function planText(plan: GrowthPlan, sizes: Sizes): string {
