@@ -18,14 +18,14 @@ import type { Surroundings } from './program.ts'
 
 type Run = Surroundings & { readonly cluster: Cluster; readonly poller: Poller }
 
+/** Full followers rarely fetch, so their leader needs up to 3 s to prove that it leads. */
+const TIMEOUT_MS = 5_000
+
 export async function fillNodes(run: Run, way: WayBack): Promise<void> {
   const { world, profile, poller, history } = run
   const story = new FullDisk(way, world.prng('full disk'), profile.faults > 0)
   const machine = world.machine('filler')
-  const admin = clientOn(machine.process('admin'), {
-    ...profile,
-    log: { ...profile.log, timeoutMs: 30_000 },
-  })
+  const admin = clientOn(machine.process('admin'), withTimeout(profile, 30_000))
   const change = { name: 'internal.segment.bytes', value: String(SEGMENT_BYTES) }
   await poller.until('all replicas in sync', () => isInSync(run))
   // An erasure leaves the room of one segment free, also in the second topic.
@@ -53,6 +53,10 @@ export async function fillNodes(run: Run, way: WayBack): Promise<void> {
   history.count('ways back from a full disk')
 }
 
+function withTimeout(profile: Run['profile'], timeoutMs: number): Run['profile'] {
+  return { ...profile, log: { ...profile.log, timeoutMs } }
+}
+
 function isInSync({ cluster }: Run): boolean {
   const partition = partitionOf(cluster, LOG_NAME)
   return cluster.isUp && partition?.isr.length === (partition?.replicas.length ?? -1)
@@ -69,10 +73,11 @@ function hostOn(
   return {
     async open(options) {
       const endMin = history.end
-      const machine = await ReplicatedMachine.open(clientOn(process, profile), LOG_NAME, {
+      const client = clientOn(process, withTimeout(profile, TIMEOUT_MS))
+      const machine = await ReplicatedMachine.open(client, LOG_NAME, {
         ...releases.forAnyLog({ onApply: ({ id }, result) => history.applied(id, result) }),
         ...options,
-        timeoutMs: 5_000,
+        timeoutMs: TIMEOUT_MS,
         onEvent: ({ event, message }) => world.note(`program: filler ${event}: ${message}`),
       })
       history.read(writer.name, machine.state, endMin)

@@ -9,6 +9,7 @@ import {
 import { LogError } from '../log/embedded/machine/index.ts'
 import type { LogErrorCode } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import { RpcError } from '../rpc/index.ts'
 
 export { abortable, aborted, ofCommit } from '../log/embedded/machine/index.ts'
 
@@ -27,11 +28,19 @@ const CODES = new Map<number, LogErrorCode>([
   [errorCodes.UNKNOWN_PRODUCER_ID, 'UNAVAILABLE'],
 ])
 
+const UNCONFIRMED = new Set<number>([
+  errorCodes.NOT_ENOUGH_REPLICAS,
+  errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  errorCodes.REQUEST_TIMED_OUT,
+])
+
 const RIGHTS =
   "A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time. With readOnly it needs only READ and DESCRIBE_CONFIGS on both, and for named readers WRITE on NAME.meta. 'highwater acl create --log NAME --role ROLE' grants them"
 
 const FULL_DISK =
   "For a log on a full disk, 'highwater log describe' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk"
+
+const FOLLOWERS = "'highwater cluster health' says whether a node is down, or its disk is full"
 
 /** @param action follows "Cannot" */
 export function asLogError(cause: unknown, action: string): LogError {
@@ -44,7 +53,8 @@ export function asLogError(cause: unknown, action: string): LogError {
   const code = codeOf(cause)
   const advice = code === 'NOT_ALLOWED' && cause instanceof KafkaError ? `. ${RIGHTS}` : ''
   const disk = isStorageError(cause) ? `. ${FULL_DISK}` : ''
-  return new LogError(code, `Cannot ${action}: ${reasons}${advice}${disk}`, cause)
+  const followers = isUnconfirmed(cause) ? `. ${FOLLOWERS}` : ''
+  return new LogError(code, `Cannot ${action}: ${reasons}${advice}${disk}${followers}`, cause)
 }
 
 function codeOf(error: unknown): LogErrorCode {
@@ -61,6 +71,12 @@ export function shouldRetry(error: unknown): boolean {
 /** Kafka has one code for a disk that is full and one that has failed. */
 export function isStorageError(error: unknown): boolean {
   return error instanceof KafkaError && error.errorCode === errorCodes.KAFKA_STORAGE_ERROR
+}
+
+/** A leader with room cannot tell whether its followers are full, slow or down. */
+export function isUnconfirmed(error: unknown): boolean {
+  if (error instanceof RpcError) return error.code === 'TIMED_OUT'
+  return error instanceof KafkaError && UNCONFIRMED.has(error.errorCode)
 }
 
 export function hasCode(error: unknown, code: LogErrorCode): boolean {

@@ -17,11 +17,12 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeDisk } from '../../src/io/index.ts'
 import * as embedded from '../../src/log/embedded/index.ts'
+import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
 import { openStateMachine } from '../../src/replicated/package/index.ts'
 import type { StateMachine } from '../../src/replicated/package/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+import { freePortRange, temporaryFolder } from '../harness/processes.ts'
 import { commitUntilFull, fillUp, onExt4, RULES, SALE, SHOP } from './full-disk.fixture.ts'
 
 const QUIET = { onEvent() {} }
@@ -271,6 +272,52 @@ test.for<[string, (shop: ReplicatedShop, brokers: string) => Promise<unknown>]>(
         expect(again.state.sold).toBe(sold + 1)
       } finally {
         await node.stop()
+      }
+    }),
+)
+
+test(
+  'followers on a full ext4 take commits again after removeReader',
+  { tags: 'long' },
+  ({ skip }) =>
+    onExt4(48, skip, async (folder) => {
+      const port = await freePortRange(4)
+      const start = (id: number) =>
+        startInProcess(
+          {
+            'node.id': String(id),
+            'process.roles': id === 1 ? 'broker,controller' : 'broker',
+            listeners: `PLAINTEXT://127.0.0.1:${port + id}${id === 1 ? `,CONTROLLER://127.0.0.1:${port}` : ''}`,
+            'controller.listener.names': 'CONTROLLER',
+            'controller.quorum.voters': `1@127.0.0.1:${port}`,
+            ...(id > 1 && {
+              'log.dirs': join(folder, `${id}`),
+              'log.dir.reserve.bytes': '1048576',
+            }),
+          },
+          { clusterId: CLUSTER_ID },
+        )
+      const leader = await start(1)
+      let followers = await Promise.all([2, 3].map(start))
+      try {
+        const brokers = `127.0.0.1:${port + 1}`
+        await using shop = await openStateMachine('shop', { ...RULES, ...QUIET, brokers })
+        await shop.openReader('forgotten')
+        await run(`topic alter shop -s segment.bytes=1MiB -b ${brokers}`)
+        // Node 1 then leads every partition, so no answer names a disk.
+        for (const node of followers) await node.stop()
+        followers = await Promise.all([2, 3].map(start))
+        await run(`cluster health --wait 60s -b ${brokers}`)
+        for (let count = 0; count < 100; count++) await shop.commit(SALE)
+        await shop.snapshot()
+        fillUp(nodeDisk, folder)
+        expect(String(await commitUntilFull(shop))).toContain('highwater cluster health')
+        expect(await run(`cluster health -b ${brokers}`, 1)).toContain('is full')
+        expect(shop.log.start).toBe(0)
+        await shop.removeReader('forgotten')
+        expect(await shop.commit(SALE)).toBeGreaterThan(100)
+      } finally {
+        for (const node of [...followers, leader]) await node.stop()
       }
     }),
 )

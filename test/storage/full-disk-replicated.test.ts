@@ -15,8 +15,8 @@ import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture
 import { openStore } from '../../src/replicated/storage/store.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
-function open(world: LogWorld, keepChangesMs?: number) {
-  const options = { ...RULES, keepChangesMs, timeoutMs: 8_000, onEvent() {} }
+function open(world: LogWorld, keepChangesMs?: number, timeoutMs = 8_000) {
+  const options = { ...RULES, keepChangesMs, timeoutMs, onEvent() {} }
   return ReplicatedMachine.open(world.client(), 'log', options)
 }
 
@@ -27,7 +27,7 @@ const WAYS: Record<string, (world: LogWorld, shop: Shop) => Promise<unknown>> = 
   removeReader: (_world, shop) => shop.removeReader('forgotten'),
   'log remove-reader': (world) =>
     operateLog(world.client(), 'log', (log) => log.removeReader('forgotten')),
-  'a lower keepChangesMs': (world) => open(world, 0),
+  'a lower keepChangesMs': (world) => open(world, 0, 30_000),
   async 'erase with force'(_world, shop) {
     expect(await codeOf(shop.erase())).toBe('BUSY')
     expect(shop.log.start).toBe(0)
@@ -61,6 +61,39 @@ test.for(Object.entries(WAYS))(
   'three full nodes take commits again after %s',
   { tags: 'long' },
   story(3),
+)
+
+const REMOVED_BEFORE = 'a reader was removed, and no snapshot has followed'
+
+/** Node 3 leads both topics and has room, so no answer names a disk. */
+function withFullFollowers([name, takeWay]: [string, (typeof WAYS)[string]]) {
+  return LogWorld.with(3, async (world) => {
+    const hasReader = name.includes('eader')
+    const shop = await open(world, hasReader ? 0 : Infinity, 30_000)
+    if (hasReader) await shop.openReader('forgotten')
+    for (const id of [1, 2]) await world.node(id).running.stop()
+    await Promise.all([1, 2].map((id) => world.start(id, { 'log.dir.reserve.bytes': '262144' })))
+    await world.sleep(2_000)
+    expect([world.leaderOf('log'), world.leaderOf('log.meta')]).toEqual([3, 3])
+    await world.configure('log', 'segment.bytes', '1048576')
+    for (let count = 0; count < 45; count++) await shop.commit(SALE)
+    await world.sleep(1_000)
+    if (name === REMOVED_BEFORE) await shop.removeReader('forgotten')
+    await world.sleep(1_000)
+    for (const { volume } of [1, 2].map((id) => world.node(id).machine))
+      volume.capacityBytes = volume.usedBytes
+    await expect(shop.commit(SALE)).rejects.toThrow('highwater cluster health')
+    expect(shop.log.start).toBe(0)
+    await takeWay(world, shop)
+    // The leader had appended the commit that failed.
+    expect(await shop.commit(SALE)).toBe(47)
+  })()
+}
+
+test.for(Object.entries({ ...WAYS, [REMOVED_BEFORE]: async () => {} }))(
+  'full followers take commits again after %s',
+  { tags: 'ci' },
+  withFullFollowers,
 )
 
 test(

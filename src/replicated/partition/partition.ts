@@ -9,7 +9,7 @@ import type { Address, ClusterClient, TopicMetadata } from '../../client/index.t
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { asLogError, closed, isStorageError, shouldRetry } from '../errors.ts'
+import { asLogError, closed, isStorageError, isUnconfirmed, shouldRetry } from '../errors.ts'
 
 /** A request that takes this long may have gone to a broker that no longer leads. */
 const SUSPICION_MS = 1_000
@@ -41,8 +41,11 @@ export class Partition {
   readonly timeoutMs: number
   /** The log's offset of the partition's offset 0. All offsets outside requests include it. */
   readonly base: number
-  /** Called when the leader's disk has refused a commit, which is then retried. It may be full. */
-  onStorageError: (() => void) | null = null
+  /**
+   * Called when an attempt to commit has failed as it does on a full disk. That cause is likely if
+   * the leader's own disk has refused, or if its followers have not confirmed until the deadline.
+   */
+  onDiskMayBeFull: ((isLikely: boolean) => void) | null = null
   #start: number
   #end: number
   #leadership: Leadership
@@ -103,17 +106,21 @@ export class Partition {
     deadlineMs = this.client.nowMs() + this.timeoutMs,
   ): Promise<T> {
     const { client, topic } = this
+    const onDiskMayBeFull = action === 'commit to' ? this.onDiskMayBeFull : null
     try {
       return await retry(client, attempt, {
         deadlineMs,
         shouldRetry: (error) => {
-          if (action === 'commit to' && isStorageError(error)) this.onStorageError?.()
+          if (isStorageError(error)) onDiskMayBeFull?.(true)
+          else if (isUnconfirmed(error)) onDiskMayBeFull?.(false)
           return shouldRetry(error)
         },
         prepare: () => this.#refresh(),
       })
     } catch (error) {
-      throw client.isEnded ? closed(topic.name) : asLogError(error, `${action} '${topic.name}'`)
+      if (client.isEnded) throw closed(topic.name)
+      if (isUnconfirmed(error)) onDiskMayBeFull?.(true)
+      throw asLogError(error, `${action} '${topic.name}'`)
     }
   }
 

@@ -23,10 +23,11 @@ export function openHistory(
     return older !== null && older.appliedBytes > 0 ? older.offset : 0
   }
   for (const partition of [records, header, manifests, chunks]) {
-    partition.onStorageError = () => {
+    partition.onDiskMayBeFull = (isLikely) => {
       for (const listener of storage.onDiskFull) listener()
-      // Readers write only to the other two, and must not trim.
-      if (partition === records || partition === chunks) retention.onDiskFull()
+      // Readers write only to the other two, and must not trim. A trim reads a snapshot, which
+      // is too costly for each failover.
+      if (isLikely && (partition === records || partition === chunks)) retention.onDiskFull()
     }
   }
   return { storage, retention, snapshots }
