@@ -109,7 +109,8 @@ export interface Log extends AsyncDisposable {
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
    * Removes the records below `offset` for all readers, and resolves with the new start. Rejects with
-   * LogError OUT_OF_RANGE (beyond the end).
+   * LogError OUT_OF_RANGE (beyond the end), or INVALID if `openLog` has opened the log of a state machine
+   * that needs those records.
    */
   truncateBefore(offset: number, options?: CallOptions): Promise<number>
   /**

@@ -2,6 +2,7 @@
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import {
+  checkMachineTruncation,
   disableWriteMethods,
   LogError,
   outOfRangeError,
@@ -62,7 +63,8 @@ export class ReplicatedLog implements Log {
     name: string,
     settings: LogSettings & { readonly readOnly?: boolean | undefined } = {},
   ): Promise<ReplicatedLog> {
-    return new ReplicatedLog(await openStore(client, name, settings))
+    const store = await openStore(client, name, settings)
+    return new ReplicatedLog(store, (offset) => protectMachine(store, offset))
   }
 
   get start(): number {
@@ -245,4 +247,18 @@ export class ReplicatedLog implements Log {
     if (Number.isSafeInteger(offset) && offset >= offsetMin && offset <= this.end) return
     throw outOfRangeError(offset, this.start, this.end)
   }
+}
+
+/** Rejects with LogError INVALID if a state machine needs the records below `offset`. */
+async function protectMachine(
+  { records, snapshots, fingerprints }: Store,
+  offset: number,
+): Promise<void> {
+  if (offset <= records.start) return
+  // A plain log applies no bytes.
+  const isMachine =
+    (await snapshots.list()).some(({ appliedBytes }) => appliedBytes > 0) ||
+    (await fingerprints.exist())
+  if (isMachine)
+    checkMachineTruncation(`'${records.topic.name}'`, offset, (await snapshots.newest())?.offset)
 }

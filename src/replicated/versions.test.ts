@@ -33,7 +33,7 @@ function onDisk(world: LogWorld, machine = 'embedded') {
     open: (options: object) => openStateMachine('/log', settings(options)),
     check: (options: object) => checkStateMachine('/log', settings(options)),
     follow: (options: object) => openStateMachine('/log', { ...settings(options), readOnly: true }),
-    openLog: () => openLog('/log', common),
+    openLog: (options = {}) => openLog('/log', { ...common, ...options }),
   }
 }
 
@@ -46,6 +46,41 @@ function inCluster(world: LogWorld, machine?: string) {
       checkMachine<object>(world.client(), 'log', withEvents(world, options)),
   }
 }
+
+test.for(['embedded', 'replicated'])(
+  'a script cannot truncate the changes that a state machine needs: %s',
+  (kind) =>
+    LogWorld.with(1, async (world) => {
+      const place = kind === 'embedded' ? onDisk(world) : inCluster(world)
+      const truncate = async (offset: number): Promise<number> => {
+        const log = await ('openLog' in place ? place.openLog() : world.openLog())
+        try {
+          return await log.truncateBefore(offset)
+        } finally {
+          await log.close()
+        }
+      }
+      await run(place, V1, 1, 2)
+      await expectRefusal(truncate(1), 'INVALID', /from offset 0 on.*openStateMachine/)
+      await run(place, V1, 'snapshot', 3)
+      await expectRefusal(truncate(3), 'INVALID', /from offset 2 on/)
+      expect(await truncate(2)).toBe(2)
+      const shop = await place.open(V1)
+      expect(await shop.log.truncateBefore(3)).toBe(3)
+      await shop.close()
+      expect(await run(place, V1)).toEqual({ paid: [1, 2, 3] })
+    })(),
+)
+
+test(
+  'a script cannot truncate a replicated state machine that has a snapshot, and has never closed',
+  LogWorld.with(1, async (world) => {
+    const list = await world.openList()
+    await list.commit('a').then(() => list.snapshot())
+    await list.commit('b')
+    await expectRefusal((await world.openLog()).truncateBefore(2), 'INVALID', /from offset 1 on/)
+  }),
+)
 
 describe('an embedded state machine', () => {
   const it = (
@@ -64,6 +99,18 @@ describe('an embedded state machine', () => {
     ...SLIP_STORIES,
   }))
     it(title, story)
+
+  it('is safe from the retention of a script, even if it has never closed', async (place, world) => {
+    await (await place.open(V1)).commit(1)
+    place.process.kill()
+    const next = onDisk(world)
+    for (const options of [{ retentionMs: 0 }, { retentionBytes: 0 }])
+      await expectRefusal(next.openLog(options), 'INVALID', /Remove the option/)
+    const log = await next.openLog()
+    await expectRefusal(log.truncateBefore(1), 'INVALID', /state machine/)
+    await log.close()
+    expect(await run(next, V1)).toEqual({ paid: [1] })
+  })
 
   it('is followed through an upgrade by read-only programs that have the version', async (place) => {
     const shop = await place.open(WAITING)

@@ -84,7 +84,8 @@ export interface Log extends AsyncDisposable {
    * Removes the records below `offset`: no later read finds them, and the segment files that hold
    * only such records are deleted. A running iterator still returns records that it has buffered.
    * Resolves, with the new start, when that survives a power cut. Rejects with LogError
-   * OUT_OF_RANGE (beyond the end: see {@link saveSnapshot}), BUSY, FAILED, CLOSED.
+   * OUT_OF_RANGE (beyond the end: see {@link saveSnapshot}), BUSY, FAILED, CLOSED, or INVALID if
+   * `openLog` has opened the log of a state machine that needs those records.
    */
   truncateBefore(offset: number): Promise<number>
   /**

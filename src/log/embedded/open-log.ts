@@ -18,6 +18,8 @@ import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
 import type { Loss } from './losses/inspect.ts'
 import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
+import { isMachineDirectory } from './machine/fingerprint-file.ts'
+import { checkMachineRetention, checkMachineTruncation } from './machine/plain-access.ts'
 import { throwIfMoveMarkerExists } from './move-marker.ts'
 import { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
 import type { LogIo, OpenLogOptions } from './options.ts'
@@ -60,7 +62,13 @@ export async function openLog(
 ): Promise<Log | ReadOnlyLog> {
   validateOpenArguments(path, options)
   if (options.readOnly === true) return openForReading(path, options)
-  return instrumentCommits(await openForWriting(path, options), 'commitAll', path, 'internal')
+  const log = await openForWriting(path, options)
+  if (isMachineDirectory(log.io.disk, path)) {
+    log.beforeTruncation = async (offset) => {
+      if (offset > log.start) checkMachineTruncation(path, offset, log.loadSnapshot()?.offset)
+    }
+  }
+  return instrumentCommits(log, 'commitAll', path, 'internal')
 }
 
 /**
@@ -154,6 +162,7 @@ export async function openIgnoringMoveMarker(
       format: true,
       isEmbedded: true,
       async beforeRecovery() {
+        checkMachineRetention(io.disk, path, config)
         acceptedLoss = await checkBeforeRecovery(io.disk, path, options, isMachine)
       },
       configOf: () => config,

@@ -22,6 +22,7 @@ export class Fingerprints {
   readonly #writer: Writer
   #checkedEnd = 0
   #keepsEarlier = false
+  #wasFound = false
 
   constructor(manifests: Partition) {
     this.#partition = manifests
@@ -54,6 +55,11 @@ export class Fingerprints {
     const result = await check(found)
     this.#checkedEnd = end
     return result
+  }
+
+  /** Only for a program that checks none. Rejects with LogError. */
+  async exist(): Promise<boolean> {
+    return (this.#wasFound ||= await this.checkNew(({ length }) => length > 0))
   }
 
   /** From now on it replaces no others, because this instance disagrees with one. */

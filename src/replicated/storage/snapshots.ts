@@ -203,6 +203,11 @@ export class Snapshots {
     if (first !== undefined) await this.#dropBefore(first, spared)
   }
 
+  /** The newest undamaged snapshot, without its data. Rejects with LogError. */
+  async newest(): Promise<Snapshot | null> {
+    return this.#newestOf(await this.list(), KEEP_NOTHING)
+  }
+
   /**
    * The undamaged snapshot before the newest, without its data. Null if there is none above the log's
    * start. It writes nothing. Rejects with LogError.

@@ -8,9 +8,19 @@ import type { Fingerprint } from './fingerprint.ts'
 
 const FILE = 'fingerprint.json'
 
-/** For tools. False too for a state machine that has never closed, and has no readers or history. */
+/** False too if only Highwater 0.4 has opened it, never closed it, and kept no readers or history. */
 export function isMachineDirectory(disk: Disk, path: string): boolean {
   return [FILE, READERS_FILE].some((name) => disk.exists(`${path}/${name}`))
+}
+
+/** Leaves the file without a fingerprint, so that a machine which never closes is known as one. */
+export async function markMachineDirectory(disk: Disk, path: string): Promise<void> {
+  try {
+    if (!isMachineDirectory(disk, path)) await writeDurably(disk, path, FILE, '{}')
+  } catch (error) {
+    // A full disk must not prevent the opening.
+    if (!(error instanceof DiskError)) throw error
+  }
 }
 
 /** Null if it is missing or damaged. */

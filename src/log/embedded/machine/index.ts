@@ -74,6 +74,7 @@ export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
 export { isMachineDirectory } from './fingerprint-file.ts'
+export { checkMachineTruncation } from './plain-access.ts'
 export {
   ANY_OFFSET,
   encodeUpgrade,

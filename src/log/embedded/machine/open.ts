@@ -14,7 +14,7 @@ import type { OptionNames } from '../warnings.ts'
 import { AppliedState } from './applied-state.ts'
 import type { MachineCheck, StateMachine, StateMachineOptions, StateOf } from './contracts.ts'
 import { MachineDefinition } from './definition.ts'
-import { readFingerprint } from './fingerprint-file.ts'
+import { markMachineDirectory, readFingerprint } from './fingerprint-file.ts'
 import { RuleCheck } from './rule-check.ts'
 import { OpenedMachine } from './state-machine.ts'
 
@@ -87,6 +87,7 @@ export async function openStateMachine(
     applied.check = ruleCheckOf(applied.definition, log.io, options)
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
+    await markMachineDirectory(log.io.disk, path)
     return instrumentCommits(machine, 'commit', path, 'internal')
   } catch (error) {
     // Ignore an error from `close`, so that it does not mask the original error.
