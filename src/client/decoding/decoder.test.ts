@@ -79,3 +79,22 @@ it('keeps a record on one line, with every digit', async () => {
     /^\{.*,"decoded":\{"value":\{"a b":9007199254740993\}\}\}$/,
   )
 })
+
+it.each(['decode', 'onDemand'] as const)(
+  '%s forgets its schemas once records have named more than 10,000',
+  async (method) => {
+    const { seen, decoder } = setUp()
+    const read = (...ids: number[]) =>
+      decoder[method](
+        SOURCE,
+        ids.map((id) => recordOf(`00${id.toString(16).padStart(8, '0')}0261`)),
+      )
+    const askedFor = (id: number): number => seen.asked.filter((it) => it === id).length
+    await read(...Array.from({ length: 10_000 }, (_, index) => index + 1))
+    await read(1)
+    expect(askedFor(1)).toBe(1)
+    await read(10_001)
+    await read(1)
+    expect(askedFor(1)).toBe(2)
+  },
+)

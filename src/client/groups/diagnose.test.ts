@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'
 import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
 import { compareWithLog } from '../admin/lag.ts'
+import { JOB_QUEUE_CLIENT_ID } from '../job-queue-names.ts'
 import type { Holder } from '../transactions/holders.ts'
 import { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'
 import type { Diagnosis } from './diagnose.ts'
@@ -168,6 +169,15 @@ test('a queue is offered no skip, and more consumers than it has partitions', ()
   expect(still.findings[0]?.commands).toEqual([expect.stringContaining('highwater consume t')])
   const slow = after(15, (s) => ({ logs: [[10 * s, 100 + 50 * s]], group }))
   expect(slow.findings[0]?.advice).toContain('more of them than partitions')
+})
+
+test("a job queue's long job is named, but is no problem", () => {
+  const group = { kind: 'share', members: [member(JOB_QUEUE_CLIENT_ID)] } as const
+  const long = after(15, () => ({ logs: [[7, 9]], group }))
+  expect([causesOf(long), long.isProblem]).toEqual([['long-jobs'], false])
+  expect(long.sentence).toContain('the oldest job of t-0 has been unfinished')
+  const moving = after(15, (s) => ({ logs: [[10 * s, 10 * s + 5]], group }))
+  expect(causesOf(moving)).not.toContain('long-jobs')
 })
 
 test('a consumer that fails on a record and joins again is never called slow', () => {

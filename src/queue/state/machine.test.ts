@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { apply, initialState, DEDUP_KEYS_MAX } from './machine.ts'
+import { apply, initialState, DEDUP_KEYS_MAX, SCHEDULES_MAX } from './machine.ts'
 import type { CommandType, CommandFields, JobRef, QueueState } from './machine.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 
@@ -74,4 +74,81 @@ it('the shared state evicts the oldest job ids when there are too many', { tags:
   }
   expect(state.winners.size + state.overflowCount).toBe(DEDUP_KEYS_MAX + 1)
   expect([state.winners.has('0'), state.winners.has(String(DEDUP_KEYS_MAX))]).toEqual([false, true])
+})
+
+it('with too many entries, those of dropped jobs go first, and a cancelled job that waits stays', () => {
+  const state = initialState()
+  const jobs = [jobWith('cancelled', 1)]
+  commit(state, 'beginCancel', { jobs, nowMs: 0 })
+  commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: true })
+  const dropped = { status: 'dropped', dueMs: 0, forgetMs: 9 * DAY_MS } as const
+  for (let index = 0; index <= DEDUP_KEYS_MAX; index++) state.discards.set(String(index), dropped)
+  take(state, DAY_MS)
+  expect([state.discards.size, state.discards.has('1'), state.discards.has('2')]).toEqual([
+    DEDUP_KEYS_MAX,
+    false,
+    true,
+  ])
+  expect(take(state, DAY_MS, ...jobs)).toEqual(['drop'])
+})
+
+it('a paused queue starts no job, and a repeated beginCancel does not reopen a cancellation', () => {
+  const state = initialState()
+  const jobs = [jobWith('a', 1)]
+  commit(state, 'setPaused', { isPaused: true })
+  expect(take(state, 0, ...jobs)).toEqual(['requeue'])
+  commit(state, 'setPaused', { isPaused: false })
+  for (const isWaiting of [true, false]) {
+    commit(state, 'beginCancel', { jobs, nowMs: 0 })
+    expect(commit(state, 'endCancel', { jobs, duplicates: [], isWaiting })).toBe(true)
+  }
+  expect(take(state, 0, ...jobs)).toEqual(['drop'])
+})
+
+it('the due time of a cancelled job stays taken, unlike an own id', () => {
+  const state = initialState()
+  const dueTime = (token: number): JobRef => ({ ...jobWith('schedule s@0', token), id: 's@0' })
+  const jobs = [dueTime(1), jobWith('own', 1)]
+  commit(state, 'claim', { jobs })
+  commit(state, 'beginCancel', { jobs, nowMs: 0 })
+  commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: true })
+  expect(take(state, 0, dueTime(2), jobWith('own', 2))).toEqual(['drop', 'run'])
+})
+
+it('only its owner renews or frees the lock of the dead letters', () => {
+  const state = initialState()
+  const lock = (owner: string) => commit(state, 'lockLetters', { owner, version: null })
+  const renew = (owner: string) => commit(state, 'renewLetterLock', { owner })
+  expect([lock('a'), renew('b'), renew('a')]).toEqual([true, false, true])
+  commit(state, 'unlockLetters', { owner: 'b' })
+  expect(lock('b')).toBe(false)
+  commit(state, 'unlockLetters', { owner: 'a' })
+  expect([renew('a'), lock('b')]).toEqual([false, true])
+})
+
+it('a late worker does not advance a schedule that has moved on, or has a new timing', () => {
+  const state = initialState()
+  const timing = { cron: null, timeZone: null, everyMs: 1_000 }
+  commit(state, 'setSchedule', { name: 's', timing, value: '', nextDueMs: 1_000 })
+  const pass = (timingVersion: number, dueMs: number) => {
+    const [job, nextDueMs] = [jobWith(`s@${dueMs}`, 1), dueMs + 1_000]
+    commit(state, 'passDueTime', { name: 's', timingVersion, job, dueMs, nextDueMs })
+    return state.schedules.get('s')?.nextDueMs
+  }
+  expect([pass(-1, 1_000), pass(0, 1_000), pass(0, 2_000), pass(0, 1_000)]).toEqual([
+    1_000, 2_000, 3_000, 3_000,
+  ])
+})
+
+it('schedules and members are bounded, and an unknown command stops the state', () => {
+  const state = initialState()
+  const timing = { cron: null, timeZone: null, everyMs: 1_000 }
+  const set = (name: string) =>
+    commit(state, 'setSchedule', { name, timing, value: '', nextDueMs: 1 })
+  for (let index = 1; index < SCHEDULES_MAX; index++) set(String(index))
+  expect([set('last'), set('one more'), set('1')]).toEqual([true, false, true])
+  const members = Array.from({ length: 2_001 }, (_, index) => String(index))
+  commit(state, 'enrol', { members, ends: [] })
+  expect([...state.members]).toEqual(members.slice(1))
+  expect(() => apply(state, { type: 'toString' as never }, 0)).toThrow('needs a later version')
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { initialState } from './machine.ts'
+import { COMMANDS, initialState } from './machine.ts'
 import type { JobRef } from './machine.ts'
 import { apply, migrate } from './row-machine.ts'
 import type { CommandFields, CommandType, JobEvent } from './row-machine.ts'
@@ -111,4 +111,51 @@ it('due times beyond their limit push out only other due times', { tags: 'long' 
     'done',
     0,
   ])
+})
+
+it('a job waits again after its own delivery has ended, and a cancelled one stays cancelled', () => {
+  const { state, commit, take, record, statusOf } = newMachine()
+  const jobs = [jobWith('a', 1)]
+  take(0, jobs)
+  record('released', jobs)
+  expect(commit('cancel', { jobs: [{ key: 'a', token: 1 }], nowMs: 0 })).toBe(true)
+  const placeAfter = (event: JobEvent['event']) => {
+    record(event, jobs)
+    return `${statusOf('a')} ${rowOfId(state, 'a')?.row.place}`
+  }
+  expect([placeAfter('done'), placeAfter('dead')]).toEqual(['cancelled waiting', 'cancelled none'])
+})
+
+it('the row of an id stays while an earlier job with that id is unfinished', () => {
+  const { take, record, statusOf } = newMachine()
+  const [earlier, later] = [jobWith('a', 1), jobWith('a', 2, 1)]
+  take(1, [earlier, later])
+  record('done', [later], 1)
+  take(5, [])
+  expect(statusOf('a')).toBe('done')
+  record('done', [earlier], 5)
+  take(7, [])
+  expect(statusOf('a')).toBeUndefined()
+})
+
+it('a late claim does not make a job wait that has started before the upgrade', () => {
+  const old = initialState()
+  const [started, waiting] = [jobWith('started', 1), jobWith('waiting', 1)]
+  COMMANDS.take(old, { jobs: [started], ends: [], nowMs: 0 })
+  const state = migrate(old)
+  const claim = { type: 'claim', jobs: [started, waiting] } as const
+  apply(state, claim, 0)
+  expect(['started', 'waiting'].map((id) => rowOfId(state, id)?.row.status)).toEqual([
+    undefined,
+    'waiting',
+  ])
+})
+
+it('an enrolment from before the first pause does not count, and an unknown command stops the state', () => {
+  const { state, commit } = newMachine()
+  commit('setPaused', { isPaused: true })
+  for (const asksForAll of [false, true])
+    commit('enrol', { members: [String(asksForAll)], ends: [], asksForAll })
+  expect([...state.members]).toEqual(['true'])
+  expect(() => apply(state, { type: 'toString' as never }, 0)).toThrow('needs a later version')
 })

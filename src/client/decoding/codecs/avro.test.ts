@@ -165,6 +165,11 @@ it.each([
   [['string', 'null'], null, '02'],
   [['null', 'int', 'double'], 1.5, '04 000000000000f83f'],
   [['null', record({ name: 'b', type: 'long', default: 7 })], {}, '02 0e'],
+  [
+    [record({ name: 'b', type: 'int' }), { type: 'map', values: 'string' }],
+    { b: 'x' },
+    '02 02 0262 0278 00',
+  ],
   [{ type: 'array', items: ['null', 'string'] }, ['a', null], '04 020261 00 00'],
   [logical('long', 'timestamp-millis'), 0, '00'],
   ['bytes', '', '00'],

@@ -1,0 +1,53 @@
+/** Requests that a queue must not repeat, or let wait. */
+import { afterEach, expect, it, vi } from 'vitest'
+import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { ShareSession } from '../client/consumer/index.ts'
+import { inWorld } from './queue-world.fixture.ts'
+import { findBacklogs } from './storage/backlog.ts'
+import { layoutOf } from './storage/layout.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+it(
+  "a user who may not read the share group's state asks once, and then goes by an estimate",
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    const ran: string[] = []
+    for (const value of ['stays', 'stays', 'ends']) await queue.add(value)
+    queue.work(({ value }) => ran.push(value) < 3 && new Promise(() => {}), { concurrency: 3 })
+    await world.until(() => ran.length === 3)
+    const creations = ['DESCRIBE TOPIC', 'DESCRIBE GROUP'].map((right) =>
+      grant('alice', right, { resourceName: 'q' }),
+    )
+    await ask(await world.admin(), 'CreateAcls', { creations })
+    await world.sleep(1_000)
+    const firstUnstarted = async (client = world.client()) =>
+      (await findBacklogs(client, layoutOf('q'), 'waiting', true))[0]?.from
+    expect(await firstUnstarted()).toBe(3)
+
+    const alice = world.client('alice')
+    const asked = vi.spyOn(alice, 'shareCoordinator')
+    expect([await firstUnstarted(alice), await firstUnstarted(alice)]).toEqual([2, 2])
+    expect(asked).toHaveBeenCalledOnce()
+  }),
+)
+
+it(
+  'the acknowledgement of the last job does not travel in a long poll, which would delay its answer',
+  inWorld(async (world) => {
+    const fetches = vi.spyOn(ShareSession.prototype, 'fetch')
+    const queue = await world.open<string>('q')
+    queue.work(() => {})
+    for (const value of 'abc') {
+      await queue.add(value)
+      await world.sleep(1_000)
+    }
+    const waitsOf = (hasAcks: boolean): number[] =>
+      fetches.mock.calls.flatMap(([, , waitMs, acks = []]) =>
+        acks.length > 0 === hasAcks ? [waitMs] : [],
+      )
+    expect(waitsOf(true)).toHaveLength(3)
+    expect(Math.max(...waitsOf(true))).toBeLessThan(500)
+    expect(Math.max(...waitsOf(false))).toBeGreaterThan(500)
+  }),
+)
