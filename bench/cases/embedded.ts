@@ -10,7 +10,6 @@ import { installPeers } from '../lib/peers.ts'
 import { ratioText } from '../lib/ratio.ts'
 import { inTurns } from '../lib/rounds.ts'
 import {
-  BLOCKING_STORE,
   DEFAULT_STORE,
   ownStores,
   peerStores,
@@ -19,6 +18,7 @@ import {
   ZSTD_STORE,
 } from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
+import { banks } from '../lib/transfers.ts'
 
 /** The measured program of this checkout, or of another one that is built. */
 export function embeddedProgram(checkout: string | null = null): string {
@@ -45,7 +45,7 @@ const BATCHES: Load = {
   line: '1 100 1024',
 }
 const STORES = {
-  machine: [DEFAULT_STORE, BLOCKING_STORE, SQLITE_STORE, THREAD_STORE],
+  machine: Object.keys(banks),
   history: [DEFAULT_STORE, ZSTD_STORE, SQLITE_STORE],
 }
 /** The size of the history that is read and replayed, for each millisecond of a turn. */
@@ -58,6 +58,7 @@ const CHANGES_PER_MS = 1000
 const WARM_UP_MS = 8000
 /** For the floors and the further peers, which run little JavaScript. */
 const SHORT_WARM_UP_MS = 1500
+const FULLY_WARMED = new Set([...STORES.machine, SQLITE_STORE, THREAD_STORE])
 
 /** A store of this checkout, or `highwater/log` of another one. */
 interface Entrant {
@@ -113,7 +114,7 @@ async function compareStores(
   for (const entrant of entrants) {
     const store = new RunningStore(load.command, entrant)
     try {
-      const warmUpMs = STORES.machine.includes(entrant.store) ? WARM_UP_MS : SHORT_WARM_UP_MS
+      const warmUpMs = FULLY_WARMED.has(entrant.store) ? WARM_UP_MS : SHORT_WARM_UP_MS
       await store.measure(`${load.line} ${warmUpMs}`)
       running.push(store)
     } catch (error) {

@@ -3,7 +3,7 @@
  *
  *     append STORE FOLDER [CHECKOUT]              opens the store; for each line `IN_FLIGHT TOGETHER BYTES MS` of its input,
  *                                                 runs so many appends at a time, with so many records in each, and prints a line
- *     machine STORE FOLDER [CHECKOUT]             the same with a ledger, for each line `IN_FLIGHT MS`
+ *     machine STORE FOLDER [CHECKOUT]             the same with a bank, for each line `IN_FLIGHT MS`
  *     history STORE FOLDER [CHECKOUT]             the line `write IN_FLIGHT COUNT` fills a ledger; `read` and `replay` go through it
  *     fill FOLDER BYTES                           a log of so many bytes, closed in order
  *     segments FOLDER COUNT                       a log of so many small segments, closed in order
@@ -13,8 +13,8 @@
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
 import { changeAt, ledgers } from './ledgers.ts'
-import type { Ledger } from './ledgers.ts'
 import { openBuiltLog, ownStores, peerStores } from './stores.ts'
+import { banks, transferAt } from './transfers.ts'
 
 const RECORD_BYTES = 1024
 const FILL_TOGETHER = 512
@@ -59,18 +59,20 @@ async function append([name = '', folder = '', checkout]: readonly string[]): Pr
   return {}
 }
 
-async function machine(args: readonly string[]): Promise<object> {
-  const writer = await ledgerOf(args).open(false)
+async function machine([name = '', folder = '', checkout]: readonly string[]): Promise<object> {
+  const bank = await banks[name]?.(folder, checkout)
+  if (bank === undefined) throw new Error(`no such bank: ${name}`)
   await measureEachLine((words) => {
     const [inFlight = 0, forMs = 0] = words.map(Number)
-    return repeat({ inFlight, forMs }, (index) => writer.commit(changeAt(index)))
+    return repeat({ inFlight, forMs }, (index) => bank.commit(transferAt(index)))
   })
-  await writer.close()
+  await bank.close()
   return {}
 }
 
-async function history(args: readonly string[]): Promise<object> {
-  const ledger = ledgerOf(args)
+async function history([name = '', folder = '', checkout]: readonly string[]): Promise<object> {
+  const ledger = ledgers[name]?.(folder, checkout)
+  if (ledger === undefined) throw new Error(`no such ledger: ${name}`)
   let count = 0
   await measureEachLine(async ([action, ...words]) => {
     if (action === 'read' || action === 'replay') {
@@ -78,18 +80,12 @@ async function history(args: readonly string[]): Promise<object> {
       return count
     }
     const [inFlight = 0, countMax = 0] = words.map(Number)
-    const writer = await ledger.open(true)
+    const writer = await ledger.open()
     count = await repeat({ inFlight, countMax }, (index) => writer.commit(changeAt(index)))
     await writer.close()
     return count
   })
   return {}
-}
-
-function ledgerOf([name = '', folder = '', checkout]: readonly string[]): Ledger {
-  const ledger = ledgers[name]?.(folder, checkout)
-  if (ledger === undefined) throw new Error(`no such ledger: ${name}`)
-  return ledger
 }
 
 /** `run` returns its number of records. */

@@ -1,15 +1,12 @@
 /** A small ledger that logs each change as JSON: with `openStateMachine`, and by hand on SQLite. */
 import type { OpenLogOptions } from '../../src/log/embedded/index.ts'
 import {
-  BLOCKING_STORE,
   builtLibrary,
   DEFAULT_STORE,
   nodeSqlite,
   openSqlite,
   SQLITE_STORE,
   sqliteGathered,
-  sqliteInThread,
-  THREAD_STORE,
   ZSTD_STORE,
 } from './stores.ts'
 import type { Store, Value } from './stores.ts'
@@ -37,11 +34,9 @@ const rules = {
   },
 }
 
-export interface Ledger {
-  /** With `keepsAll`, no snapshot replaces the changes. */
-  open(
-    keepsAll: boolean,
-  ): Promise<{ commit(change: Change): Promise<number>; close(): Promise<void> }>
+interface Ledger {
+  /** No snapshot replaces the changes. */
+  open(): Promise<{ commit(change: Change): Promise<number>; close(): Promise<void> }>
   /** Opens the store, reads each change as text, and closes it. Returns their number. */
   read(): Promise<number>
   /** The same, but parses and applies them. */
@@ -50,13 +45,13 @@ export interface Ledger {
 
 type LedgerIn = (folder: string, checkout?: string) => Ledger
 
-function highwater(options: Pick<OpenLogOptions, 'blockingFlush' | 'compression'>): LedgerIn {
+function highwater(options: Pick<OpenLogOptions, 'compression'>): LedgerIn {
   return (folder, checkout) => {
-    const open = async (keepsAll: boolean) =>
+    const open = async () =>
       (await builtLibrary(checkout)).openStateMachine(folder, {
         ...rules,
         ...options,
-        ...(keepsAll && { snapshotBytes: Infinity }),
+        snapshotBytes: Infinity,
       })
     return {
       open,
@@ -68,7 +63,7 @@ function highwater(options: Pick<OpenLogOptions, 'blockingFlush' | 'compression'
         return count
       },
       async replay() {
-        const machine = await open(true)
+        const machine = await open()
         const { count } = machine.state
         await machine.close()
         return count
@@ -111,8 +106,6 @@ function sqlite(openStore: (folder: string) => Promise<Store<Value>>): LedgerIn 
 /** By the name of the store. */
 export const ledgers: Readonly<Record<string, LedgerIn>> = {
   [DEFAULT_STORE]: highwater({}),
-  [BLOCKING_STORE]: highwater({ blockingFlush: true }),
   [ZSTD_STORE]: highwater({ compression: 'zstd' }),
   [SQLITE_STORE]: sqlite(sqliteGathered(nodeSqlite)),
-  [THREAD_STORE]: sqlite(sqliteInThread),
 }

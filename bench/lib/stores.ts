@@ -15,7 +15,7 @@ import { peersFolder } from './peers.ts'
 
 export type Value = Buffer | string
 
-export interface Store<V extends Value = Buffer> {
+export interface Store<V = Buffer> {
   /** Resolves when the records survive a power cut. */
   append(records: readonly V[]): Promise<unknown>
   close(): Promise<void>
@@ -98,7 +98,7 @@ function rawRing(isBlocking: boolean): OpenStore {
 }
 
 /** A store whose appends are collected while its last commit runs; `write` is called with each append, `commit` for all that were written. */
-function gathered<V extends Value = Buffer>(
+export function gathered<V = Buffer>(
   write: (records: readonly V[]) => void,
   commit: () => Promise<unknown>,
   close: () => unknown,
@@ -133,15 +133,21 @@ type SqliteClass = new (path: string) => Sqlite
 const betterSqlite = (): SqliteClass => requirePeer('better-sqlite3') as SqliteClass
 export const nodeSqlite = (): SqliteClass => process.getBuiltinModule('node:sqlite').DatabaseSync
 
-export function openSqlite(
-  Database: SqliteClass,
-  folder: string,
-): { commit(records: readonly Value[]): void; rows(): Iterable<{ value: Value }>; close(): void } {
+/** A database with the table `log`, whose transactions survive a power cut. */
+export function connectSqlite(Database: SqliteClass, folder: string): Sqlite {
   const database = new Database(join(folder, 'log.db'))
   database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
   // On macOS only this empties the drive's cache, as Node's fdatasync does.
   database.exec('PRAGMA fullfsync = ON')
   database.exec('CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, value BLOB NOT NULL)')
+  return database
+}
+
+export function openSqlite(
+  Database: SqliteClass,
+  folder: string,
+): { commit(records: readonly Value[]): void; rows(): Iterable<{ value: Value }>; close(): void } {
+  const database = connectSqlite(Database, folder)
   const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
   const [begin, end] = [database.prepare('BEGIN'), database.prepare('COMMIT')]
   const commit = (records: readonly Value[]): void => {

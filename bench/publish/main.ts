@@ -45,7 +45,7 @@ const PLAN: Readonly<Record<string, Planned>> = {
   embedded: {
     args: '--peers --brief',
     againArgs: '--loads (one|64).durable.*',
-    budgetSeconds: 300,
+    budgetSeconds: 310,
   },
   replicated: { args: '--peers', againArgs: '--state-mb 2', budgetSeconds: 240 },
   queue: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 470 },

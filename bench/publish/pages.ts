@@ -175,6 +175,12 @@ function embeddedParagraphs({ embedded }: Selection): string[] {
     `${numberText(byDefault.theirs)} (${reference})`,
     numberText(inThread),
   ])
+  const machine = embedded.machine.map(({ label, byDefault, blocking }) => [
+    label,
+    cell(byDefault),
+    cell(blocking),
+    numberText(byDefault.theirs),
+  ])
   const history = embedded.history.map(({ label, plain, zstd }) => [
     label,
     cell(plain),
@@ -191,6 +197,10 @@ function embeddedParagraphs({ embedded }: Selection): string[] {
         'node:sqlite in a thread',
       ],
       rows,
+    ),
+    table(
+      ['transfers/s of 64 callers, beside', 'state machine', 'with `blockingFlush`', 'reference'],
+      machine,
     ),
     table(['small JSON changes', '`highwater/log`', 'with zstd', 'node:sqlite'], history),
   ]

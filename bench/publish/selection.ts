@@ -128,6 +128,16 @@ function embedded(results: Results, name: string) {
       inThread: rate('node:sqlite, in a thread'),
     }
   }
+  const machine = (label: string, reference: string) => {
+    const rate = (store: string): number =>
+      results.figure(name, { case: 'a state machine with 64 callers', store }, 'records/s')
+    const theirs = rate(reference)
+    return {
+      label,
+      byDefault: { ours: rate('highwater/log'), theirs },
+      blocking: { ours: rate('highwater/log, blockingFlush'), theirs },
+    }
+  }
   const history = (label: string, row: string, column: string) => {
     const of = (store: Pattern): number => results.figure(name, { case: row, store }, column)
     const theirs = of(/^node:sqlite/)
@@ -143,7 +153,14 @@ function embedded(results: Results, name: string) {
       load('one at a time', 'one durable record at a time', /^(better-sqlite3|node:sqlite), WAL/),
       load('64 in flight', '64 durable records in flight', anyPeer),
       load('512 in flight', '512 durable records in flight', anyPeer),
-      load('state machine, 64 in flight', 'a state machine with 64 callers', anyPeer),
+    ],
+    machine: [
+      machine(
+        'node:sqlite, which logs each and updates both balances',
+        'node:sqlite, with balances',
+      ),
+      machine('node:sqlite, which only logs each', 'node:sqlite, only logs'),
+      machine('a bare fold over the log', 'highwater/log, a bare fold'),
     ],
     history: [
       history('read, records/s', 'read', 'records/s'),

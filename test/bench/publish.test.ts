@@ -56,6 +56,13 @@ const STORES = [
   'better-sqlite3, WAL, FULL',
   'node:sqlite, in a thread',
 ]
+const BANK_RATES = {
+  'highwater/log': 3000,
+  'highwater/log, blockingFlush': 3300,
+  'highwater/log, a bare fold': 4000,
+  'node:sqlite, with balances': 2000,
+  'node:sqlite, only logs': 5000,
+}
 const ROWS: Record<string, Row[]> = {
   day: SERVERS.flatMap((server) =>
     ['day', 'day-flush'].map((load) => ({ load, server, 'CPU µs': 300 })),
@@ -70,13 +77,20 @@ const ROWS: Record<string, Row[]> = {
     'one durable record at a time',
     '64 durable records in flight',
     '512 durable records in flight',
-    'a state machine with 64 callers',
     'read',
     'replay',
     'on disk',
-  ].flatMap((name) =>
-    STORES.map((store) => ({ case: name, store, 'records/s': 1000, 'bytes/record': 70 })),
-  ),
+  ]
+    .flatMap((name): Row[] =>
+      STORES.map((store) => ({ case: name, store, 'records/s': 1000, 'bytes/record': 70 })),
+    )
+    .concat(
+      Object.entries(BANK_RATES).map(([store, rate]) => ({
+        case: 'a state machine with 64 callers',
+        store,
+        'records/s': rate,
+      })),
+    ),
   replicated: replicatedRows(100, 100),
   queue: [
     ...[100, 1].flatMap((count) => [`jobs/s, concurrency ${count}`, `adds/s, ${count} in flight`]),
@@ -161,6 +175,13 @@ test('a section without a new result stays, unless its figures are from another 
   expect(pageOf({ queue: ROWS['queue'] as Row[] }, elsewhere)).toContain(
     '## Three nodes\n\nNot measured.',
   )
+})
+
+test('the state machine is held against both forms of SQLite, and a bare fold', () => {
+  const page = pageOf(ROWS)
+  expect(page).toContain('updates both balances | 3,000 (1.50×) | 3,300 (1.65×) | 2,000 |')
+  expect(page).toContain('only logs each | 3,000 (0.60×) | 3,300 (0.66×) | 5,000 |')
+  expect(page).toContain('over the log | 3,000 (0.75×)')
 })
 
 test('the queue is held against the faster of its peers', () => {
