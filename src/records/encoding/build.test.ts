@@ -30,7 +30,12 @@ const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 200 }).map((b) => Buffer.from(b)),
   fc.nat(40_000).map((size) => Buffer.alloc(size, 'highwater ')),
 )
-const header = fc.record({ key: fc.string({ unit: 'binary', maxLength: 20 }), value: bytes })
+const headerKey = fc.oneof(
+  fc.string({ unit: 'binary', maxLength: 20 }),
+  fc.string({ unit: fc.constantFrom('a', '\x7f', '\x80'), maxLength: 4 }),
+  fc.string({ unit: 'binary-ascii', maxLength: 80, size: 'max' }),
+)
+const header = fc.record({ key: headerKey, value: bytes })
 const draft = fc.record({
   key: bytes,
   value: bytes,

@@ -64,6 +64,7 @@ export type BatchContent = Pick<
 >
 
 const NO_HEADERS: readonly RecordHeader[] = []
+const SHORT_KEY_LENGTH_MAX = 32
 /** Each header is put together here and then copied, because a DataView writes a field at once. */
 const HEADER_BYTES = new Uint8Array(BATCH_HEADER_SIZE)
 const HEADER = new DataView(HEADER_BYTES.buffer)
@@ -177,7 +178,7 @@ export function bodySizeOf(record: RecordDraft, index: number, timestampDelta: n
   const headers = record.headers ?? NO_HEADERS
   size += varint.varintSize(headers.length)
   for (const { key, value } of headers) {
-    const keySize = Buffer.byteLength(key)
+    const keySize = isShortAscii(key) ? key.length : Buffer.byteLength(key)
     size += varint.varintSize(keySize) + keySize + sizeOf(value)
   }
   return size
@@ -194,11 +195,27 @@ function writeBytes(target: Buffer, bytes: Buffer | null, position: number): num
   return position + bytes.length
 }
 
+/** For such a key, a loop is cheaper than a call of Node's native code. */
+function isShortAscii(key: string): boolean {
+  if (key.length > SHORT_KEY_LENGTH_MAX) return false
+  for (let index = 0; index < key.length; index++) if (key.charCodeAt(index) > 0x7f) return false
+  return true
+}
+
+function writeKey(target: Buffer, key: string, position: number): number {
+  if (!isShortAscii(key)) {
+    position = varint.writeVarint(target, Buffer.byteLength(key), position)
+    return position + target.write(key, position)
+  }
+  position = varint.writeVarint(target, key.length, position)
+  for (let index = 0; index < key.length; index++) target[position++] = key.charCodeAt(index)
+  return position
+}
+
 function writeHeaders(target: Buffer, headers: readonly RecordHeader[], position: number): number {
   position = varint.writeVarint(target, headers.length, position)
   for (const { key, value } of headers) {
-    position = varint.writeVarint(target, Buffer.byteLength(key), position)
-    position += target.write(key, position)
+    position = writeKey(target, key, position)
     position = writeBytes(target, value, position)
   }
   return position
