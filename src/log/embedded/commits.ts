@@ -33,12 +33,13 @@ interface LogCallbacks {
   failLog(cause: LogError): LogError
 }
 
-/** One call of `commit`. */
-interface PendingCommit {
-  /** Of its first record, in the batch. */
-  readonly index: number
-  readonly resolve: (offset: number) => void
-  readonly reject: (error: unknown) => void
+/** One call of `commit`. It is answered from inside the log, so it must neither throw nor call it. */
+export interface PendingCommit {
+  /** Of its first record, in the batch. The batch sets it. */
+  index: number
+  /** All its records survive a power cut. `offset` is that of the first. */
+  resolve(offset: number): void
+  reject(error: unknown): void
 }
 
 /**
@@ -59,10 +60,10 @@ class BatchCommits implements DurabilityWaiter {
     this.#callbacks = callbacks
   }
 
-  add(recordCount: number): Promise<number> {
-    const index = this.#recordCount
+  add(recordCount: number, commit: PendingCommit): void {
+    commit.index = this.#recordCount
     this.#recordCount += recordCount
-    return new Promise((resolve, reject) => this.#commits.push({ index, resolve, reject }))
+    this.#commits.push(commit)
   }
 
   onWritten(baseOffset: number): void {
@@ -72,20 +73,20 @@ class BatchCommits implements DurabilityWaiter {
   }
 
   resolve(): void {
-    for (const { index, resolve } of this.#commits) resolve(this.#baseOffset + index)
+    for (const commit of this.#commits) commit.resolve(this.#baseOffset + commit.index)
   }
 
   reject(cause: unknown): void {
     // ENOSPC and EMFILE tell the caller to retry. If the records are already in the log, a retry
     // would duplicate them, so fail the log instead.
     const error = this.offsetEnd >= 0 && isRetriable(cause) ? this.#callbacks.failLog(cause) : cause
-    for (const { reject } of this.#commits) reject(error)
+    for (const commit of this.#commits) commit.reject(error)
   }
 
   rejectFrom(offset: number, error: LogError): void {
     if (offset <= this.#baseOffset || offset >= this.offsetEnd) return
     const keptCount = this.#commits.findLastIndex(({ index }) => this.#baseOffset + index <= offset)
-    for (const { reject } of this.#commits.splice(keptCount)) reject(error)
+    for (const commit of this.#commits.splice(keptCount)) commit.reject(error)
     this.offsetEnd = offset
   }
 }
@@ -119,11 +120,8 @@ export class BufferedCommits {
     this.#builder = new SharedBatchBuilder(bytesMax, segmentMs)
   }
 
-  /**
-   * Copies the records. Resolves with the offset of the first, when all of them survive a power
-   * cut. Throws or rejects with LogError.
-   */
-  add(records: readonly RecordDraft[], nowMs: number): Promise<number> {
+  /** Copies the records. Throws LogError, or answers `commit` later. */
+  add(records: readonly RecordDraft[], nowMs: number, commit: PendingCommit): void {
     if (!this.#isScheduled) {
       this.#isScheduled = true
       const log = this.#partition.state
@@ -132,7 +130,7 @@ export class BufferedCommits {
     const commits = this.#builder.tryAppend(records, nowMs)
       ? (this.#commits ??= this.#newCommits())
       : this.#startBatch(records, nowMs)
-    return commits.add(records.length)
+    commits.add(records.length, commit)
   }
 
   /** Writes the commits in order. Call it before any other operation on the log. */

@@ -72,12 +72,13 @@ function toRecordDraft(record: RecordInput): RecordDraft {
   if (typeof record !== 'object' || record === null) throw notBytesError(record, 'a record')
   const { key = null, value, headers, timestampMs } = record
   if (headers !== undefined) checkArray(headers, 'the headers')
-  return {
+  const draft: { -readonly [Key in keyof RecordDraft]: RecordDraft[Key] } = {
     key: key === null ? null : toBuffer(key, 'a key'),
     value: value === null ? null : toBuffer(value, 'a value'),
-    ...(headers === undefined ? {} : { headers: headers.map(toRecordHeader) }),
-    ...(timestampMs === undefined ? {} : { timestampMs: validateTimestamp(timestampMs) }),
   }
+  if (headers !== undefined) draft.headers = headers.map(toRecordHeader)
+  if (timestampMs !== undefined) draft.timestampMs = validateTimestamp(timestampMs)
+  return draft
 }
 
 function toRecordHeader(header: NonNullable<RecordParts['headers']>[number]): {

@@ -10,6 +10,7 @@
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
+import type { RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
 import { closedError } from '../log-state.ts'
@@ -23,6 +24,7 @@ import {
   TAIL_OPTIONS,
 } from './call-options.ts'
 import { AppendedRecords, BufferedCommits } from './commits.ts'
+import type { PendingCommit } from './commits.ts'
 import type {
   Appended,
   IterateOptions,
@@ -182,12 +184,24 @@ export class OpenedLog implements Log {
   }
 
   commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
-    try {
+    return new Promise((resolve, reject) => {
       this.#checkOptions('commit', options, NO_OPTIONS)
       this.#throwIfTruncating('append to')
-      return this.#commits.add(toRecordDrafts(records), this.#clock.wallMs())
+      this.#commits.add(toRecordDrafts(records), this.#clock.wallMs(), {
+        index: 0,
+        resolve,
+        reject,
+      })
+    })
+  }
+
+  /** No part of {@link Log}. Like `commit`, for a record that needs no validation. */
+  commitDraft(record: RecordDraft, commit: PendingCommit): void {
+    try {
+      this.#throwIfTruncating('append to')
+      this.#commits.add([record], this.#clock.wallMs(), commit)
     } catch (error) {
-      return Promise.reject(error)
+      commit.reject(error)
     }
   }
 

@@ -22,6 +22,7 @@ import {
 import type { Upgrade } from './format.ts'
 import { quoted } from './rule-check.ts'
 import type { CheckedState, RuleCheck } from './rule-check.ts'
+import { copyOf } from './rules.ts'
 import type { EncodedChange, Rules } from './rules.ts'
 
 /** Stands for the result of a record that `apply` has not seen. */
@@ -172,11 +173,14 @@ export class AppliedState implements CheckedState {
   }
 
   /** For a log's only writer, which has just stored this change at {@link end}. */
-  applyOwn({ version, copy, bytes }: EncodedChange): unknown {
-    assert(version === this.version, 'A change is applied by the version for which it was written')
+  applyOwn(change: EncodedChange): unknown {
+    assert(
+      change.version === this.version,
+      'A change is applied by the version for which it was written',
+    )
     try {
-      const result = this.rules.apply(this.state, copy, this.end)
-      this.#advance(bytes)
+      const result = this.rules.apply(this.state, copyOf(change), this.end)
+      this.#advance(change.bytes)
       return result
     } catch (error) {
       throw withAdvice(error as LogError, this.end)

@@ -2,6 +2,7 @@
  * How a state machine's records and snapshots name their version. This is a public promise. Those of
  * version 1 name none: they are the bytes of the program's formats, and nothing else.
  */
+import type { RecordDraft } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import type { RecordInput } from '../encoding.ts'
 import type { LogRecord } from '../reading.ts'
@@ -40,9 +41,11 @@ export interface SnapshotHeader {
 }
 
 /** Returns a function that makes the record of an encoded change. */
-export function changeRecordsOf(version: number): (value: Buffer) => RecordInput {
+export function changeRecordsOf(version: number): (value: Buffer) => RecordDraft {
   const headers = [{ key: VERSION_HEADER, value: Buffer.from(String(version)) }]
-  return version === 1 ? (value) => value : (value) => ({ value, headers })
+  return version === 1
+    ? (value) => ({ key: null, value })
+    : (value) => ({ key: null, value, headers })
 }
 
 /** The version for which a change was written. It counts only if that is the log's at its offset. */

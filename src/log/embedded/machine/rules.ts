@@ -1,7 +1,8 @@
 /** Calls the user's functions of one version. Whatever they throw becomes the cause of a LogError. */
+import type { RecordDraft } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
-import type { Bytes, RecordInput } from '../encoding.ts'
+import type { Bytes } from '../encoding.ts'
 import type { MachineVersion, SchemaResult, Serializer } from './contracts.ts'
 import { deepCopy } from './encoding/deep-copy.ts'
 import { findLoss } from './encoding/find-loss.ts'
@@ -27,14 +28,24 @@ export type AnyVersion = MachineVersion<object, unknown, unknown> & {
 
 export interface EncodedChange {
   readonly version: number
-  readonly record: RecordInput
+  readonly record: RecordDraft
   /** The record's value. */
   readonly bytes: Buffer
-  /**
-   * Decoded from those bytes, exactly as a replay will see it. So a change that cannot be decoded
-   * never enters the log, and the caller may continue to modify its own object.
-   */
-  readonly copy: unknown
+  /** Only for {@link copyOf}: the text of the default format until it is parsed, and its result. */
+  unparsed: string | null
+  copy: unknown
+}
+
+/**
+ * The change as a replay will see it, so the caller may continue to modify its own object. A custom
+ * format has decoded it already, so that a change that cannot be decoded never enters the log. The
+ * default format cannot fail at its own text, which may therefore be parsed later, or never.
+ */
+export function copyOf(change: EncodedChange): unknown {
+  // JSON escapes lone surrogates, so its text survives UTF-8 unchanged.
+  if (change.unparsed !== null) change.copy = JSON.parse(change.unparsed)
+  change.unparsed = null
+  return change.copy
 }
 
 interface EncodedState {
@@ -59,7 +70,7 @@ export class Rules {
   readonly #path: string
   readonly #options: AnyVersion
   readonly #changeFormat: Serializer<unknown>
-  readonly #recordOf: (value: Buffer) => RecordInput
+  readonly #recordOf: (value: Buffer) => RecordDraft
   readonly #initial: Buffer
   #decodedInitial: object | null = null
 
@@ -255,12 +266,14 @@ export class Rules {
       // The commit may have to wait, while the format reuses its buffer.
       const bytes =
         typeof encoded === 'string' ? Buffer.from(encoded) : Buffer.from(toBuffer(encoded))
-      // JSON escapes lone surrogates, so its text survives UTF-8 unchanged.
-      const copy: unknown =
-        this.#options.changeFormat === undefined
-          ? JSON.parse(encoded as string)
-          : this.#changeFormat.decode(Buffer.from(bytes))
-      return { version: this.version, record: this.#recordOf(bytes), bytes, copy }
+      const isJson = this.#options.changeFormat === undefined
+      return {
+        version: this.version,
+        record: this.#recordOf(bytes),
+        bytes,
+        unparsed: isJson ? (encoded as string) : null,
+        copy: isJson ? null : this.#changeFormat.decode(Buffer.from(bytes)),
+      }
     } catch (error) {
       return this.#error('INVALID', 'encode a change (see changeFormat)', error)
     }

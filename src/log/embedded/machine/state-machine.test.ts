@@ -61,6 +61,24 @@ test('a state machine applies a change only when it is durable, and as it was at
   expect(list.state.items).toStrictEqual([{ amount: 1 }])
 })
 
+test('a state machine applies all changes of a flush before any of their callers goes on', async () => {
+  const { open, settle } = lists()
+  const list = await open()
+  const large = 'x'.repeat(10_000)
+  const seen = upTo(5).map(async () => [await list.commit(large), list.appliedEnd])
+  expect(await settle(Promise.all(seen))).toEqual(upTo(5).map((index) => [index + 1, 5]))
+})
+
+test('a state machine parses each change once, while the disk flushes it', async () => {
+  const { open, settle } = lists()
+  const parse = vi.spyOn(JSON, 'parse')
+  const parsedCount = () => parse.mock.calls.filter(([text]) => text === '"a"').length
+  const list = await open({ apply: parsedCount })
+  const commits = upTo(3).map(() => list.commit('a'))
+  expect(parsedCount()).toBe(0)
+  expect(await settle(Promise.all(commits))).toEqual([3, 3, 3])
+})
+
 test('the types of a state machine are inferred from its options', async () => {
   const { io, settle } = lists()
   const opening = openStateMachine('/d', {

@@ -41,6 +41,8 @@ import type { CallOptions, CommitOptions, UpgradeOptions } from './interface.ts'
 import type { EncodedChange } from './rules.ts'
 import { MachineStatus } from './status.ts'
 import { removeStop, writeStop } from './stop-file.ts'
+import { StoringChanges } from './storing.ts'
+import type { StoringChange } from './storing.ts'
 
 const NO_OPTIONS = {}
 const REPLAY_READ = { maxBytes: 64 * 1024 }
@@ -49,6 +51,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   readonly log: OpenedLog
   readonly #applied: AppliedState
   readonly #commits: CommitQueue<CommitOptions>
+  readonly #storing: StoringChanges
   readonly #history: History<unknown>
   readonly #status: MachineStatus
   readonly #disk: Disk
@@ -88,6 +91,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       log.retention,
     )
     log.beforeTruncation = (offset) => this.#snapshotUpTo(offset)
+    this.#storing = new StoringChanges(log, (storing) => this.#onAnswered(storing))
     this.#commits = new CommitQueue(applied, {
       clock: io.clock,
       report: (event) => emitOrWarn(event, onEvent),
@@ -278,17 +282,18 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       return queueMicrotask(() => this.#commits.reject(commit, error))
     }
     this.#storingCount += 1
-    const stored = this.log.commit(change.record).then(
-      (offset) => this.#apply(commit, change, offset),
-      (error: unknown) => {
-        this.#storingCount -= 1
-        this.#commits.reject(commit, this.#onRefused(error))
-        this.#status.wake()
-      },
-    )
+    const storing = this.#storing.add(commit, change)
+    if (!signal) return
     // Only the caller stops waiting. The change is still applied.
-    if (signal)
-      abortable(signal, () => stored).catch(() => commit.reject(ofCommit(aborted(signal), true)))
+    const ended = () => new Promise<void>((resolve) => (storing.onEnd = resolve))
+    abortable(signal, ended).catch(() => commit.reject(ofCommit(aborted(signal), true)))
+  }
+
+  #onAnswered({ commit, change, offset, error }: StoringChange): void {
+    if (offset >= 0) return this.#apply(commit, change, offset)
+    this.#storingCount -= 1
+    this.#commits.reject(commit, this.#onRefused(error))
+    this.#status.wake()
   }
 
   /** Waits for the changes that came first, so that the caller can decide again at once. */

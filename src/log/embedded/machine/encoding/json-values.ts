@@ -28,13 +28,20 @@ function findRefused(value: unknown): { readonly kind: string; readonly path: Pa
     const kind = refusedPrimitive(value)
     return kind === null ? null : { kind, path: [] }
   }
-  const isArray = Array.isArray(value)
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) {
+      const refused = findRefused(value[index])
+      if (refused !== null) return { ...refused, path: [index, ...refused.path] }
+    }
+    return null
+  }
   const prototype = Reflect.getPrototypeOf(value)
-  if (!isArray && prototype !== null && !isRootPrototype(prototype))
-    return { kind: classOf(value), path: [] }
-  for (const key of isArray ? value.keys() : Object.keys(value)) {
+  if (prototype !== null && !isRootPrototype(prototype)) return { kind: classOf(value), path: [] }
+  // V8 runs this form without a list of the keys, and without looking them up.
+  for (const key in value) {
+    if (!Object.prototype.hasOwnProperty.call(value, key)) continue
     const child = (value as Record<string, unknown>)[key]
-    const refused = child === undefined && !isArray ? null : findRefused(child)
+    const refused = child === undefined ? null : findRefused(child)
     if (refused !== null) return { ...refused, path: [key, ...refused.path] }
   }
   return null
