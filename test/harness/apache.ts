@@ -85,7 +85,7 @@ interface JavaOptions extends ChildOptions {
   /** A folder of jars; default: those of the tools. */
   readonly jars?: string
   /** A folder of compiled classes, behind the jars. */
-  readonly classes?: string
+  readonly classes?: string | undefined
 }
 
 function javaArgs(
@@ -156,6 +156,7 @@ export class ApacheNode implements Broker {
   /** For measurements: the JVM gets all its compilers. A check ends before the second one pays. */
   runsLong = false
   readonly #jars: string
+  #classes: string | undefined
   #child: Child | undefined
 
   private constructor(
@@ -170,14 +171,20 @@ export class ApacheNode implements Broker {
     this.#jars = jars
   }
 
-  /** Writes a configuration for free ports and formats the log directory. */
+  /**
+   * Writes a configuration for free ports and formats the log directory.
+   *
+   * @param classes a folder of compiled plug-ins
+   */
   static async create(
     settings: Settings = {},
     release: Release = kafkaVersion,
+    classes?: string,
   ): Promise<ApacheNode> {
     const [port] = await freePorts(1)
     const logDir = join(temporaryFolder('apache'), 'data')
     const node = await ApacheNode.adopt(logDir, `127.0.0.1:${port}`, '1', settings, release)
+    node.#classes = classes
     await node.format(newClusterId())
     return node
   }
@@ -213,7 +220,7 @@ export class ApacheNode implements Broker {
   /** Formats the log directory with the kafka-storage of this node's release, which decides the default levels. */
   async format(clusterId: string, flags: readonly string[] = []): Promise<void> {
     const args = ['format', '-t', clusterId, '-c', this.configFile, ...flags]
-    await javaToolOk('kafka.tools.StorageTool', args, { jars: this.#jars })
+    await javaToolOk('kafka.tools.StorageTool', args, { jars: this.#jars, classes: this.#classes })
   }
 
   /** The running process; throws when there is none. */
@@ -236,7 +243,10 @@ export class ApacheNode implements Broker {
   launch(heapMib = BROKER_HEAP_MIB): void {
     const speed = this.runsLong ? ['-XX:+UseSerialGC'] : quickFlags(this.#jars)
     const flags = [`-Xmx${heapMib}m`, ...speed, '-Dlevel=INFO']
-    const args = javaArgs(flags, 'kafka.Kafka', [this.configFile], { jars: this.#jars })
+    const args = javaArgs(flags, 'kafka.Kafka', [this.configFile], {
+      jars: this.#jars,
+      classes: this.#classes,
+    })
     this.#child = new Child('java', args)
   }
 

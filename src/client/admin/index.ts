@@ -95,6 +95,8 @@ export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
 export { eraseTopics } from './erase.ts'
+export { fitToPolicy, isRefusedSetting } from './topic-policy.ts'
+export type { TopicPlan } from './topic-policy.ts'
 export { topicSizes } from './topic-sizes.ts'
 export {
   addPartitions,

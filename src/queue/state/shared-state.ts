@@ -120,6 +120,7 @@ export class SharedState {
       // Do not report that the machine has stopped: it is reopened, and that open fails if the
       // problem persists.
       if (event === 'log.machine.stopped') return
+      if (event === 'log.not.flushed') return program?.warn('JOBS_NOT_FLUSHED', message)
       // A close gives up on a snapshot that an outage has held up.
       const isOutage = code === 'UNAVAILABLE' || code === 'CLOSED'
       program?.report(new QueueError(isOutage ? 'UNAVAILABLE' : 'REFUSED', message))
@@ -500,7 +501,10 @@ export class SharedState {
   #warnOfOldFormat(reason: string): void {
     if (!this.#warnsOfOldFormat) return
     this.#warnsOfOldFormat = false
-    const message = oldFormatWarning(this.layout, reason)
+    const message = oldFormatWarning(
+      this.layout,
+      `gets the format of Highwater 0.3, because ${reason}`,
+    )
     if (this.#program === undefined) this.client.onWarning?.(message)
     else this.#program.warn('OLD_FORMAT', message)
   }

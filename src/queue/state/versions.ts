@@ -33,29 +33,37 @@ export function whyOldFormat(
   layout: QueueLayout,
   isTool: boolean,
 ): Promise<string | null> {
-  const { name, delayed } = layout
-  return retry(client, async () => {
-    let right = `DESCRIBE_CONFIGS on topic '${delayed}'`
-    try {
-      const configs = (await describeTopicConfigs(client, [delayed], null)).get(delayed)
-      const { name: key, value } = NEW_QUEUE_MARK
-      if (!configs?.some((it) => it.name === key && it.value === value))
-        return `topic '${delayed}' lacks ${key}=${value}, the mark of a new queue`
-      right = `DESCRIBE on group '${name}'`
-      const members = (await findGroup(client, name))?.members
-      if (members?.some(({ memberId }) => !memberId.startsWith(MEMBER_ID_PREFIX)))
-        return 'it has workers of an older Highwater or of another client'
-      return isTool && members?.length === 0 ? 'its workers are down, and may be that old' : null
-    } catch (error) {
+  return retry(client, () => findSignOfOldRelease(client, layout, isTool)).catch(
+    (error: unknown) => {
       if (!(error instanceof KafkaError) || !error.code.endsWith('_AUTHORIZATION_FAILED'))
         throw error
+      const right = error.code.startsWith('GROUP')
+        ? `DESCRIBE on group '${layout.name}'`
+        : `DESCRIBE_CONFIGS on topic '${layout.delayed}'`
       return `its first user needs ${right} to rule out older workers`
-    }
-  })
+    },
+  )
 }
 
-export function oldFormatWarning({ name }: QueueLayout, reason: string): string {
-  return `Queue '${name}' gets the format of Highwater 0.3, because ${reason}. That format has no get(), and can hide a lost job. Unless the queue has programs of 0.3, run 'highwater queue upgrade ${name}'`
+/** As {@link whyOldFormat}, but a missing right is an error. */
+export async function findSignOfOldRelease(
+  client: ClusterClient,
+  { name, delayed }: QueueLayout,
+  isTool: boolean,
+): Promise<string | null> {
+  const configs = (await describeTopicConfigs(client, [delayed], null)).get(delayed)
+  const { name: key, value } = NEW_QUEUE_MARK
+  if (!configs?.some((it) => it.name === key && it.value === value))
+    return `topic '${delayed}' lacks ${key}=${value}, the mark of a new queue`
+  const members = (await findGroup(client, name))?.members
+  if (members?.some(({ memberId }) => !memberId.startsWith(MEMBER_ID_PREFIX)))
+    return 'it has workers of an older Highwater or of another client'
+  return isTool && members?.length === 0 ? 'its workers are down, and may be that old' : null
+}
+
+/** @param finding follows the queue's name */
+export function oldFormatWarning({ name }: QueueLayout, finding: string): string {
+  return `Queue '${name}' ${finding}. That format has no get(), and can hide a lost job. Unless the queue has programs of 0.3, run 'highwater queue upgrade ${name}'`
 }
 
 export function needsUpgradeError(action: string, { name }: QueueLayout): QueueError {

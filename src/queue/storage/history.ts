@@ -5,6 +5,7 @@
  */
 import { crc32c, partitionName } from '../../base/index.ts'
 import { alterConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
+import type { TopicPlan } from '../../client/admin/index.ts'
 import { checkError, retry } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
@@ -13,7 +14,7 @@ import type { HistoryEntry } from '../api.ts'
 import { plainJson } from '../codecs.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
-import { createIfAbsent } from './setup.ts'
+import { createIfAbsent } from './topic-plans.ts'
 import { TopicWriter } from './topic-writer.ts'
 
 /** An id's partition is its CRC-32C modulo this, so a search reads only that one. */
@@ -28,6 +29,25 @@ const RESULT_CODEC = plainJson(() => {})
 
 /** `startedMs` is by the monotonic clock. */
 export type NewEntry = Pick<HistoryEntry, 'outcome'> & Partial<HistoryEntry>
+
+export function planHistoryTopic(name: string, keepMs?: number): TopicPlan {
+  const configs = {
+    ...(keepMs !== undefined && { 'retention.ms': String(keepMs) }),
+    'retention.bytes': '-1',
+    'cleanup.policy': 'delete',
+    // Retention deletes only whole segments.
+    'segment.ms': '86400000',
+    'message.timestamp.type': 'LogAppendTime',
+    'max.message.bytes': String(BATCH_BYTES_MAX),
+  }
+  const dangers = {
+    'retention.ms': 'the history is not kept for keepHistoryMs',
+    'retention.bytes': 'entries can be deleted early',
+    'cleanup.policy': 'entries can be deleted early',
+    'max.message.bytes': 'entries can be refused',
+  }
+  return { name, partitions: PARTITION_COUNT, configs, dangers }
+}
 
 export class JobHistory {
   readonly #client: ClusterClient
@@ -47,18 +67,8 @@ export class JobHistory {
   setUp(): Promise<void> {
     const [client, name, keepMs] = [this.#client, this.#topic, this.#keepMs]
     if (keepMs === undefined) return Promise.resolve()
-    const configs = {
-      'retention.ms': String(keepMs),
-      'retention.bytes': '-1',
-      'cleanup.policy': 'delete',
-      // Retention deletes only whole segments.
-      'segment.ms': '86400000',
-      'message.timestamp.type': 'LogAppendTime',
-      'max.message.bytes': String(BATCH_BYTES_MAX),
-    }
     return (this.#settingUp ??= retry(client, async () => {
-      if (!(await this.exists()))
-        return createIfAbsent(client, { name, partitions: PARTITION_COUNT, configs })
+      if (!(await this.exists())) return createIfAbsent(client, planHistoryTopic(name, keepMs))
       if ((await this.#retentionMs()) === keepMs) return
       const change = { name: 'retention.ms', value: String(keepMs) }
       await alterConfigs(client, { kind: 'topic', name }, [change], false)

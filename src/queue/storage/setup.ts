@@ -9,20 +9,14 @@
  */
 import {
   alterConfigs,
-  checkEnoughBrokers,
-  createTopics,
-  describeConfigsAt,
   describeTopicConfigs,
   findGroup,
   listFeatures,
-  updateFeatures,
 } from '../../client/admin/index.ts'
-import type { ConfigValue, NewTopic } from '../../client/admin/index.ts'
+import type { ConfigValue } from '../../client/admin/index.ts'
 import {
-  Backoff,
   checkError,
   KafkaError,
-  isRetriable,
   retry,
   waitForCluster,
   wasClosedByBroker,
@@ -37,17 +31,26 @@ import {
 import { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { DELAY_LEVEL_COUNT } from './delay-levels.ts'
-import { FLUSH_ON_APACHE, turnOnFlushing } from './flush.ts'
+import { turnOnFlushing } from './flush.ts'
+import { enableBrokerDeadLetters, setUpGroup } from './group-setup.ts'
 import type { QueueLayout } from './layout.ts'
+import { settingOf, tryOptional, unsuitableClusterError } from './setup-steps.ts'
+import {
+  createIfAbsent,
+  LOG_APPEND_TIME,
+  NEW_QUEUE_MARK,
+  NO_RETENTION,
+  planQueueTopics,
+} from './topic-plans.ts'
+import type { PlanOptions } from './topic-plans.ts'
 
-export interface SetupOptions {
+export { NEW_QUEUE_MARK }
+
+export interface SetupOptions extends PlanOptions {
   /** An existing external topic whose records the share group also runs as jobs. */
   readonly topic?: string | undefined
   /** Accepts that `topic` has retention or compaction, which can delete unprocessed records. */
   readonly allowRetention?: boolean | undefined
-  readonly partitions?: number | undefined
-  /** Leaves out {@link NEW_QUEUE_MARK}, because programs of Highwater 0.3 may share the queue. */
-  readonly keepsOldFormat?: boolean
 }
 
 export interface QueueLimits {
@@ -61,40 +64,6 @@ export interface QueueLimits {
   /** One that the user may not write to, although it may fetch jobs. See {@link checkMayWork}. */
   readonly unwritableTopic?: string | undefined
 }
-
-type Settings = Readonly<Record<string, string>>
-type QueueTopic = Omit<NewTopic, 'configs'> & { readonly configs: Settings }
-
-const MIB = 1024 * 1024
-/** Retention is off. Workers delete finished jobs with DeleteRecords (worker/trimmer.ts). */
-const NO_RETENTION = { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' }
-
-/** Job delays are measured by the partition leaders' clocks (worker/leader-clocks.ts). */
-const LOG_APPEND_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
-/** By default a broker refuses the records of a machine whose clock is an hour ahead. */
-const ALLOW_FUTURE_TIMESTAMPS = {
-  'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER),
-}
-
-/**
- * Marks `NAME.delayed` of a queue whose shared state may begin at version 2. A topic has no labels,
- * so this is Kafka's default and 2 ms.
- */
-export const NEW_QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
-
-const GROUP_SETTINGS: Settings = {
-  'share.auto.offset.reset': 'earliest',
-  'share.isolation.level': 'read_committed',
-  'share.renew.acknowledge.enable': 'true',
-}
-const DELIVERY_LIMIT_KEY = 'share.delivery.count.limit'
-/**
- * The lowest safe delivery limit, which is Kafka's default. A job runs only at its first delivery.
- * On a redelivery the worker tries to rewrite it as a new record, with a fresh delivery count.
- */
-const DELIVERY_LIMIT_MIN = 5
-/** The highest delivery limit that a broker with default settings allows. */
-const DELIVERY_LIMIT_PREFERRED = 10
 
 /**
  * The session timeouts, as the share group's configuration reports them. The first is used as an
@@ -124,9 +93,7 @@ export async function setUpQueue(
   try {
     await waitForCluster(client, connectTimeoutMs)
     return await retry(client, async () => {
-      const shareVersion = await checkVersions(client, layout)
-      const topics = await findQueueTopics(client, layout, options)
-      await checkGroupKinds(client, layout)
+      const { shareVersion, topics } = await checkSuitable(client, layout, options)
       // Configure the group before creating topics. Otherwise a worker that is still running from
       // before the queue was deleted would start the group at the latest offset.
       const groupConfigs = await setUpGroup(client, layout)
@@ -152,9 +119,16 @@ export async function setUpQueue(
   }
 }
 
-/** The error for a cluster whose version or configuration cannot run the queue safely. */
-function unsuitableClusterError({ name }: QueueLayout, reason: string): QueueError {
-  return new QueueError('UNSUITABLE', `Cannot open queue '${name}': ${reason}`)
+/** Changes nothing. Throws if the cluster is too old, or another's topic or group is in the way. */
+export async function checkSuitable(
+  client: ClusterClient,
+  layout: QueueLayout,
+  options: SetupOptions,
+) {
+  const shareVersion = await checkVersions(client, layout)
+  const topics = await findQueueTopics(client, layout, options)
+  await checkGroupKinds(client, layout)
+  return { shareVersion, topics }
 }
 
 /** Returns the level of the feature `share.version`. */
@@ -233,8 +207,8 @@ async function setUpTopics(
   const names = topicNames(layout, options)
   let topics = existing
   if (topics.size < names.length) {
-    for (const topic of topicsToCreate(layout, options)) {
-      if (!topics.has(topic.name)) await createFlushing(client, topic)
+    for (const topic of await planQueueTopics(client, layout, options)) {
+      if (!topics.has(topic.name)) await createIfAbsent(client, topic)
     }
     for (const topic of names) await waitForTopic(client, topic)
     topics = await findTopics(client, names)
@@ -265,7 +239,7 @@ async function setUpTopics(
     if (remedy === null) continue
     warn?.(
       'JOBS_NOT_FLUSHED',
-      `Topic '${topic}' acknowledges before it flushes, so a power cut of all brokers can lose jobs, even old ones that were just retried. Run 'highwater config set topic ${topic} ${remedy}'`,
+      `Topic '${topic}' acknowledges before it flushes, so a power cut of all brokers can lose jobs, even old ones that were just retried. Run 'highwater config set topic ${topic} ${remedy}', if the cluster's policy allows that`,
     )
   }
   const isMarked = valueOf(layout.delayed, NEW_QUEUE_MARK.name) === NEW_QUEUE_MARK.value
@@ -329,29 +303,6 @@ function sizeLimitsIn(
   }
 }
 
-/** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
-function topicsToCreate(
-  { name, delayed, dead }: QueueLayout,
-  { partitions = 1, keepsOldFormat = false }: SetupOptions,
-): QueueTopic[] {
-  // Small segments, because a broker frees disk space only by deleting whole segments.
-  const configs = { ...NO_RETENTION, ...ALLOW_FUTURE_TIMESTAMPS, 'segment.bytes': String(16 * MIB) }
-  return [
-    {
-      name: delayed,
-      // One partition for each delay level, like the levels of a hierarchical timing wheel.
-      partitions: DELAY_LEVEL_COUNT,
-      configs: {
-        ...configs,
-        [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value,
-        ...(!keepsOldFormat && { [NEW_QUEUE_MARK.name]: NEW_QUEUE_MARK.value }),
-      },
-    },
-    { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },
-    { name, partitions, configs },
-  ]
-}
-
 /** Returns the metadata of those topics that exist, by name. */
 async function findTopics(
   client: ClusterClient,
@@ -365,25 +316,6 @@ async function findTopics(
   const existing = topics.filter((it) => it.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
   for (const { errorCode, name } of existing) checkError(errorCode, `describe topic '${name}'`)
   return new Map(existing.map((topic) => [topic.name ?? '', topic]))
-}
-
-/** On Apache Kafka, this needs no ALTER_CONFIGS. A cluster's policy may refuse the setting. */
-async function createFlushing(client: ClusterClient, topic: QueueTopic): Promise<void> {
-  if (!(await client.any()).isHighwater) {
-    const configs = { ...topic.configs, [FLUSH_ON_APACHE.name]: FLUSH_ON_APACHE.value }
-    const [result] = await createTopics(client, [{ ...topic, configs }])
-    if (result?.errorCode === 0) return
-  }
-  await createIfAbsent(client, topic)
-}
-
-/** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
-export async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<void> {
-  const [result] = await createTopics(client, [topic])
-  checkEnoughBrokers(result)
-  const { errorCode = -1, errorMessage } = result ?? {}
-  if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
-  checkError(errorCode, `create topic '${topic.name}'`, errorMessage)
 }
 
 /** Waits until the metadata of a new topic has propagated to the broker. */
@@ -420,116 +352,4 @@ export function checkMayWork(layout: QueueLayout, { unwritableTopic }: QueueLimi
   const action = `write to topic '${unwritableTopic}'`
   const cause = new KafkaError(errorCodes.TOPIC_AUTHORIZATION_FAILED, action)
   throw asQueueError(cause, `work on queue '${layout.name}'`, layout)
-}
-
-/**
- * Sets the share group's configs that still have their default. An explicit value is never
- * overwritten: it is kept, or rejected if it is unsafe. Returns the configs from before the change.
- */
-async function setUpGroup(client: ClusterClient, layout: QueueLayout): Promise<ConfigValue[]> {
-  const group = { kind: 'group', name: layout.name } as const
-  const current = await describeConfigsAt(await client.any(), group)
-  const requiredChanges = defaultsToOverride(GROUP_SETTINGS, current)
-  if (requiredChanges.length > 0) await alterConfigs(client, group, requiredChanges, false)
-  const optionalChanges = defaultsToOverride(
-    { [DELIVERY_LIMIT_KEY]: String(DELIVERY_LIMIT_PREFERRED) },
-    current,
-  )
-  if (optionalChanges.length > 0)
-    await tryOptional(() => alterConfigs(client, group, optionalChanges, false))
-  await checkGroupConfigs(client, layout)
-  return current
-}
-
-/**
- * Lets the broker write a dead letter for a record that has used up its deliveries, which it would
- * otherwise drop. That needs `share.version` 2, which every cluster that can run a queue supports.
- * Returns null, or why it could not and what to do.
- */
-async function enableBrokerDeadLetters(
-  client: ClusterClient,
-  { name, dead }: QueueLayout,
-  groupConfigs: readonly ConfigValue[],
-  shareVersion: number,
-): Promise<string | null> {
-  const advice = `Run 'highwater queue create ${name}' as an administrator`
-  const upgrade = () =>
-    updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
-  if (shareVersion < 2 && (await tryOptional(upgrade)) === null) {
-    return `share.version is 1, and raising it was refused. ${advice}`
-  }
-  const settings = {
-    'errors.deadletterqueue.topic.name': dead,
-    'errors.deadletterqueue.copy.record.enable': 'true',
-  }
-  const changes = defaultsToOverride(settings, groupConfigs)
-  if (changes.length === 0) return null
-  const enable = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
-  const configure = async (): Promise<void> => {
-    await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
-    await alterConfigs(client, { kind: 'group', name }, changes, false)
-  }
-  if ((await tryOptional(configure)) !== null) return null
-  return `its group has no dead-letter topic, and setting one was refused. ${advice}`
-}
-
-/**
- * Returns those of `settings` that differ from the group's value, where that value is only a
- * default.
- */
-function defaultsToOverride(settings: Settings, current: readonly ConfigValue[]) {
-  return Object.entries(settings)
-    .filter(([name, value]) => settingOf(current, name) !== value)
-    .filter(([name]) => current.some((it) => it.name === name && it.source !== 'group'))
-    .map(([name, value]) => ({ name, value }))
-}
-
-/**
- * Runs an optional request. Returns null if it fails with a non-retriable error, as from an ACL.
- */
-async function tryOptional<T>(request: () => Promise<T>): Promise<T | null> {
-  try {
-    return await request()
-  } catch (error) {
-    if (!(error instanceof KafkaError) || isRetriable(error)) throw error
-    return null
-  }
-}
-
-/**
- * Verifies the group's configs on every broker. A broker that has not received them yet would start
- * the group at the latest offset.
- */
-async function checkGroupConfigs(client: ClusterClient, layout: QueueLayout): Promise<void> {
-  const { name } = layout
-  const unsafeConfigError = (
-    key: string,
-    actual: string | null,
-    expected: string | number,
-  ): QueueError =>
-    unsuitableClusterError(
-      layout,
-      `group '${name}' has ${key}=${actual}, which can lose or repeat jobs. Run 'highwater config set group ${name} ${key}=${expected}'`,
-    )
-  const backoff = new Backoff(client, client.timeoutMs)
-  for (const { nodeId } of (await client.metadata([])).brokers) {
-    for (;;) {
-      const values = await describeConfigsAt(await client.node(nodeId), { kind: 'group', name })
-      const limit = settingOf(values, DELIVERY_LIMIT_KEY)
-      const [key, expected] =
-        Object.entries(GROUP_SETTINGS).find(([it, value]) => settingOf(values, it) !== value) ?? []
-      if (key === undefined || expected === undefined) {
-        if (Number(limit) < DELIVERY_LIMIT_MIN)
-          throw unsafeConfigError(DELIVERY_LIMIT_KEY, limit, DELIVERY_LIMIT_PREFERRED)
-        break
-      }
-      const mayBePropagating = values.some((it) => it.name === key && it.source !== 'group')
-      if (!mayBePropagating || !(await backoff.wait()))
-        throw unsafeConfigError(key, settingOf(values, key), expected)
-    }
-  }
-}
-
-function settingOf(values: readonly ConfigValue[] | undefined, key: string): string | null {
-  return values?.find(({ name }) => name === key)?.value ?? null
 }

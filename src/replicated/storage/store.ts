@@ -18,7 +18,7 @@ import { describeState, StoredHeader } from './header.ts'
 import { openHistory } from './history.ts'
 import type { Snapshots } from './snapshots.ts'
 import { StoredStops } from './stops.ts'
-import { META, setUpTopics, unsuitable } from './topics.ts'
+import { flushWarning, META, setUpTopics, unsuitable } from './topics.ts'
 import { Uploaders } from './uploaders.ts'
 
 export const TIMEOUT_MS = 30_000
@@ -125,6 +125,8 @@ async function open(
   await (settings.exclusive && !readOnly ? fenceOthers() : sync(records))
   // What the program's function throws is an uncaught exception, as in any callback.
   const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
+  const unflushed = readOnly ? null : flushWarning(topics)
+  if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
   const { storage, retention, snapshots } = openHistory(
     { ...partitions, header: headerPartition },

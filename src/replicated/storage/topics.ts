@@ -6,26 +6,39 @@ import {
   checkEnoughBrokers,
   createTopicWithOthers,
   describeTopicConfigs,
+  fitToPolicy,
+  isRefusedSetting,
   listBrokers,
   LOG_SETTINGS,
 } from '../../client/admin/index.ts'
+import type { TopicPlan } from '../../client/admin/index.ts'
 import { checkError, KafkaError, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { DEFAULTS, LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes, isRetriable } from '../../protocol/index.ts'
 import { shouldRetry } from '../errors.ts'
 import type { Topic } from '../partition/partition.ts'
 
 /** The partitions of the topic `NAME.meta`. */
 export const META = { header: 0, writers: 1, manifests: 2, chunks: 3 } as const
+const META_COUNT = Object.keys(META).length
 
 const MIB = 1024 * 1024
 const REPLICAS_MAX = 3
 const INT64_MAX = '9223372036854775807'
 
+const FLUSH = { key: 'flush.before.ack', value: 'true' }
+/** Apache Kafka does not know that key. It can flush after each append instead. */
+const FLUSH_ON_APACHE = { key: 'flush.messages', value: '1' }
+
+interface CheckedTopic extends Topic {
+  /** False only on Apache Kafka, where a policy or an administrator has left the setting out. */
+  readonly flushes: boolean
+}
+
 export interface Topics {
-  readonly records: Topic
-  readonly meta: Topic
+  readonly records: CheckedTopic
+  readonly meta: CheckedTopic
 }
 
 export interface TopicOptions {
@@ -58,7 +71,6 @@ async function setUpOnce(
   { batchBytesMax, mustExist, wasOpened }: TopicOptions,
 ): Promise<Topics> {
   const metaName = `${name}.meta`
-  const metaCount = Object.keys(META).length
   const { topics, brokers } = await client.metadata([name, metaName])
   const [records, meta] = [name, metaName].map((wanted) => {
     const topic = topics.find((it) => it.name === wanted)
@@ -67,7 +79,7 @@ async function setUpOnce(
     return topic
   })
   const addresses = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
-  const checked = async (metadata: TopicMetadata, partitionCount: number): Promise<Topic> => ({
+  const checked = async (metadata: TopicMetadata, partitionCount: number) => ({
     ...(await checkTopic(client, name, metadata, partitionCount)),
     brokers: addresses,
   })
@@ -79,20 +91,20 @@ async function setUpOnce(
   }
   if (mustExist && records === undefined) throw unsuitable(name, 'its topic is missing')
   if (meta === undefined) {
-    await create(client, metaName, metaCount, MIB)
+    await create(client, await planTopic(client, metaName, META_COUNT, MIB))
   } else if (records !== undefined) {
-    const found = { records: await checked(records, 1), meta: await checked(meta, metaCount) }
+    const found = { records: await checked(records, 1), meta: await checked(meta, META_COUNT) }
     // Any tool can add partitions, and they stay unused. But only a header proves that such topics are a log's.
-    const hasMore = records.partitions.length > 1 || meta.partitions.length > metaCount
+    const hasMore = records.partitions.length > 1 || meta.partitions.length > META_COUNT
     if (!hasMore || (await wasOpened(found.meta))) return found
     throw unsuitable(
       name,
-      `a new log needs 1 partition in '${name}', and ${metaCount} in '${metaName}'`,
+      `a new log needs 1 partition in '${name}', and ${META_COUNT} in '${metaName}'`,
     )
-  } else if (!(await wasOpened(await checked(meta, metaCount)))) {
-    if (meta.partitions.length > metaCount)
-      throw unsuitable(name, `a new log needs ${metaCount} partitions in '${metaName}'`)
-    await create(client, name, 1, batchBytesMax)
+  } else if (!(await wasOpened(await checked(meta, META_COUNT)))) {
+    if (meta.partitions.length > META_COUNT)
+      throw unsuitable(name, `a new log needs ${META_COUNT} partitions in '${metaName}'`)
+    await create(client, await planTopic(client, name, 1, batchBytesMax))
   } else if (!(await existsAtController(client, name))) {
     throw unsuitable(
       name,
@@ -126,18 +138,16 @@ async function chooseReplicas(client: ClusterClient, name: string) {
   }
 }
 
-async function create(
+async function planTopic(
   client: ClusterClient,
   name: string,
   partitions: number,
   batchBytesMax: number,
-): Promise<void> {
+): Promise<TopicPlan> {
   const { replicationFactor, minInsync } = await chooseReplicas(client, name)
-  const { 'flush.before.ack': _, ...common } = Object.fromEntries(
-    LOG_SETTINGS.map(([key, wanted]) => [key, wanted]),
-  )
-  const settings = {
-    ...common,
+  const needs = LOG_SETTINGS.filter(([key]) => key !== FLUSH.key)
+  const configs = {
+    ...Object.fromEntries(needs.map(([key, wanted]) => [key, wanted])),
     'min.insync.replicas': String(minInsync),
     'max.message.bytes': String(batchBytesMax),
     // A broker frees the disk by whole segments.
@@ -148,17 +158,42 @@ async function create(
     'message.timestamp.before.max.ms': INT64_MAX,
     'message.timestamp.after.max.ms': INT64_MAX,
   }
-  const createWith = async (flush: Record<string, string>) => {
-    const configs = { ...settings, ...flush }
-    return createTopicWithOthers(client, { name, partitions, replicationFactor, configs })
+  const dangers = {
+    ...Object.fromEntries(needs.map(([key, , danger]) => [key, danger])),
+    'min.insync.replicas': 'the loss of one broker can lose confirmed records',
+    'message.timestamp.type': "records lose their writer's timestamps",
+    // The writer keeps to the limit that the topic of records has.
+    ...(partitions === META_COUNT && { 'max.message.bytes': 'snapshots cannot be stored' }),
   }
-  let result = await createWith({ 'flush.before.ack': 'true' })
-  // Apache Kafka does not know that key. It can flush after each append instead.
-  if (result?.errorCode === errorCodes.INVALID_CONFIG) {
-    result = await createWith({ 'flush.messages': '1' })
+  return { name, partitions, replicationFactor, configs, dangers }
+}
+
+function withFlush(plan: TopicPlan, { key, value }: typeof FLUSH): TopicPlan {
+  return { ...plan, configs: { ...plan.configs, [key]: value } }
+}
+
+/** The topics that a new log would get, in creation order. Throws the client's errors. */
+export async function planLogTopics(client: ClusterClient, name: string): Promise<TopicPlan[]> {
+  const flush = (await client.any()).isHighwater ? FLUSH : FLUSH_ON_APACHE
+  return [
+    withFlush(await planTopic(client, `${name}.meta`, META_COUNT, MIB), flush),
+    withFlush(await planTopic(client, name, 1, DEFAULTS.batchBytesMax), flush),
+  ]
+}
+
+async function create(client: ClusterClient, withoutFlush: TopicPlan): Promise<void> {
+  let plan = withFlush(withoutFlush, FLUSH)
+  let result = await createTopicWithOthers(client, plan)
+  // In a mixed cluster, a broker of Highwater may have a controller that does not know the key.
+  const isInvalid = result?.errorCode === errorCodes.INVALID_CONFIG
+  if (isInvalid || (isRefusedSetting(result) && !(await client.any()).isHighwater)) {
+    plan = withFlush(withoutFlush, FLUSH_ON_APACHE)
+    result = await createTopicWithOthers(client, plan)
   }
+  if (isRefusedSetting(result))
+    result = await createTopicWithOthers(client, await fitToPolicy(client, plan))
   if (result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
-  checkError(result?.errorCode ?? -1, `create topic '${name}'`, result?.errorMessage)
+  checkError(result?.errorCode ?? -1, `create topic '${plan.name}'`, result?.errorMessage)
 }
 
 async function checkTopic(
@@ -166,7 +201,7 @@ async function checkTopic(
   logName: string,
   metadata: TopicMetadata,
   partitionCount: number,
-): Promise<Omit<Topic, 'brokers'>> {
+): Promise<Omit<CheckedTopic, 'brokers'>> {
   const name = metadata.name ?? ''
   const { length } = metadata.partitions
   if (length < partitionCount) {
@@ -184,7 +219,17 @@ async function checkTopic(
     throw unsuitable(logName, `topic '${name}' has ${key}=${found}, so ${danger}. ${advice}`)
   }
   const minInsyncReplicas = Number(valueOf('min.insync.replicas') ?? 1)
-  return { name, metadata, minInsyncReplicas, batchBytesMax: Number(valueOf('max.message.bytes')) }
+  const batchBytesMax = Number(valueOf('max.message.bytes'))
+  const flushes =
+    valueOf(FLUSH.key) !== undefined || valueOf(FLUSH_ON_APACHE.key) === FLUSH_ON_APACHE.value
+  return { name, metadata, minInsyncReplicas, batchBytesMax, flushes }
+}
+
+/** Null if both topics flush before they acknowledge. */
+export function flushWarning({ records, meta }: Topics): string | null {
+  const names = [records, meta].filter((it) => !it.flushes).map(({ name }) => `'${name}'`)
+  if (names.length === 0) return null
+  return `The log '${records.name}' confirms records before they are flushed, so a power cut of all brokers can lose the last ones. Set ${FLUSH_ON_APACHE.key}=${FLUSH_ON_APACHE.value} on ${names.join(' and ')}, if the cluster's policy allows that`
 }
 
 export function unsuitable(name: string, why: string): LogError {

@@ -1,0 +1,92 @@
+/** The partitions and settings of a queue's topics, and their creation under a cluster's policy. */
+import {
+  checkEnoughBrokers,
+  createTopics,
+  fitToPolicy,
+  isRefusedSetting,
+} from '../../client/admin/index.ts'
+import type { TopicPlan } from '../../client/admin/index.ts'
+import { checkError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { DELAY_LEVEL_COUNT } from './delay-levels.ts'
+import { FLUSH_ON_APACHE } from './flush.ts'
+import type { QueueLayout } from './layout.ts'
+
+export interface PlanOptions {
+  readonly partitions?: number | undefined
+  /** Leaves out {@link NEW_QUEUE_MARK}, because programs of Highwater 0.3 may share the queue. */
+  readonly keepsOldFormat?: boolean
+}
+
+const MIB = 1024 * 1024
+/** Retention is off. Workers delete finished jobs with DeleteRecords (worker/trimmer.ts). */
+export const NO_RETENTION = {
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'cleanup.policy': 'delete',
+}
+
+/** Job delays are measured by the partition leaders' clocks (worker/leader-clocks.ts). */
+export const LOG_APPEND_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
+
+/**
+ * Marks `NAME.delayed` of a queue whose shared state may begin at version 2. A topic has no labels,
+ * so this is Kafka's default and 2 ms.
+ */
+export const NEW_QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
+
+/** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
+export async function planQueueTopics(
+  client: ClusterClient,
+  { name, delayed, dead }: QueueLayout,
+  { partitions = 1, keepsOldFormat = false }: PlanOptions,
+): Promise<TopicPlan[]> {
+  const { isHighwater } = await client.any()
+  const configs = {
+    ...NO_RETENTION,
+    // By default a broker refuses the records of a machine whose clock is an hour ahead.
+    'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER),
+    // Small segments, because a broker frees disk space only by deleting whole segments.
+    'segment.bytes': String(16 * MIB),
+    // Setting it later would need ALTER_CONFIGS. If a policy refuses it, each opening warns.
+    ...(!isHighwater && { [FLUSH_ON_APACHE.name]: FLUSH_ON_APACHE.value }),
+  }
+  const dangers = Object.fromEntries(
+    Object.keys(NO_RETENTION).map((key) => [key, 'waiting jobs can be deleted']),
+  )
+  const fallbacks = { 'segment.bytes': String(64 * MIB), 'max.message.bytes': String(2 * MIB) }
+  return [
+    {
+      name: delayed,
+      // One partition for each delay level, like the levels of a hierarchical timing wheel.
+      partitions: DELAY_LEVEL_COUNT,
+      configs: {
+        ...configs,
+        [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value,
+        ...(!keepsOldFormat && { [NEW_QUEUE_MARK.name]: NEW_QUEUE_MARK.value }),
+      },
+      dangers: { ...dangers, [LOG_APPEND_TIME.name]: 'jobs can run at the wrong time' },
+      fallbacks,
+    },
+    {
+      name: dead,
+      partitions: 1,
+      configs: { ...configs, 'max.message.bytes': String(8 * MIB) },
+      dangers,
+      fallbacks,
+    },
+    { name, partitions, configs, dangers, fallbacks },
+  ]
+}
+
+/** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
+export async function createIfAbsent(client: ClusterClient, plan: TopicPlan): Promise<void> {
+  let [result] = await createTopics(client, [plan])
+  if (isRefusedSetting(result))
+    [result] = await createTopics(client, [await fitToPolicy(client, plan)])
+  checkEnoughBrokers(result)
+  const { errorCode = -1, errorMessage } = result ?? {}
+  if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
+  checkError(errorCode, `create topic '${plan.name}'`, errorMessage)
+}

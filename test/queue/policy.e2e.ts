@@ -1,0 +1,83 @@
+/** The queue and the replicated log on Apache Kafka with the policy of a managed service. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { createTopic } from '../../src/client/admin/index.ts'
+import type { Declaration } from '../../src/queue/index.ts'
+import { openQueue } from '../../src/queue/package/index.ts'
+import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { highwater } from '../harness/cli.ts'
+import { TestClient } from '../harness/client.ts'
+import {
+  LENIENT_POLICY,
+  startManagedKafka,
+  STRICT_POLICY,
+} from '../harness/managed/managed-kafka.ts'
+
+async function start(policy: readonly string[]) {
+  const node = await startManagedKafka(policy)
+  const client = new TestClient(node.bootstrap)
+  const warnings: string[] = []
+  const spy = vi
+    .spyOn(process, 'emitWarning')
+    .mockImplementation((text) => void warnings.push(String(text)))
+  onTestFinished(async () => {
+    spy.mockRestore()
+    await client.close()
+    await node.kill()
+  })
+  const command = (line: string) => highwater([...line.split(' '), '-b', node.bootstrap])
+  return { brokers: node.bootstrap, client, warnings, command }
+}
+
+/** A delayed job with an own id and a history needs all six topics. */
+async function useQueue(brokers: string, name: string): Promise<void> {
+  const queue = await openQueue(name, { brokers, keepHistoryMs: 86_400_000 })
+  try {
+    await queue.add('hello', { id: 'a', delayMs: 10 })
+    queue.work(() => {})
+    await expect.poll(() => queue.history('a'), { timeout: 60_000 }).toHaveLength(1)
+    await expect.poll(() => queue.get('a'), { timeout: 60_000 }).toMatchObject({ state: 'done' })
+  } finally {
+    await queue.close()
+  }
+}
+
+async function useMachine(brokers: string): Promise<void> {
+  const apply = (state: { sum: number }, change: number) => (state.sum += change)
+  for (const sum of [1, 2]) {
+    const machine = await openStateMachine('sums', { brokers, initial: () => ({ sum: 0 }), apply })
+    try {
+      expect(await machine.commit(1)).toBe(sum)
+      await machine.snapshot()
+    } finally {
+      await machine.close()
+    }
+  }
+}
+
+test('both libraries work under a policy that allows flushing', { tags: 'long' }, async () => {
+  const { brokers, client, warnings, command } = await start(LENIENT_POLICY)
+  await useQueue(brokers, 'created')
+  await useMachine(brokers)
+
+  const { stdout } = await command('queue create declared --dry-run --format json')
+  for (const topic of (JSON.parse(stdout) as { declare: Declaration }).declare.topics)
+    await createTopic(client, { ...topic, replicationFactor: topic.replicationFactor ?? undefined })
+  expect(await command('queue create declared')).toMatchObject({ code: 0, stderr: '' })
+  await useQueue(brokers, 'declared')
+  expect(warnings).toEqual([])
+  expect((await command('queue list')).stdout).toMatch(/created[^]*declared/)
+  expect((await command('log list')).stdout).toContain('sums')
+})
+
+test('they name what a stricter policy takes away', { tags: 'long' }, async () => {
+  const { brokers, warnings, command } = await start(STRICT_POLICY)
+  const created = await command('queue create mails')
+  expect(created.code).toBe(0)
+  expect(created.stderr).toContain('flush.messages=1')
+  expect(created.stderr).toMatch(/lacks segment.ms=604800002.*queue upgrade mails/)
+  expect(await command('queue upgrade mails')).toMatchObject({ code: 0 })
+  await useQueue(brokers, 'mails')
+  await useMachine(brokers)
+  expect(warnings).toContainEqual(expect.stringMatching(/^The log 'sums' .* flush.messages=1/))
+  expect(warnings.filter((it) => !it.includes('flush.messages=1'))).toEqual([])
+})
