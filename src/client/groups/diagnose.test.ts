@@ -355,3 +355,105 @@ test('pending offsets are laid to a transaction only if no other could have them
     /an open transaction\.$/,
   )
 })
+
+/** Each member has its topics, and is assigned partition 0 of some. No topic has a record. */
+function withSubscriptions(
+  seconds: number,
+  members: ReadonlyArray<[topics: string, assigned: string]>,
+  group: Partial<GroupDescription> = {},
+): Diagnosis {
+  const firstOf = (topics: string) => Array.from(topics, (topic) => ({ topic, partition: 0 }))
+  const { last } = watchFor(0, () => ({ logs: [] }))
+  const look = {
+    ...last,
+    group: {
+      ...GROUP,
+      members: members.map(([topics, assigned], index) => {
+        return { ...member(`m${index}`), topics: topics.split(''), partitions: firstOf(assigned) }
+      }),
+      ...group,
+    },
+    partitions: firstOf('abc').map((it) => {
+      return { ...it, ...compareWithLog(0, { start: 0, end: 0 }), clientId: null, host: null }
+    }),
+  }
+  return diagnose(see(see(null, look), { ...look, atMs: seconds * 1_000 }), COMMIT_INTERVAL_MS)
+}
+
+test('partitions that different subscriptions leave unread are named, also without a lag', () => {
+  const members: Array<[string, string]> = [
+    ['a', 'a'],
+    ['b', ''],
+    ['c', ''],
+  ]
+  expect(withSubscriptions(15, members)).toMatchObject({
+    isProblem: true,
+    sentence: expect.stringContaining('subscribe to different topics, and none reads b-0, c-0.'),
+  })
+  expect(withSubscriptions(0, members)).toMatchObject({
+    isProblem: false,
+    findings: [{ cause: 'different-subscriptions', isSettled: false }],
+  })
+  // kafkajs gives its leader's topics to all members, and each drops what it has not subscribed to.
+  const misplaced = withSubscriptions(15, [
+    ['a', ''],
+    ['b', 'a'],
+  ])
+  expect(misplaced.sentence).toContain('none reads a-0, b-0.')
+})
+
+test.for<[string, Array<[string, string]>, Partial<GroupDescription>?]>([
+  [
+    'each member has its own topic',
+    [
+      ['a', 'a'],
+      ['b', 'b'],
+    ],
+  ],
+  [
+    'a member is spare',
+    [
+      ['ab', 'ab'],
+      ['a', ''],
+    ],
+  ],
+  [
+    'the topic does not exist',
+    [
+      ['a', 'a'],
+      ['x', ''],
+    ],
+  ],
+  [
+    'nobody subscribes to the topic any more',
+    [
+      ['a', 'a'],
+      ['c', 'c'],
+    ],
+  ],
+  [
+    'all have the same topics',
+    [
+      ['ab', 'a'],
+      ['ba', ''],
+    ],
+  ],
+  [
+    'the group rebalances',
+    [
+      ['a', 'a'],
+      ['b', ''],
+    ],
+    { state: 'CompletingRebalance' },
+  ],
+  [
+    'the broker assigns',
+    [
+      ['a', 'a'],
+      ['b', ''],
+    ],
+    { kind: 'consumer' },
+  ],
+])('subscriptions are not blamed if %s', ([, members, group]) => {
+  expect(causesOf(withSubscriptions(15, members, group))).not.toContain('different-subscriptions')
+})

@@ -15,6 +15,7 @@ import { isRead, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 import { paceOf } from './pace.ts'
 import { crashLoop, mayBeCrashing, quietPartitions, standstill } from './standstill.ts'
+import { misassignedPartitions } from './subscriptions.ts'
 import { openTransactions, pendingOffsets } from './transaction-causes.ts'
 import { conditions, lastedMs, watchedMs } from './watch.ts'
 import type { Watch } from './watch.ts'
@@ -96,6 +97,7 @@ function diagnoseDelays(given: Case, queue: string): Diagnosis {
 const CAUSES: ReadonlyArray<(given: Case) => Finding[]> = [
   noMembers,
   rebalance,
+  differentSubscriptions,
   openTransactions,
   pendingOffsets,
   standstill,
@@ -203,6 +205,20 @@ function rebalance({ watch, patienceMs }: Case): Finding[] {
       ? `It waits for ${awaited}, and the classic protocol does not tell which member is late. A member joins only when it polls, so it may just be busy with its last records. One that does not poll is removed after its max.poll.interval.ms.`
       : 'No one member holds it up. Look for members that come and go.'
   return [{ ...finding, reason: fact, advice }]
+}
+
+function differentSubscriptions({ watch, patienceMs }: Case): Finding[] {
+  const forMs = lastedMs(watch, conditions.misassigned)
+  if (forMs === null) return []
+  return [
+    {
+      cause: 'different-subscriptions',
+      reason: `its members subscribe to different topics, and none reads ${namesOf(misassignedPartitions(watch.last))}`,
+      isSettled: forMs >= patienceMs,
+      advice:
+        'One member assigns all partitions, and some clients, such as kafkajs, then go only by its own topics. Give the consumers of each topic a group id of their own, or subscribe all members to the same topics. A topic that has just been created is assigned after metadata.max.age.ms.',
+    },
+  ]
 }
 
 function changingMembers({ watch: { last, flows } }: Case): Finding[] {

@@ -15,6 +15,7 @@ export type Cause =
   | 'rare-commits'
   | 'no-offset'
   | 'unassigned'
+  | 'different-subscriptions'
   | 'changing-members'
   | 'too-slow'
   | 'steady'

@@ -6,10 +6,11 @@ import { errorCodes, OffsetFetchRequest } from '../../protocol/index.ts'
 import { askEachLeader, partitionsInBulk, stableEndsInBulk } from '../admin/bulk-offsets.ts'
 import type { LedPartition } from '../admin/bulk-offsets.ts'
 import { describeConfigs } from '../admin/configs.ts'
-import { describeGroup } from '../admin/group-description.ts'
+import { describeGroup, describeInBulk } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import { groupOffsets } from '../admin/group-offsets.ts'
 import { fetchOffsets } from '../admin/groups.ts'
+import type { GroupSummary } from '../admin/groups.ts'
 import { groupLag, lagsFromStart } from '../admin/lag.ts'
 import type { PartitionLag } from '../admin/lag.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -21,6 +22,7 @@ import type { Holder } from '../transactions/holders.ts'
 import type { Place } from './commands.ts'
 import { queueDelayedBy } from '../admin/delay-group.ts'
 import { oldestUnread } from './oldest-unread.ts'
+import { isAssignedByMember, misassignedTopics } from './subscriptions.ts'
 
 /** A partition in which the group has offsets before it. */
 export interface Backlog extends TopicPartition {
@@ -106,7 +108,8 @@ export async function observeGroup(
   // The group that moves a queue's delayed jobs commits only when the first one is due.
   const isMover = queueDelayedBy(group, used) !== null
   const others = isMover ? [{ topic: name, partition: 0 }] : lastAssigned(group, previous)
-  const lags = await groupLag(client, group.members, offsets, others)
+  const misassigned = await partitionsInBulk(client, misassignedTopics(group))
+  const lags = await groupLag(client, group.members, offsets, [...others, ...misassigned])
   const partitions = isMover ? lagsFromStart(lags) : lags
   const backlogs = await backlogsOf(client, group, partitions, previous)
   const places = [
@@ -118,6 +121,16 @@ export async function observeGroup(
   const mayHaveCrashed = group.members.length === 0 && group.kind !== 'share'
   const oldest = mayHaveCrashed ? await oldestOf(client, backlogs, previous) : null
   return { atMs, wallMs, group, partitions, backlogs, holders, oldest }
+}
+
+/** The groups that need a look whatever their lag, because they may leave whole topics unread. Throws KafkaError. */
+export async function findMisassigned(
+  client: ClusterClient,
+  groups: readonly GroupSummary[],
+): Promise<Set<string>> {
+  const described = await describeInBulk(client, groups.filter(isAssignedByMember))
+  const found = [...described.values()].filter((it) => misassignedTopics(it).length > 0)
+  return new Set(found.map(({ group }) => group))
 }
 
 /**

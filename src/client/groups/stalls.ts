@@ -5,6 +5,7 @@
 import { partitionName } from '../../base/index.ts'
 import { isRebalancing, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
+import { misassignedPartitions } from './subscriptions.ts'
 
 export interface Stall {
   readonly backlog: Backlog
@@ -81,7 +82,8 @@ function withoutLeaver(stall: Stall, members: ReadonlySet<string>): Stall {
 }
 
 /** Returns a function that tells which member can read a partition at this moment. */
-export function readersIn({ group }: Observation): (backlog: Backlog) => string | undefined {
+export function readersIn(look: Observation): (backlog: Backlog) => string | undefined {
+  const { group } = look
   // All members of a classic group may stop for a rebalance.
   if (group.members.length === 0 || (group.kind === 'classic' && isRebalancing(group)))
     return () => undefined
@@ -91,6 +93,7 @@ export function readersIn({ group }: Observation): (backlog: Backlog) => string 
     for (const it of partitions)
       readers.set(partitionName(it), group.kind === 'share' ? ANY_MEMBER : memberId)
   }
-  for (const moving of group.waits) readers.delete(partitionName(moving))
+  for (const it of [...group.waits, ...misassignedPartitions(look)])
+    readers.delete(partitionName(it))
   return (backlog) => readers.get(partitionName(backlog))
 }

@@ -5,6 +5,7 @@ import { isHeld, isRebalancing, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 import { readersIn, stallsAfter } from './stalls.ts'
 import type { Stall } from './stalls.ts'
+import { misassignedPartitions } from './subscriptions.ts'
 
 /** The offsets that were appended, and those that the group has finished, since the first look. */
 export interface Flow {
@@ -34,6 +35,7 @@ export const conditions = {
   held: (it: Backlog) => `held ${partitionName(it)} ${it.stableEnd}`,
   pending: (it: Backlog) => `pending ${partitionName(it)} ${it.position}`,
   unassigned: (it: Backlog) => `unassigned ${partitionName(it)}`,
+  misassigned: 'misassigned',
 } as const
 
 /** Adds a look. One that began before the last is ignored. */
@@ -79,12 +81,14 @@ function conditionsOf(look: Observation): string[] {
     ? [conditions.rebalance, ...lateOf(group).map(conditions.late)]
     : []
   const isAssigned = group.members.length > 0 && !isRebalancing(group)
-  const moving = new Set(group.waits.map(partitionName))
+  const misassigned = misassignedPartitions(look)
+  if (misassigned.length > 0) found.push(conditions.misassigned)
+  const explained = new Set([...group.waits, ...misassigned].map(partitionName))
   const readerOf = readersIn(look)
   for (const backlog of backlogs) {
     if (isHeld(backlog)) found.push(conditions.held(backlog))
     if (backlog.isPending) found.push(conditions.pending(backlog))
-    const isLeft = readerOf(backlog) === undefined && !moving.has(partitionName(backlog))
+    const isLeft = readerOf(backlog) === undefined && !explained.has(partitionName(backlog))
     if (isAssigned && isLeft && mayHaveRecords(backlog)) found.push(conditions.unassigned(backlog))
   }
   return found

@@ -2,7 +2,12 @@
 import * as v from 'valibot'
 import { lagOfGroups, listGroups, totalLag } from '../../client/admin/index.ts'
 import type { GroupSummary } from '../../client/admin/index.ts'
-import { COMMIT_INTERVAL_MS, diagnose, queueDelayedBy } from '../../client/groups/index.ts'
+import {
+  COMMIT_INTERVAL_MS,
+  diagnose,
+  findMisassigned,
+  queueDelayedBy,
+} from '../../client/groups/index.ts'
 import type { Diagnosis } from '../../client/groups/index.ts'
 import { nullOnError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -39,9 +44,13 @@ async function findStalled(client: ClusterClient, cluster: Cluster): Promise<Sta
   const running = all.filter((it) => !isIdle(it))
   const lags = await lagOfGroups(client, running.slice(0, COMPARED_MAX), { isHasty: true })
   const compared = lags.filter(({ failure }) => failure === undefined)
+  const misassigned = await nullOnError(findMisassigned(client, compared), onMissing)
   const behind = compared
     .filter((it) => queueDelayedBy(it, it.partitions) === null)
-    .map(({ group, partitions }) => ({ group, lag: totalLag(partitions) }))
+    .map(({ group, partitions }) => ({
+      group,
+      lag: misassigned?.has(group) ? Number.MAX_SAFE_INTEGER : totalLag(partitions),
+    }))
     .filter(({ lag }) => lag !== 0)
     .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
   const watched = behind.slice(0, WATCHED_MAX).map(({ group }) => group)

@@ -1,7 +1,13 @@
 /** Watches the groups that are behind, because one look cannot tell whether they move. */
 import { totalLag, unknownLags } from '../../client/admin/index.ts'
 import type { GroupLag } from '../../client/admin/index.ts'
-import { diagnose, hasMoved, queueDelayedBy, watchGroup } from '../../client/groups/index.ts'
+import {
+  diagnose,
+  findMisassigned,
+  hasMoved,
+  queueDelayedBy,
+  watchGroup,
+} from '../../client/groups/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { attempt } from './attempt.ts'
 import type { ClusterFacts, DiagnosedGroup } from './cluster-facts.ts'
@@ -19,7 +25,17 @@ export async function gatherStalls(
   commitIntervalMs: number,
 ): Promise<ClusterFacts> {
   const unknown = [...facts.unknown]
-  const behind = facts.groups.filter(mayBeBehind).sort((a, b) => lagOf(b) - lagOf(a))
+  const misassigned = await attempt('Subscriptions of groups', unknown, () =>
+    findMisassigned(
+      client,
+      facts.groups.filter(({ failure }) => failure === undefined),
+    ),
+  )
+  const urgencyOf = (it: GroupLag): number =>
+    misassigned?.has(it.group) ? Number.MAX_SAFE_INTEGER : lagOf(it)
+  const behind = facts.groups
+    .filter((it) => mayBeBehind(it) || misassigned?.has(it.group))
+    .sort((a, b) => urgencyOf(b) - urgencyOf(a))
   // A group without members is often just not in use, which no wait would show.
   const idle = behind.filter(({ state }) => state === 'Empty').slice(0, WATCHED_MAX)
   const running = behind.filter(({ state }) => state !== 'Empty').slice(0, WATCHED_MAX)
