@@ -1,5 +1,5 @@
 /** Retention: decides which segments have expired, and deletes them. */
-import { isSameList } from '../../base/index.ts'
+import { isoTime, isSameList, looksLikeSeconds } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import { restartOnTruncation, runReadsAsync } from '../disk/read-steps.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
@@ -45,6 +45,8 @@ export async function deleteExpiredSegments(
     if (firstRetained === undefined && hasMore) continue
     if (firstRetained !== undefined)
       warnOfFutureTimestamp(log, firstRetained, segmentInfos[count]?.timestampMs ?? -1)
+    for (const [index, segment] of oldestSegments.slice(0, count).entries())
+      warnOfSeconds(log, segment, segmentInfos[index]?.timestampMs ?? -1, clockReading.nowMs)
     return deleteOldestSegments(log, count)
   }
 }
@@ -71,6 +73,31 @@ function warnOfFutureTimestamp(
   const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
   const message = `${name}: retention.ms cannot delete the segment at offset ${firstRetained.baseOffset} or any later one: it has a timestamp in the future (${time})`
   env.telemetry.log('warn', 'log.retention.future', message)
+}
+
+const SECONDS_WARNING_EVERY_MS = 3_600_000
+/** When each topic of a log dir was last warned about, on the monotonic clock. */
+const secondsWarnedAtMs = new WeakMap<LogState['env'], Map<string, number>>()
+
+/**
+ * Warns if a segment that is about to be deleted has expired only because its producer counts
+ * seconds. The node keeps this event for `highwater doctor`, so one for each topic and hour must do.
+ */
+function warnOfSeconds(
+  { env, name, config }: LogState,
+  segment: Segment,
+  timestampMs: number,
+  nowMs: number,
+): void {
+  const { cleanupDelete, retentionMs } = config
+  const isTooOld = cleanupDelete && retentionMs >= 0 && nowMs - timestampMs > retentionMs
+  if (!isTooOld || !looksLikeSeconds(timestampMs, nowMs)) return
+  const warned = secondsWarnedAtMs.get(env) ?? new Map<string, number>()
+  const [topic, atMs] = [name.replace(/-\d+$/, ''), env.clock.monotonicMs()]
+  if (atMs - (warned.get(topic) ?? -Infinity) < SECONDS_WARNING_EVERY_MS) return
+  secondsWarnedAtMs.set(env, warned.set(topic, atMs))
+  const message = `${name}: retention deletes the segment at offset ${segment.baseOffset}, because its newest timestamp is ${isoTime(timestampMs)}. Timestamps count milliseconds; in seconds, this one would be ${isoTime(timestampMs * 1000)}`
+  env.telemetry.log('warn', 'log.retention.seconds', message, { partition: name })
 }
 
 /**

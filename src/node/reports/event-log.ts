@@ -6,10 +6,10 @@ const KEPT = 1_000
 
 /**
  * Events that affect durability or availability: elections, ISR changes, fencing, truncation,
- * damage and repair, unclean starts, failed directories and the backup.
+ * damage and repair, records that expire by mistake, unclean starts, failed directories and the backup.
  */
 export const NOTABLE =
-  /^(backup\.|broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|lost|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
+  /^(backup\.|broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|lost|rebuilt|repair\.failed|repaired|retention\.seconds|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
 
 /** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {
