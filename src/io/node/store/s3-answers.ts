@@ -3,7 +3,7 @@ import { StoreError } from '../../object-store.ts'
 import type { ByteRange, ListCursor, ObjectPage, StoreErrorCode } from '../../object-store.ts'
 import type { HttpAnswer } from '../network/http-client.ts'
 import type { S3Address } from './s3-address.ts'
-import { quotable } from './s3-credentials.ts'
+import { oddityOf, quotable } from './s3-credentials.ts'
 import type { Credentials } from './s3-credentials.ts'
 
 export interface Listing extends ObjectPage {
@@ -85,7 +85,9 @@ export function refusalOf(answer: HttpAnswer, asked: Asked): StoreError {
   const [kind, advice] = meaningOf(answer.status, code, region, asked)
   const message = textOf(xml, 'Message')
   const words = `${answer.status} ${code}${message ? `: ${message}` : ''}`
-  return new StoreError(kind, `${advice} (${quotable(words, asked.credentials)})`)
+  const oddity = [400, 401, 403].includes(answer.status) ? oddityOf(asked.credentials) : null
+  const hint = oddity === null ? '' : `. Note that ${oddity}`
+  return new StoreError(kind, `${advice} (${quotable(words, asked.credentials)})${hint}`)
 }
 
 function meaningOf(

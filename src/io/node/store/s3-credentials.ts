@@ -68,21 +68,35 @@ function fileSource(path: string, profile: string): CredentialSource {
       .catch(() => credentials)
 }
 
-/** Reads Amazon's shared credentials file: lines of `name = value` below a `[profile]`. */
+/**
+ * Reads Amazon's shared credentials file: lines of `name = value` below a `[profile]`. As in AWS's SDK
+ * for JavaScript (`parseIni` of `@smithy/core`), a `#` or `;` after white space begins a comment,
+ * quotes are part of a value, and a name without a value heads the indented lines below it.
+ */
 function profileIn(text: string, profile: string): Credentials {
+  const lines = text.split('\n').map((line) => line.replace(/(?:^|\s)[#;].*/s, '').trimEnd())
   const values = new Map<string, string>()
-  let isInside = false
-  for (const line of text.split('\n').map((it) => it.trim())) {
-    const [, name, value = ''] = /^(\w+)\s*=(.*)$/.exec(line) ?? []
-    if (line.startsWith('[')) isInside = line.startsWith(`[${profile}]`)
-    else if (isInside && name !== undefined) values.set(name.toLowerCase(), value)
+  let [isInside, isNested] = [false, false]
+  for (const line of lines) {
+    if (line.trimStart().startsWith('[')) {
+      isInside = line.trimStart().startsWith(`[${profile}]`)
+      isNested = false
+    }
+    const [, indent, name, value] = /^(\s*)(\w+)\s*=\s*(.*)$/.exec(line) ?? []
+    if (!isInside || name === undefined) continue
+    isNested = !value || (isNested && indent !== '')
+    // Unlike the SDK, it takes a nested key if there is no other, and names in capitals.
+    if (value && !(isNested && values.has(name.toLowerCase())))
+      values.set(name.toLowerCase(), value)
   }
   const accessKeyId = values.get('aws_access_key_id')
   const secretAccessKey = values.get('aws_secret_access_key')
   if (accessKeyId && secretAccessKey) {
     return checked({ accessKeyId, secretAccessKey, sessionToken: values.get('aws_session_token') })
   }
-  const message = `found no aws_access_key_id and aws_secret_access_key below [${profile}]`
+  const message = lines.some((line) => line.trim() === `[profile ${profile}]`)
+    ? `found [profile ${profile}], but a credentials file needs [${profile}]`
+    : `found no aws_access_key_id and aws_secret_access_key below [${profile}]`
   throw new StoreError('INVALID', message)
 }
 
@@ -122,6 +136,33 @@ function checked(found: Credentials): Credentials {
   if (/^[ -~]+$/.test(credentials.accessKeyId + (credentials.sessionToken ?? '')))
     return credentials
   throw new StoreError('INVALID', "the key's id and the session token must be printable ASCII")
+}
+
+const ODDITIES: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^["'`‘“].*["'`’”]$/s, 'has quotes around it, which count as a part of it'],
+  [/\s/, 'contains a space'],
+  [/[#;]/, 'contains a # or ;, which in a credentials file begins a comment only after a space'],
+]
+
+/**
+ * What looks like a slip in credentials that a store has refused, or null. It shows none of their text.
+ * They are not refused beforehand, because a store other than Amazon's may allow any character.
+ */
+export function oddityOf({
+  accessKeyId,
+  secretAccessKey,
+  sessionToken,
+}: Credentials): string | null {
+  const parts = {
+    "the key's id": accessKeyId,
+    'the secret': secretAccessKey,
+    'the session token': sessionToken ?? '',
+  }
+  const found = Object.entries(parts).flatMap(([name, value]) => {
+    const [, oddity] = ODDITIES.find(([pattern]) => pattern.test(value)) ?? []
+    return oddity === undefined ? [] : `${name} ${oddity}`
+  })
+  return found.length === 0 ? null : found.join(', and ')
 }
 
 /** Somebody else's words as one short line, without credentials or what looks like a signature. */

@@ -142,6 +142,56 @@ describe('requests to S3', () => {
     expect(used.map((pair) => pair.join())).toEqual(['first,', 'second,t==', 'second,t=='])
   })
 
+  /** A credentials file with this text below `[default]`. */
+  function fileWith(text: string, header = '[default]'): S3Settings {
+    const folder = mkdtempSync(join(tmpdir(), 'highwater-credentials-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const credentialsFile = join(folder, 'credentials')
+    writeFileSync(credentialsFile, `${header}\n${text}\n`)
+    return { credentialsFile }
+  }
+
+  it.for([
+    ['aws_secret_access_key = s # rotated in May', 's'],
+    ['aws_secret_access_key = s\t; rotated in May', 's'],
+    ['aws_secret_access_key = s#1;2=', 's#1;2='],
+    ['aws_secret_access_key = "s"', '"s"'],
+    ['aws_secret_access_key = s\n; aws_secret_access_key = old', 's'],
+    ['aws_secret_access_key = s\naws_secret_access_key = # to do', 's'],
+    ['aws_secret_access_key = s\ns3 =\n  aws_secret_access_key = nested', 's'],
+    ['s3 =\n  a = b\naws_secret_access_key = old\n  aws_secret_access_key = s', 's'],
+  ])("reads %j in a credentials file as AWS's SDK does", async ([lines, secretAccessKey]) => {
+    const file = fileWith(`aws_access_key_id = id # ours\n${lines}`, '[default] # the backup')
+    expect(await credentialSourceOf(file, {})()).toEqual({ accessKeyId: 'id', secretAccessKey })
+  })
+
+  it("names a profile's header that belongs in ~/.aws/config", () => {
+    const file = fileWith('aws_access_key_id = a\naws_secret_access_key = b', '[profile backup]')
+    expect(() => credentialSourceOf(file, { AWS_PROFILE: 'backup' })).toThrow(
+      'found [profile backup], but a credentials file needs [backup]',
+    )
+  })
+
+  it.for([
+    ['"id"', 'hidden', 403, "the key's id has quotes around it"],
+    ['id', "'hidden'", 403, 'the secret has quotes around it'],
+    ['id', '“hidden”', 403, 'the secret has quotes around it'],
+    ['id#ours', 'hidden', 400, "the key's id contains a # or ;"],
+    ['id', 'hidden // old', 403, 'the secret contains a space'],
+    ['id', 'hidden', 403, null],
+    ['"id"', 'hidden', 503, null],
+  ] as const)(
+    'names what looks wrong in %s and %s after a %i',
+    async ([id, secret, status, hint]) => {
+      const s3 = fileWith(`aws_access_key_id = ${id}\naws_secret_access_key = ${secret}`)
+      const { store } = await mocked([reply(status)], { s3 })
+      const failure = await failureOf(store.get('k'))
+      if (hint === null) expect(failure).not.toContain('Note that')
+      else expect(failure).toContain(`Note that ${hint}`)
+      expect(failure).not.toContain('hidden')
+    },
+  )
+
   it('never takes half an answer for the object', async () => {
     const { store } = await mocked([
       (response) =>
