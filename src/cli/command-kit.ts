@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
 import {
   ClusterClient,
+  isTimeout,
   KafkaError,
   nullOnError,
   parseBootstrap,
@@ -165,11 +166,20 @@ export async function useClient<T>(
     if (told instanceof KafkaError) noted().push(told)
     if (told instanceof KafkaError || told instanceof UsageError)
       told.message = [told.message, ...(await suggestions(client, options))].join('\n')
+    if (node !== null && told instanceof Error && isSilence(told))
+      told.message += `\n${node.whereabouts}`
     throw told
   } finally {
     await client.close()
     clearInterval(keepAlive)
   }
+}
+
+/** True if a request has timed out, also behind the error of a client that has tried each address. */
+function isSilence(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const causes: unknown[] = error instanceof AggregateError ? error.errors : [error.cause]
+  return isTimeout(error) || causes.some(isSilence)
 }
 
 /** The node may run in a container or on another machine, where its address means something else. */

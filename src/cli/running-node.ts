@@ -4,11 +4,13 @@ import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UnreachableError } from '../client/index.ts'
 import { isFileLocked } from '../io/index.ts'
-import { HOST_LOCK, readRunningNode } from '../node/address-file/index.ts'
+import { describeOwner, HOST_LOCK, readRunningNode } from '../node/address-file/index.ts'
 import type { Addresses } from '../node/address-file/index.ts'
 
 export interface FoundNode extends Addresses {
   readonly clusterId: string
+  /** Names its process, for a user whom it does not answer. */
+  readonly whereabouts: string
 }
 
 const POLL_MS = 50
@@ -27,13 +29,17 @@ export async function findRunningNode(data: string, timeoutMs: number): Promise<
   const guestEndMs = existsSync(`${dir}/${HOST_LOCK}`) ? performance.now() + 4 * POLL_MS : 0
   for (; ; await sleep(POLL_MS)) {
     const nodes = dirs.flatMap((each) => readRunningNode(each) ?? [])
-    for (const { at, clusterId } of nodes) {
+    for (const node of nodes) {
+      const { at, clusterId } = node
       if (at === null) continue
-      if (at.addresses.length > 0) return { ...at, clusterId }
+      if (at.addresses.length > 0) return { ...at, clusterId, whereabouts: whereaboutsOf(node) }
       throw refusal('its node is only a controller. Name the directory of a broker')
     }
     const isComing = nodes.length > 0 || isFileLocked(`${dir}/${HOST_LOCK}`)
-    if (isComing && performance.now() > endMs) throw refusal('its node is still starting')
+    if (isComing && performance.now() > endMs)
+      throw refusal(
+        ['its node is still starting', ...nodes.slice(0, 1).map(whereaboutsOf)].join('. '),
+      )
     if (!isComing && performance.now() > guestEndMs) {
       throw refusal(
         existsSync(dir)
@@ -42,4 +48,8 @@ export async function findRunningNode(data: string, timeoutMs: number): Promise<
       )
     }
   }
+}
+
+function whereaboutsOf(node: Parameters<typeof describeOwner>[0]): string {
+  return `The node runs in the process with ${describeOwner(node)}. If that is suspended, as by Ctrl-Z or a debugger, resume or end it: no other process can take over while it holds the directory.`
 }

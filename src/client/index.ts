@@ -12,6 +12,7 @@ export {
   KafkaError,
   MissingRightError,
   isRetriable,
+  isTimeout,
   AuthenticationError,
   UnreachableError,
   wasClosedByBroker,

@@ -108,7 +108,8 @@ const REGISTRY = {
 
 async function list({ format }: FormatOptions): Promise<void> {
   const files = contextFiles(process.cwd(), process.env)
-  const current = files.find((file) => file.current !== null)?.current ?? null
+  const chooser = files.find((file) => file.current !== null)
+  const current = chooser?.current ?? null
   const contexts = files.flatMap(({ path, contexts }) =>
     [...contexts].map(([name, context]) => ({
       name,
@@ -119,6 +120,13 @@ async function list({ format }: FormatOptions): Promise<void> {
       file: path,
     })),
   )
+  if (current && chooser && !contexts.some(({ isCurrent }) => isCurrent)) {
+    const isOwn = chooser.path === userFilePath(process.env)
+    const remedy = isOwn ? "choose another with 'highwater context use'" : 'correct it in that file'
+    note(
+      `${chooser.path} makes '${current}' the current context, but there is none of that name, so commands that name no cluster fail. Make it with 'highwater context set', or ${remedy}`,
+    )
+  }
   if (format === 'json') return printJson({ current, contexts })
   await printTable<(typeof contexts)[number]>(
     [
