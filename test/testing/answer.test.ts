@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { openQueue } from '../../src/queue/package/index.ts'
+import { openLog } from '../../src/replicated/package/index.ts'
 import { client, cluster, connected, PATIENT, reader, seller } from './clusters.fixture.ts'
 
 test('the next two Produce requests get the error, and write nothing', async () => {
@@ -39,6 +41,45 @@ test.each([
   )('tea')
   expect(await kafka.topic('orders').values()).toEqual(values)
 })
+
+test("an answer for Produce reaches a replicated log's commits, and not its reads", async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const log = await openLog('events', kafka.settingsFor('log'))
+  onTestFinished(() => log.close())
+  kafka.answer('Produce', { topic: 'orders' }, 'INVALID_RECORD')
+  kafka.answer('Produce', { topic: 'events' }, 'TOPIC_AUTHORIZATION_FAILED')
+  await log.sync()
+  await expect(log.commit('refused')).rejects.toThrow('events')
+  const commits = () =>
+    kafka.requests({ topic: 'events' }).filter(({ api }) => api === 'AppendAtEnd')
+  const before = commits().length
+  kafka.answer('Produce', {}, 'NOT_ENOUGH_REPLICAS')
+  await log.commit('retried')
+  kafka.answer('Produce', {}, { disconnect: true })
+  await log.commit('unconfirmed')
+  const errors = commits()
+    .slice(before)
+    .map((it) => it.errors)
+  expect(errors).toEqual(expect.arrayContaining([['NOT_ENOUGH_REPLICAS'], null]))
+  expect(commits().map(({ body }) => body['batch'])).toEqual(commits().map(() => null))
+  expect(await kafka.topic('events').values()).toEqual(['retried', 'unconfirmed'])
+})
+
+test(
+  "a queue's shared state takes an answer for Produce only if that names its topic",
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ brokers: 1 })
+    const mails = await openQueue('mails', { ...kafka.settingsFor('queue'), onError() {} })
+    onTestFinished(() => mails.close())
+    await mails.pause()
+    kafka.answer('Produce', {}, 'TOPIC_AUTHORIZATION_FAILED')
+    await mails.resume()
+    await expect(mails.add('tea')).rejects.toThrow('mails')
+    kafka.answer('Produce', { topic: 'mails.queue-state' }, 'TOPIC_AUTHORIZATION_FAILED')
+    await expect(mails.pause()).rejects.toThrow('mails')
+  },
+)
 
 test('a late response holds up those behind it, until the fault ends', async () => {
   const kafka = await cluster()

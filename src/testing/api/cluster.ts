@@ -181,6 +181,9 @@ export interface TestCluster extends AsyncDisposable {
    * Errors work for the requests of producers, consumers and transactions, and for CreateTopics and
    * DeleteTopics. Except for Produce and Metadata, they refuse the whole request. To make a member
    * of a consumer or share group rejoin, answer its heartbeat with `FENCED_MEMBER_EPOCH`.
+   *
+   * `Produce` includes the commits of a replicated log. Those to a job queue's shared state count only
+   * if the filter names its topic.
    */
   answer(api: string, filter: AnswerFilter, answer: Answer): Fault
   /** Ends all faults, starts all stopped nodes, and lets the replicas catch up. */

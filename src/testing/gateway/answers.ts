@@ -1,4 +1,5 @@
 /** The rules that `answer()` sets up. The oldest matching rule takes a request. */
+import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Answer, AnswerFilter, Fault } from '../api/faults.ts'
 import type { ClientRequest, RequestFilter } from '../api/observing.ts'
@@ -81,12 +82,22 @@ export class Answers {
   /** Finds the rule for a request, and counts the request against it. */
   take(request: ClientRequest): AnswerRule | null {
     const rule = this.#rules.find(
-      ({ filter, leftCount }) => leftCount > 0 && matches(filter, request),
+      ({ filter, leftCount }) => leftCount > 0 && matches(filter, asSeenBy(filter, request)),
     )
     if (rule === undefined) return null
     rule.leftCount -= 1
     return rule
   }
+}
+
+/**
+ * A replicated log commits with AppendAtEnd where it would send Produce to Apache Kafka. A job queue
+ * also commits in the background, and that must not use up a rule which is meant for its jobs.
+ */
+function asSeenBy({ topic }: RequestFilter, request: ClientRequest): ClientRequest {
+  const isCommit = request.api === 'AppendAtEnd' && request.body['batch'] !== null
+  const isMeant = topic !== undefined || request.clientId !== JOB_QUEUE_CLIENT_ID
+  return isCommit && isMeant ? { ...request, api: 'Produce' } : request
 }
 
 export class AnswerRule {

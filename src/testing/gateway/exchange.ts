@@ -81,6 +81,8 @@ export class Exchange {
     this.#codeAfterReset = context.survivors.answerTo(this.request, connection)
     this.rule = this.#codeAfterReset === null ? context.answers.take(this.request) : null
     if (api.name === 'Produce') this.#prepareBatches(body as Decoded<typeof ProduceRequest>)
+    // The request log must not keep the records in memory.
+    if (api.name === 'AppendAtEnd') body['batch'] = null
   }
 
   get expectsResponse(): boolean {

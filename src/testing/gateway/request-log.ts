@@ -50,6 +50,8 @@ export class RequestLog {
       if (GROUP_FIELDS.has(field) || (KEY_FIELDS.has(field) && facts.body['keyType'] === 0))
         groups.add(name)
     })
+    const appendedTo = facts.api === 'AppendAtEnd' ? this.nameOf(facts.body) : undefined
+    if (appendedTo !== undefined) topics.add(appendedTo)
     const request = { ...facts, topics: [...topics], groups: [...groups], errors: null }
     if (this.#requests.push(request) > REQUESTS_MAX) this.#requests.shift()
     return request
