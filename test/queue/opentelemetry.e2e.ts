@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { context, metrics, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import type { Attributes, Link, SpanContext, SpanStatus } from '@opentelemetry/api'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
 import { hostInstrumentation, sleep } from '../../src/io/index.ts'
 import * as embedded from '../../src/log/embedded/index.ts'
@@ -203,6 +203,41 @@ test(
     await queue.idle()
     expect([runCount, world.reports]).toEqual([3, []])
   }),
+)
+
+test.for([
+  ['', ['add q', 'commit', 'process q']],
+  ['queue', ['add q', 'process q']],
+  ['none', []],
+  ['off', ['add q', 'commit', 'process q']],
+] as const)(
+  "HIGHWATER_SPANS='%s' leaves the spans %j, the trace and the metrics",
+  ([choice, names]) => {
+    vi.stubEnv('HIGHWATER_SPANS', choice)
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => {
+      vi.unstubAllEnvs()
+      warn.mockRestore()
+    })
+    return inWorld(async (world) => {
+      const queue = await world.open('q')
+      await inSpan('request', () => queue.add(1))
+      queue.work(() => inSpan('query', async () => {}))
+      await queue.idle()
+      for (const kind of ['internal', 'client'] as const)
+        hostInstrumentation()?.startSpan({ name: 'commit', kind, attributes: {} }).end({})
+      expect(new Set(spans.map(({ name }) => name))).toEqual(
+        new Set([...names, 'request', 'query']),
+      )
+      const [request, query] = ['request', 'query'].map((it) => named(it)[0]?.spanContext().traceId)
+      expect(query).toBe(request)
+      expect(await countsOf('highwater.queue.attempts')).toEqual({ done: 1 })
+      const warnings = warn.mock.calls.filter(([text]) =>
+        String(text).includes('HIGHWATER_SPANS=off'),
+      )
+      expect(warnings).toHaveLength(choice === 'off' ? 1 : 0)
+    })()
+  },
 )
 
 test('the libraries stop reporting when the providers are removed', () => {

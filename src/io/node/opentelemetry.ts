@@ -34,6 +34,13 @@ const KINDS: Record<SpanOptions['kind'], Api.SpanKind> = {
   producer: 3,
   consumer: 4,
 }
+const ALL_KINDS = Object.keys(KINDS)
+/** The kinds of spans that each value of `HIGHWATER_SPANS` leaves on. */
+const KINDS_BY_CHOICE = new Map([
+  ['all', ALL_KINDS],
+  ['queue', ['producer', 'consumer']],
+  ['none', []],
+])
 const STATUS_ERROR: Api.SpanStatusCode.ERROR = 2
 
 let current: OpenTelemetry | undefined
@@ -53,6 +60,7 @@ class OpenTelemetry implements Instrumentation {
   readonly #providers: Pick<Registry, 'trace' | 'metrics'>
   readonly #recorders = new Map<Instrument, Recorder>()
   readonly #root = contextOf(new Map())
+  readonly #kinds = chosenKinds()
   #tracer: Api.Tracer | undefined
 
   constructor(registry: Registry) {
@@ -71,12 +79,17 @@ class OpenTelemetry implements Instrumentation {
     // A worker's own context is that of whoever has started it, and has nothing to do with the job.
     const parent = kind === 'consumer' ? carried : (manager?.active() ?? this.#root)
     const span = this.#guard(() => {
+      // Without a span of ours, the caller's context still travels with the job.
+      if (!this.#kinds.includes(kind)) return undefined
       const links = origin ? [{ context: origin.spanContext() }] : []
       // By the conventions, only the span that a message names is its producer.
       const options = {
         kind: KINDS[origin && kind === 'producer' ? 'client' : kind],
-        attributes,
+        // Sentry 11 writes into this object, and metrics use it too.
+        attributes: { ...attributes },
         links,
+        // Without this, Sentry 11 puts all jobs that have no trace into one.
+        root: kind === 'consumer' && origin === undefined,
       }
       return (this.#tracer ??= trace?.getTracer(SCOPE))?.startSpan(name, options, parent)
     })
@@ -123,7 +136,12 @@ class OpenTelemetry implements Instrumentation {
     const set = (_: unknown, key: string, value: string): void => {
       if (!headers.some((it) => it.key === key)) all.push({ key, value: Buffer.from(value) })
     }
-    this.#guard(() => this.#registry.propagation?.inject(context, {}, { set }))
+    const { propagation, context: manager } = this.#registry
+    const inject = (active: Api.Context) => propagation?.inject(active, {}, { set })
+    // Sentry 11 injects only the active context, and its manager activates a copy of the given one.
+    this.#guard(() =>
+      manager ? manager.with(context, () => inject(manager.active())) : inject(context),
+    )
     return all
   }
 
@@ -136,6 +154,18 @@ class OpenTelemetry implements Instrumentation {
       return undefined
     }
   }
+}
+
+/** A wrong value must not stop the program, so it is only a warning. */
+function chosenKinds(): readonly string[] {
+  const choice = process.env['HIGHWATER_SPANS'] || 'all'
+  const kinds = KINDS_BY_CHOICE.get(choice)
+  if (kinds !== undefined) return kinds
+  const allowed = [...KINDS_BY_CHOICE.keys()].join(', ')
+  process.emitWarning(
+    `Cannot use HIGHWATER_SPANS=${choice}: allowed are ${allowed}. All spans stay on`,
+  )
+  return ALL_KINDS
 }
 
 const HEADER_GETTER: Api.TextMapGetter<MessageHeaders> = {

@@ -45,6 +45,7 @@ export const NOT_KEYS: ReadonlySet<string> = new Set([
   'HIGHWATER_CONTEXT',
   'HIGHWATER_COMMAND_CONFIG',
   'HIGHWATER_SCHEMA_REGISTRY',
+  'HIGHWATER_SPANS',
 ])
 
 /**

@@ -20,6 +20,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
     'The context to use in place of the current one, if no option and neither variable above names servers.',
   HIGHWATER_COMMAND_CONFIG: 'The file for `--command-config`, unless `--context` is given.',
   HIGHWATER_SCHEMA_REGISTRY: 'The URL for `--schema-registry`, unless `--context` is given.',
+  HIGHWATER_SPANS: 'Which [spans](../guides/opentelemetry.md#turn-spans-off) the libraries report.',
   HIGHWATER_TEST_BOOTSTRAP: 'An existing Kafka that `test-cluster` uses instead of starting one.',
   XDG_CONFIG_HOME: 'The folder that holds `highwater/config.json`, the file of your contexts.',
   APPDATA: 'The same, if `XDG_CONFIG_HOME` is not set.',

@@ -70,6 +70,11 @@ const VARIABLES: readonly Variable[] = [
     "The directory of `highwater/config.json`, which holds the user's contexts. Default: `.config` in `HOME` or `USERPROFILE`.",
   ],
   [
+    ['HIGHWATER_SPANS'],
+    'the libraries',
+    'Which [spans](../guides/opentelemetry.md#turn-spans-off) they report: `all` (the default), `queue` or `none`.',
+  ],
+  [
     ['HIGHWATER_TEST_BOOTSTRAP'],
     '`highwater/testing`, `test-cluster`',
     'The address of an existing Kafka that [tests](../guides/testing.md) use in place of a cluster of their own.',
