@@ -22,6 +22,7 @@ import { openStateMachine } from 'highwater/log'
 export async function openStore(path, { brokers, io, snapshotBytes = 1024 * 1024 } = {}) {
   /** @type {import('highwater/log').StateMachineOptions<Map<string, string>, readonly Change[], void>} */
   const definition = {
+    version: 1,
     initial: () => new Map(),
     apply,
     // JSON has no Map, so a snapshot lists the entries.

@@ -30,6 +30,7 @@ import { LogError, openStateMachine } from 'highwater/log/replicated'
 export async function* leadersOf(name, { brokers, id, silenceMs = 2000 }) {
   const election = await openStateMachine(name, {
     brokers,
+    version: 1,
     /** @returns {State} */
     initial: () => ({ leader: null, term: 0, beats: 0 }),
     apply,

@@ -29,6 +29,7 @@ import { openStateMachine } from 'highwater/log'
 export async function openOutbox(path, { deliver, brokers, io, snapshotBytes = 1024 * 1024 }) {
   /** @type {import('highwater/log').StateMachineOptions<State, Change, void>} */
   const definition = {
+    version: 1,
     initial: () => stateOf({ orders: [], pending: [] }),
     apply,
     stateFormat: {

@@ -66,6 +66,17 @@ test('every page that a comment names exists', () => {
   expect(missing).toEqual([])
 })
 
+test('every example of a state machine names its version, as the manual advises', () => {
+  const examples = find(['README.md', 'docs/**/*.md', 'examples/{kv,leader,outbox}/*.js'])
+  const blocks = examples.flatMap((path) =>
+    (path.endsWith('.js') ? [read(path)] : (read(path).match(/^```[jt]s\n.*?^```/gms) ?? []))
+      .filter((code) => /\binitial[:(]/.test(code))
+      .map((code) => ({ path, code })),
+  )
+  expect(blocks.length).toBeGreaterThan(10)
+  expect(blocks.filter(({ code }) => !/\bversion: \d/.test(code)).map((it) => it.path)).toEqual([])
+})
+
 test('the contents name every page of the manual', () => {
   const listed = linksOf(projectRoot, 'docs/README.md').map(({ file }) => file)
   const unlisted = pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))
