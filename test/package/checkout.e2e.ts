@@ -1,4 +1,4 @@
-/** What `npm ci` runs in a checkout (`tools/prepare.js`). */
+/** The scripts of a checkout: what `npm ci` runs (`tools/prepare.js`), and `npm run types`. */
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -24,4 +24,9 @@ test('a checkout builds nothing, and drops a Node that does not run', async () =
     await runOk('npm', ['run', 'prepare'], { cwd, env: { PATH: path } })
     expect(existsSync(node), "the toolchain's Node is kept").toBe(program === WORKING_NODE)
   }
+})
+
+// The linter checks each file under its own tsconfig. This also checks what the console imports from `src/`.
+test('npm run types passes', { tags: 'long' }, async () => {
+  await runOk('npm', ['run', 'types'], { timeoutMs: 1_800_000 })
 })
