@@ -219,3 +219,24 @@ it('spares decoding by the clues of each schema, in any letter case', async () =
   )
   expect([verdicts, decoded]).toEqual([[false, false, true, false, false, true], 5])
 })
+
+it.each<[Filter, string | null, boolean | null]>([
+  [{ key: '"ann"' }, '"ann"', true],
+  [{ key: 'ann' }, '"ann"', true],
+  [{ key: 'ann' }, '["ann"]', false],
+  [{ key: 'ann' }, null, null],
+  [{ text: 'ann' }, '"ann"', true],
+  [{ text: 'ann' }, null, null],
+  [{ text: 'a=b' }, null, true],
+  [{ text: 'Sour' }, null, true],
+])('%j in a record whose key is decoded as %s gives %s', (filter, text, wanted) => {
+  const decode: Decode = (_, part) => {
+    if (part === 'value') return null
+    return text === null ? 'undecoded' : { format: 'Avro', text, isJson: true }
+  }
+  expect(new Matcher(filter).judge(RECORD, decode)).toBe(wanted)
+})
+
+it('a tombstone has no field', () => {
+  expect(new Matcher(field('a')).judge({ ...RECORD, value: null }, plain)).toBe(false)
+})

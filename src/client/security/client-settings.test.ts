@@ -31,3 +31,14 @@ test.each(['plain', ' "a" \\n\\ ;=#', 'é€😀\t'])(
     expect(read.get('ssl.truststore.certificates')).toBe('one\ntwo\n')
   },
 )
+
+test.each([
+  ['SASL_SSL', ['pem'], undefined, /algorithm=https\n# Save ca.pem.*\nssl.ca.location=ca.pem\n$/],
+  ['SASL_SSL', ['pem'], '/etc/ca', /algorithm=https\nssl.ca.location=\/etc\/ca\n$/],
+  ['SASL_SSL', null, undefined, /algorithm=https\n# If a private CA.*\n#ssl.ca.location=ca.pem\n$/],
+  ['SASL_PLAINTEXT', null, undefined, /sasl.password=p\n$/],
+])('librdkafka learns what to trust: %s, %j, %s', (protocol, trusted, caPath, ending) => {
+  const login = { name: 'a', password: 'p', acls: [], mechanisms: ['SCRAM-SHA-256'] }
+  const { librdkafka } = clientSettings({ ...listener, protocol, trusted }, login, caPath)
+  expect(librdkafka).toMatch(ending)
+})

@@ -79,6 +79,12 @@ it.each([
   ['"1970-01-01T00:00:00"', logical('long', 'timestamp-millis')],
   ['"€"', 'bytes'],
   ['1e39', 'float'],
+  ['1', 'boolean'],
+  ['2147483648', 'int'],
+  ['9223372036854775808', 'long'],
+  ['{}', { type: 'array', items: 'int' }],
+  ['[]', { type: 'map', values: 'int' }],
+  ['[]', record()],
   ['true', 'long'],
   ['{"b":1}', record({ name: 'a', type: 'int', default: 0 })],
 ])('refuses to store something else for %s', (json, schema) => {
