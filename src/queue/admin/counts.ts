@@ -10,7 +10,7 @@ import { LARGE_STATE_ENTRIES } from '../state/partial-state.ts'
 import { isDiscarded } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import type { Summary } from '../state/summary.ts'
-import type { Backlog, JobState } from '../storage/backlog.ts'
+import type { Backlog, JobState, RecordCount } from '../storage/backlog.ts'
 import { decodeJob, isClockProbe } from '../storage/job-record.ts'
 import { fetchRecordPages } from '../storage/pages.ts'
 import { findUnacquiredRanges } from './cancel.ts'
@@ -26,19 +26,27 @@ export async function countJobs(
   client: ClusterClient,
   shared: SharedState,
   summary: Summary | null,
-  records: Counts,
+  records: Readonly<Record<JobState, RecordCount | null>>,
 ): Promise<Counts> {
-  const counts = subtractDiscardedJobs(summary, records)
+  const counts = subtractDiscardedJobs(summary, {
+    waiting: records.waiting?.count ?? null,
+    delayed: records.delayed?.count ?? null,
+  })
   const { entryCount = 0 } = summary ?? {}
   const hasState = entryCount > 0 && (entryCount < LARGE_STATE_ENTRIES || shared.current !== null)
   for (const list of ['waiting', 'delayed'] as const) {
-    const recordCount = records[list]
+    const { count: recordCount, ends } = records[list] ?? {}
     if (!recordCount) continue
     try {
       const current = hasState && recordCount <= RECORDS_MAX ? await shared.readPart() : null
       if (current === null && list === 'waiting') continue
       const { layout } = shared
-      const ranges = await findUnacquiredRanges(client, { layout, current }, list, false)
+      const unacquired = await findUnacquiredRanges(client, { layout, current }, list, false)
+      // Later records were not counted, so they must not be subtracted.
+      const ranges = unacquired.map((it) => ({
+        ...it,
+        to: Math.min(it.to, ends?.get(it.partition) ?? 0),
+      }))
       const read = current === null ? await whereProbesLie(client, layout.delayed, ranges) : ranges
       const { probes, discards, isComplete } = await countOthers(client, read, current)
       const count = current !== null && isComplete ? recordCount - discards : (counts[list] ?? 0)

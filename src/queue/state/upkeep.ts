@@ -112,7 +112,7 @@ async function forgetVanishedJobs(shared: SharedState, lost: LostJobs): Promise<
   if (!hasRows(state) || !state.rows.some((row) => isOverdue(row, nowMs))) return
   const countDuplicates = () => shared.currentRows.rows.count((it) => it.status === 'duplicate')
   const duplicateCount = countDuplicates()
-  const isBusy = async () => (await countBacklog(client, layout, 'waiting')) > 0
+  const isBusy = async () => (await countBacklog(client, layout, 'waiting')).count > 0
   if (await isBusy()) return
   const backlogs = await findBacklogs(client, layout, 'delayed')
   for await (const page of readJobs(client, backlogs)) {

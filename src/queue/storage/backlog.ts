@@ -42,17 +42,28 @@ export interface Backlog extends PartitionOffsetRange {
   readonly partitionLabel: string
 }
 
+export interface RecordCount {
+  readonly count: number
+  /** By partition: the end of the records that were counted. */
+  readonly ends: ReadonlyMap<number, number>
+}
+
 /** Includes running jobs. A job that is being moved to another topic may count twice. */
 export async function countBacklog(
   client: ClusterClient,
   layout: QueueLayout,
   state: JobState,
-): Promise<number> {
+): Promise<RecordCount> {
+  const lags = await backlogLag(client, layout, state)
   // A lag includes the records that were deleted unread.
-  const counts = (await backlogLag(client, layout, state)).map((it) =>
+  const counts = lags.map((it) =>
     Math.min(unreadRecords([it]), Math.max(0, (it.end ?? 0) - (it.start ?? 0))),
   )
-  return counts.reduce((sum, count) => sum + count, 0)
+  const { group: topic } = groupOf(layout, state)
+  return {
+    count: counts.reduce((sum, count) => sum + count, 0),
+    ends: new Map(lags.flatMap((it) => (it.topic === topic ? [[it.partition, it.end ?? 0]] : []))),
+  }
 }
 
 /** The lag in each partition that the jobs' group reads. Throws if a log end offset is unknown. */
