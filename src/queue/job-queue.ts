@@ -47,7 +47,7 @@ import { SharedState } from './state/shared-state.ts'
 import { SourceLog } from './state/source-log.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
 import { JobHistory } from './storage/history.ts'
-import { newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
+import { isIdFromAdd, newIdClaim, newJob, withHeaders } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
@@ -87,6 +87,7 @@ export class JobQueue<T> implements Queue<T> {
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
+  #hasWarnedOfGeneratedId = false
   /**
    * In-flight operations that need more than one round trip to a broker. A close waits for them.
    */
@@ -162,9 +163,14 @@ export class JobQueue<T> implements Queue<T> {
   }
 
   get(id: string): Promise<JobStatus | null> {
-    return this.#call('get a job of', (action) => {
+    return this.#call('get a job of', async (action) => {
       checkArgument(action, 'id', id, JOB_ID)
-      return this.#admin.get(id)
+      const status = await this.#admin.get(id)
+      if (status === null && isIdFromAdd(id) && !this.#hasWarnedOfGeneratedId) {
+        this.#hasWarnedOfGeneratedId = true
+        warnOfGeneratedId(id, this.name)
+      }
+      return status
     })
   }
 
@@ -270,11 +276,19 @@ export class JobQueue<T> implements Queue<T> {
 
   async idle(options: IdleOptions = {}): Promise<void> {
     checkOptions(`wait for queue '${this.name}'`, options, IDLE_OPTIONS)
-    const { client, layout } = this.#store
+    const { client } = this.#store
     const { topic } = this.#options
+    // Fixed, because by a clock that is ahead of the brokers' a frequent schedule is always due.
+    const scheduledMs = client.io.clock.wallMs()
     const check = (): Promise<boolean> => {
       const dueMs = options.delayed ? Infinity : client.io.clock.wallMs()
-      return isIdle(client.patient, layout, this.#admin, { dueMs, topic })
+      const hasWorker = this.#workers.length > 0 && !this.#isClosing
+      return isIdle(client.patient, this.#sharedState, this.#admin, {
+        dueMs,
+        scheduledMs,
+        topic,
+        hasWorker,
+      })
     }
     while (!(await unlessAborted(options.signal, () => this.#call('wait for', check)))) {
       await this.#track(sleep(client.io.clock, IDLE_POLL_MS))
@@ -480,6 +494,11 @@ function closedError(action: string): QueueError {
 /** Uses a process warning, because an application may treat a call of `onError` as a failure. */
 function warn(code: string, message: string): void {
   process.emitWarning(message, { type: 'QueueWarning', code })
+}
+
+function warnOfGeneratedId(id: string, name: string): void {
+  const message = `get('${id}') of queue '${name}' resolves with null, because the queue keeps no state for an id that add has generated. Give the job an id of your own: add(value, { id })`
+  warn('GENERATED_ID', message)
 }
 
 function warnOfJsonConversion(type: string, name: string): void {

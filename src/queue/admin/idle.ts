@@ -2,17 +2,30 @@
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { unreadRecords } from '../../client/admin/index.ts'
+import { isDue } from '../state/scheduler.ts'
+import type { SharedState } from '../state/shared-state.ts'
+import { findWorkers } from '../state/versions.ts'
 import { backlogLag } from '../storage/backlog.ts'
-import type { QueueLayout } from '../storage/layout.ts'
 import type { QueueAdmin } from './queue-admin.ts'
 
-/** True if no job waits, runs, or is due by `dueMs`. Throws QueueError and the client's errors. */
+interface IdleCheck {
+  /** Delayed jobs count if they are due by then. */
+  readonly dueMs: number
+  /** Likewise for schedules. */
+  readonly scheduledMs: number
+  readonly topic: string | undefined
+  /** True if the caller has a worker, which may not have joined its group yet. */
+  readonly hasWorker: boolean
+}
+
+/** True if no job waits, runs, or is due. Throws QueueError and the client's errors. */
 export async function isIdle(
   client: ClusterClient,
-  layout: QueueLayout,
+  shared: SharedState,
   admin: QueueAdmin,
-  { dueMs, topic }: { dueMs: number; topic: string | undefined },
+  { dueMs, scheduledMs, topic, hasWorker }: IdleCheck,
 ): Promise<boolean> {
+  const { layout } = shared
   const partitions = await partitionsOf(client, [layout.name, layout.delayed], null)
   const countWritten = async (): Promise<number> => {
     const offsets = await listStartAndEndOffsets(client, partitions)
@@ -21,6 +34,13 @@ export async function isIdle(
   const writtenCount = await countWritten()
   if (unreadRecords(await backlogLag(client, layout, 'waiting', topic)) > 0) return false
   for await (const { job } of admin.jobs('delayed')) if (job.dueMs <= dueMs) return false
+  // The listing has refreshed the state, so a run that has just ended blocks its schedule no more.
+  const state = shared.current
+  const hasDueSchedule =
+    state?.isPaused === false &&
+    [...state.schedules.values()].some((it) => isDue(state, it, scheduledMs))
+  if (hasDueSchedule && (hasWorker || (await findWorkers(client, layout)).current.length > 0))
+    return false
   // A job that has gone from one topic to the other meanwhile was seen in neither.
   return (await countWritten()) === writtenCount
 }

@@ -12,7 +12,7 @@ import { LeaderClocks } from '../worker/leader-clocks.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { toJobRef } from './machine.ts'
-import type { StoredSchedule } from './machine.ts'
+import type { QueueState, StoredSchedule } from './machine.ts'
 import { awaitsLastRun } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
@@ -23,6 +23,16 @@ const TAKEOVER_MS = 5_000
 const SLEEP_MS_MAX = 1_000
 /** How often the scheduler reads the brokers' clock while nothing is due. */
 const CLOCK_SYNC_INTERVAL_MS = 600_000
+
+/** True if a worker must add the schedule's job now, unless the queue is paused. */
+export function isDue(
+  state: Readonly<QueueState>,
+  schedule: StoredSchedule,
+  nowMs: number,
+): boolean {
+  if ((schedule.nextDueMs ?? Infinity) > nowMs) return false
+  return schedule.isReserved || !awaitsLastRun(state, schedule)
+}
 
 export class Scheduler {
   readonly #context: WorkerContext
@@ -82,9 +92,8 @@ export class Scheduler {
     let sleepMs = SLEEP_MS_MAX
     for (const [name, schedule] of state.schedules) {
       const dueMs = schedule.nextDueMs ?? Infinity
-      if (dueMs <= nowMs && !schedule.isReserved && awaitsLastRun(state, schedule)) continue
       if (dueMs > nowMs) sleepMs = Math.min(sleepMs, dueMs - nowMs)
-      else if (this.#mayAddJob(name, schedule))
+      else if (isDue(state, schedule, nowMs) && this.#mayAddJob(name, schedule))
         adding.push(this.#addJob(name, schedule, dueMs, nowMs))
     }
     await Promise.all(adding)

@@ -134,7 +134,12 @@ export function newScheduledJob(
 
 /** True if `add` or {@link decodeJob} may have made up this id. */
 export function isGeneratedId(id: string): boolean {
-  return /^[\w-]{22}\.\d+$|-\d+@\d+$/.test(id)
+  return isIdFromAdd(id) || /-\d+@\d+$/.test(id)
+}
+
+/** True if the id has the form of those that `add` makes up. */
+export function isIdFromAdd(id: string): boolean {
+  return /^[\w-]{22}\.\d+$/.test(id)
 }
 
 export function encodeJob(job: JobRecord, failure?: JobFailure): ProducedRecord {
