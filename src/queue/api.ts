@@ -7,8 +7,8 @@ export type { SaslOptions, TlsOptions } from '../client/options/index.ts'
 export interface QueueOptions<T = unknown> extends ConnectionOptions {
   /**
    * An existing topic whose records are jobs too. The queue only reads it. A record that is too
-   * large for the queue's own topics becomes a dead letter at its first failure, or the first time
-   * that its worker stalls or crashes.
+   * large for the queue's own topics, even with gzip, becomes a dead letter at its first failure, or
+   * the first time that its worker stalls, crashes or has to give it back.
    */
   readonly topic?: string | undefined
   /**
@@ -58,7 +58,8 @@ export interface Queue<T = unknown> {
   addIfAbsent(value: T, options: AddOptions & { readonly id: string }): Promise<boolean>
   /**
    * The newest job that has this id from `add`'s option or from a schedule. Null if there is none, or
-   * if it was forgotten, which happens a day after the job and its `uniqueForMs` have ended.
+   * if it was forgotten, which happens a day after the job and its `uniqueForMs` have ended. An id
+   * that `add` has generated is not known, and the first call with one warns (`GENERATED_ID`).
    */
   get(id: string): Promise<JobStatus | null>
   /** What has become of the jobs with this id, oldest first. It needs the option `keepHistoryMs`. */
@@ -91,7 +92,10 @@ export interface Queue<T = unknown> {
   /** Sorted by name. */
   schedules(): Promise<Array<Schedule<T>>>
   counts(): Promise<JobCounts>
-  /** For tests: resolves when the workers of all programs have dealt with every job that is due. */
+  /**
+   * For tests: resolves when the workers of all programs have dealt with every job that is due. That
+   * includes the schedules that are due at the call, if the queue has a worker and is not paused.
+   */
   idle(options?: IdleOptions): Promise<void>
   /**
    * Gives a queue that Highwater 0.3 or earlier has created the present format, for good. Rejects with
@@ -102,7 +106,8 @@ export interface Queue<T = unknown> {
    * Removes finished and cancelled jobs, deleted dead letters and removed schedules from the disks of
    * all brokers. Waiting jobs are copied forward for that, while workers go on. It waits for the jobs
    * that run, so a handler of this queue must not await it. Rejects with `REFUSED` if the queue has
-   * a history. After any failure you can call it again. See docs/operations/erase.md.
+   * a history, and with `TOO_LARGE` while a job waits that is too large to be copied. After any
+   * failure you can call it again. See docs/operations/erase.md.
    */
   erase(options?: EraseOptions): Promise<void>
   /**

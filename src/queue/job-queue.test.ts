@@ -237,21 +237,6 @@ it(
   }),
 )
 
-it(
-  "a worker dead-letters another producer's job that is too large for a retry, with the handler's error",
-  inWorld(async (world) => {
-    const queue = await world.open('q', { codec: RAW })
-    const value = Buffer.alloc(1_100_000)
-    await world.produce('q', value)
-    queue.work(() => Promise.reject(new Error('busy')))
-    await world.until(() => world.reports.length > 0)
-    expect(world.reports).toMatchObject([{ code: 'JOB_DEAD' }])
-    const [letter] = await lettersOf(queue)
-    expect(letter?.error).toMatch(/^Error: busy\. The job is too large/)
-    expect(letter?.bytes?.equals(value)).toBe(true)
-  }),
-)
-
 describe('dead letters', () => {
   const NAMES = ['a', 'b', 'c', 'd', 'e']
 

@@ -16,8 +16,9 @@ import { isErasable } from '../state/erasure.ts'
 import { discardKey } from '../state/machine.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
-import type { Backlog, JobState } from '../storage/backlog.ts'
+import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
 import { JobHistory } from '../storage/history.ts'
+import type { JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import { CopiedRanges } from '../worker/copied-ranges.ts'
 import { Worker } from '../worker/worker.ts'
@@ -102,9 +103,13 @@ class QueueErasure {
       // In this order, a job that becomes due meanwhile is not missed.
       for (const list of ['delayed', 'waiting'] as const) {
         for (const backlog of await this.#backlogs(list)) {
-          const erasableEnd = hasState ? await this.#findErasableEnd(backlog, round === 0) : 0
           // Finished jobs may lie anywhere between those that run.
-          const to = list === 'waiting' && round === 0 ? backlog.to : erasableEnd
+          const copiesAll = list === 'waiting' && round === 0
+          const { erasableEnd = 0, tooLarge } =
+            hasState || copiesAll ? await this.#search(backlog, hasState, round === 0) : {}
+          const to = copiesAll ? backlog.to : erasableEnd
+          if (tooLarge !== undefined && tooLarge.offset < to)
+            throw this.#tooLargeError(tooLarge.job)
           if (to > backlog.unfinishedFrom) goals.push({ ...backlog, to })
           backlogs.push(backlog)
         }
@@ -118,18 +123,22 @@ class QueueErasure {
     )
   }
 
-  async #findErasableEnd(backlog: Backlog, isFirstSearch: boolean): Promise<number> {
-    let end = 0
+  /** Finds the end of the jobs that must go, and the first waiting job that cannot be copied. */
+  async #search(backlog: Backlog, hasState: boolean, isFirstSearch: boolean) {
+    const { store, shared } = this.#context
+    const found: { erasableEnd?: number; tooLarge?: StoredJob } = {}
     for await (const page of readJobs(this.#client, [
       { ...backlog, from: backlog.unfinishedFrom },
     ])) {
-      for (const { job, offset } of page) {
-        if (!isErasable(this.#context.shared.loaded, job)) continue
-        if (isFirstSearch) this.#sought.add(discardKey(job))
-        if (this.#sought.has(discardKey(job))) end = offset + 1
+      for (const stored of page) {
+        const { job, offset } = stored
+        if (hasState && isErasable(shared.loaded, job)) {
+          if (isFirstSearch) this.#sought.add(discardKey(job))
+          if (this.#sought.has(discardKey(job))) found.erasableEnd = offset + 1
+        } else if (offset >= backlog.from && !store.canRequeue(job)) found.tooLarge ??= stored
       }
     }
-    return end
+    return found
   }
 
   /** After a log has lost its end, a group's offset is too high for a moment. So read it twice. */
@@ -219,10 +228,16 @@ class QueueErasure {
     return withRetries(client, () => findBacklogs(client, this.#context.store.layout, list))
   }
 
-  #error(code: QueueError['code'], reason: string): QueueError {
+  #tooLargeError({ id }: JobRecord): QueueError {
+    const reason = `job ${id} is too large to be copied. ${this.#context.store.sizeAdvice}. Or let the job finish, or cancel it`
+    return this.#error('TOO_LARGE', reason, { jobId: id })
+  }
+
+  #error(code: QueueError['code'], reason: string, details?: { jobId: string }): QueueError {
     return new QueueError(
       code,
       `Cannot erase queue '${this.#context.store.layout.name}': ${reason}`,
+      details,
     )
   }
 }

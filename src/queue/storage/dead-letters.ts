@@ -88,6 +88,8 @@ export async function removeDeadLetters(
   const idsToRemove = ids === null ? null : new Set(ids)
   const shouldRemove = ({ job, isForeign }: StoredDeadLetter): boolean =>
     (idsToRemove?.has(job.id) ?? true) && !(isForeign && purpose === 'retry')
+  /** How many retried jobs were too large, and are dead letters again. */
+  let refusedCount = 0
   const retryOrKeep = async (letter: StoredDeadLetter): Promise<void> => {
     const { job, origin, timestampMs } = letter
     if (!shouldRemove(letter)) return store.writeDeadLetter(job, letter, timestampMs)
@@ -100,8 +102,8 @@ export async function removeDeadLetters(
       lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
     // `interruptions` counts the deliveries that a worker never acknowledged, as after a crash.
     const retried = { ...job, attempts: 0, interruptions: 0, claim }
-    await store.requeue(retried)
-    await record(retried, 'stored')
+    if ((await store.requeue(retried)) === null) await record(retried, 'stored')
+    else refusedCount += 1
   }
   let count = 0
   for (const range of await rangesOf(client, layout, ends)) {
@@ -119,7 +121,7 @@ export async function removeDeadLetters(
       for (const { job } of removed) onRemoved(job.id)
     }
   }
-  return count
+  return count - refusedCount
 }
 
 /** Returns the offset after the last dead letter to remove, or `range.from` if there is none. */

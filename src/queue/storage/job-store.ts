@@ -2,11 +2,11 @@
  * Writes a job to the topic for its state: due, delayed or dead. Records are immutable, so each
  * change of state writes a new copy.
  */
-import type { ClusterClient } from '../../client/index.ts'
+import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import type { SourceLog } from '../state/source-log.ts'
 import { delayLevelFor } from './delay-levels.ts'
-import { batchBytesOf, newJob, encodeJob, withWaitHeader } from './job-record.ts'
+import { newJob, encodeJob, withWaitHeader } from './job-record.ts'
 import type { JobFailure, JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
@@ -42,30 +42,44 @@ export class JobStore {
 
   /** Rejects with TOO_LARGE, with the client's error, or with the reason of the signal. */
   add(job: JobRecord, signal?: AbortSignal): Promise<void> {
-    return this.#enqueue(job, RETRY_HEADROOM_BYTES, signal)
+    const { writer, record } = this.#place(job)
+    return writer.write(record, RETRY_HEADROOM_BYTES, signal)
   }
 
-  /**
-   * Whether the job fits `max.message.bytes` with the headers of a retry. A job from another
-   * producer may not.
-   */
+  /** Whether {@link requeue} can write the job. That of another producer may be too large. */
+  canRequeue(job: JobRecord): boolean {
+    const { writer, record } = this.#place(job)
+    return writer.fitsCopy(record)
+  }
+
+  /** As {@link canRequeue}, with the headers of any backoff. */
   isSmallEnoughToRetry(job: JobRecord): boolean {
     const longestMs = Number.MAX_SAFE_INTEGER
     const record = withWaitHeader(encodeJob({ ...job, dueMs: longestMs }), longestMs)
-    return batchBytesOf(record) <= this.limits.jobBytesMax
+    return this.#delayedWriter.fitsCopy(record)
+  }
+
+  /** What to do about a job that is too large. */
+  get sizeAdvice(): string {
+    const { name, delayed } = this.layout
+    return `Raise max.message.bytes of the topics '${name}' and '${delayed}', and open the queue again`
   }
 
   /**
-   * Writes a new copy of a job that is already in the queue, and so must not be rejected. If the
-   * copy is too large for the topic, which happens only to jobs of other producers, it becomes a
-   * dead letter.
+   * Writes a new copy of a job that is already in the queue, and so must not be rejected. Resolves
+   * with null, or with the reason why it has written a dead letter instead: the copy is too large,
+   * because the job is another producer's, or the topic's limit was lowered.
    */
-  async requeue(job: JobRecord): Promise<void> {
+  async requeue(job: JobRecord): Promise<JobFailure | null> {
     try {
-      await this.#enqueue(job, 0)
+      const { writer, record } = this.#place(job)
+      await writer.writeCopy(record)
+      return null
     } catch (error) {
       if (!isTooLarge(error)) throw error
-      await this.writeDeadLetter(job, { error: error.message, stack: null })
+      const failure = { error: `${error.message}. ${this.sizeAdvice}`, stack: null }
+      await this.writeDeadLetter(job, failure)
+      return failure
     }
   }
 
@@ -73,7 +87,10 @@ export class JobStore {
   async writeDeadLetter(job: JobRecord, failure: JobFailure, timestampMs?: number): Promise<void> {
     const time = timestampMs === undefined ? {} : { timestampMs }
     try {
-      await this.#deadLetterWriter.write({ ...encodeJob({ ...job, dueMs: 0 }, failure), ...time })
+      await this.#deadLetterWriter.writeCopy({
+        ...encodeJob({ ...job, dueMs: 0 }, failure),
+        ...time,
+      })
     } catch (error) {
       if (!isTooLarge(error)) throw error
       const withoutValue = {
@@ -96,15 +113,15 @@ export class JobStore {
     ])
   }
 
-  #enqueue(job: JobRecord, headroomBytes: number, signal?: AbortSignal): Promise<void> {
+  #place(job: JobRecord): { writer: TopicWriter; record: ProducedRecord } {
     const timestampMs = this.client.io.clock.wallMs()
     const remainingMs = job.dueMs - timestampMs
     if (remainingMs <= 0)
-      return this.#dueWriter.write(encodeJob({ ...job, dueMs: 0 }), headroomBytes, signal)
+      return { writer: this.#dueWriter, record: encodeJob({ ...job, dueMs: 0 }) }
     const record = withWaitHeader(encodeJob(job), remainingMs)
     // Each partition of the topic of delayed jobs is one level of a timing wheel (delay-levels.ts).
     const partition = delayLevelFor(remainingMs)
-    return this.#delayedWriter.write({ ...record, partition, timestampMs }, headroomBytes, signal)
+    return { writer: this.#delayedWriter, record: { ...record, partition, timestampMs } }
   }
 }
 

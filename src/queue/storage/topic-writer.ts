@@ -8,6 +8,7 @@ import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
 import { Producer } from '../../client/producer/index.ts'
 import { nextTurn } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch } from '../../records/index.ts'
 import { QueueError } from '../errors.ts'
 import { batchBytesOf } from './job-record.ts'
 
@@ -46,6 +47,9 @@ export class TopicWriter {
   readonly #client: ClusterClient
   readonly #topic: string
   readonly #batchBytesMax: number
+  readonly #codec: 'uncompressed' | 'gzip'
+  /** For the records that fit only compressed. Null before the first. */
+  #gzipWriter: TopicWriter | null = null
   /** Null before the first write, and after a failure, which makes a producer unusable. */
   #producer: Producer | null = null
   #refreshedMs = 0
@@ -56,7 +60,13 @@ export class TopicWriter {
   #allSettled: Promise<void> = Promise.resolve()
 
   /** @param batchBytesMax the topic's `max.message.bytes` */
-  constructor(client: ClusterClient, topic: string, batchBytesMax: number) {
+  constructor(
+    client: ClusterClient,
+    topic: string,
+    batchBytesMax: number,
+    codec: 'uncompressed' | 'gzip' = 'uncompressed',
+  ) {
+    this.#codec = codec
     this.#client = client
     this.#topic = topic
     this.#batchBytesMax = batchBytesMax
@@ -75,10 +85,8 @@ export class TopicWriter {
     const sizeBytes = batchBytesOf(record)
     const sizeBytesMax = this.#batchBytesMax - headroomBytes
     // Check here, because the broker's error would fail all records that are sent with this one.
-    if (sizeBytes > sizeBytesMax) {
-      const message = `Cannot write a job of ${sizeBytes} bytes to topic '${this.#topic}': max.message.bytes allows ${sizeBytesMax}`
-      return Promise.reject(new QueueError('TOO_LARGE', message))
-    }
+    if (sizeBytes > sizeBytesMax)
+      return Promise.reject(this.#tooLargeError(sizeBytes, sizeBytesMax))
     if (signal?.aborted) return Promise.reject(signal.reason)
     const pending = (this.#unsentWrite ??= this.#startWrite())
     pending.records.add(record)
@@ -89,9 +97,38 @@ export class TopicWriter {
     return part.promise
   }
 
+  /**
+   * As {@link write}, but compresses a record that would not fit otherwise. Its producer may have
+   * done the same, or have left no room for the queue's headers.
+   */
+  writeCopy(record: ProducedRecord): Promise<void> {
+    const sizeBytes = batchBytesOf(record)
+    if (sizeBytes <= this.#batchBytesMax) return this.write(record)
+    const tooLarge = this.#tooLargeError(sizeBytes, this.#batchBytesMax)
+    if (!this.fitsCopy(record)) return Promise.reject(tooLarge)
+    this.#gzipWriter ??= new TopicWriter(this.#client, this.#topic, this.#batchBytesMax, 'gzip')
+    // It is sent alone, because a topic with a `compression.type` of its own may still refuse it.
+    const pending = this.#gzipWriter.#startWrite()
+    pending.records.add(record)
+    return pending.promise.catch((error: unknown) => {
+      throw error instanceof KafkaError && error.code === 'MESSAGE_TOO_LARGE' ? tooLarge : error
+    })
+  }
+
+  /** Whether {@link writeCopy} can write the record. */
+  fitsCopy(record: ProducedRecord): boolean {
+    if (batchBytesOf(record) <= this.#batchBytesMax) return true
+    return buildBatch([record], { codec: 'gzip' }).length <= this.#batchBytesMax
+  }
+
   /** Resolves when all writes so far have succeeded or failed. */
-  settled(): Promise<void> {
-    return this.#allSettled
+  settled(): Promise<unknown> {
+    return Promise.all([this.#allSettled, this.#gzipWriter?.settled()])
+  }
+
+  #tooLargeError(sizeBytes: number, sizeBytesMax: number): QueueError {
+    const message = `Cannot write a job of ${sizeBytes} bytes to topic '${this.#topic}': max.message.bytes allows ${sizeBytesMax}`
+    return new QueueError('TOO_LARGE', message)
   }
 
   #startWrite(): PendingWrite {
@@ -139,7 +176,7 @@ export class TopicWriter {
     this.#refreshedMs = this.#client.nowMs()
     return Producer.open(this.#client, this.#topic, {
       acks: -1,
-      codec: 'uncompressed',
+      codec: this.#codec,
       compressionLevel: null,
       idempotence: 'auto',
       batchBytes: BATCH_BYTES,

@@ -39,7 +39,7 @@ import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../stora
 import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
-import { RetryTracker } from './retries.ts'
+import { reportDeadLetter, RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { ConsumedRecordDeleter } from './trimmer.ts'
 
@@ -304,9 +304,10 @@ class DelayMover {
       commits.push({ ...level, offset: firstUnmovedOffset(level), leaderEpoch })
       return leaving
         .filter(({ job }) => !isClockProbe(job))
-        .map(({ job }) => {
+        .map(async ({ job }) => {
           if (job.dueMs <= client.io.clock.wallMs()) due.push({ ...job, dueMs: 0 })
-          return store.requeue(nextCopyOf(this.#context.shared.current, job))
+          const failure = await store.requeue(nextCopyOf(this.#context.shared.current, job))
+          if (failure !== null) reportDeadLetter(this.#context, job, failure)
         })
     })
     await Promise.all(writes)

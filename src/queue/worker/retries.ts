@@ -2,8 +2,9 @@
 import { backoffMs, KafkaError, isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { QueueError } from '../errors.ts'
+import { QueueError } from '../errors.ts'
 import { asQueueError } from '../wrap-error.ts'
+import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
 /** What all parts of a worker share. */
@@ -95,4 +96,14 @@ export async function runWithRestarts(
       await sleepUnlessAborted(store.client.io.clock, retries.onFailure(error), stopping)
     }
   }
+}
+
+export function reportDeadLetter(
+  { store, report }: WorkerContext,
+  { id: jobId }: JobRecord,
+  { error }: JobFailure,
+  cause?: unknown,
+): void {
+  const message = `Job ${jobId} of queue '${store.layout.name}' is a dead letter: ${error}`
+  report(new QueueError('JOB_DEAD', message, { cause, jobId }))
 }

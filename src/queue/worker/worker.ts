@@ -40,7 +40,7 @@ import { FinishedJobs } from './finished-jobs.ts'
 import type { DeliveredJob } from './finished-jobs.ts'
 import { reportHeadOfLineBlocking } from './head-of-line-blocking.ts'
 import type { Delivery } from './leader-session.ts'
-import { RetryTracker, runWithRestarts } from './retries.ts'
+import { reportDeadLetter, RetryTracker, runWithRestarts } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { ConcurrencySlots } from './slots.ts'
 import { Subscription } from './subscription.ts'
@@ -444,7 +444,7 @@ export class Worker<T> {
       return this.#moveToDeadLetters({ ...task, job }, failure, cause, startedMs)
     }
     if (next === 'tooLarge') {
-      const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
+      const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again. ${store.sizeAdvice}`
       return this.#moveToDeadLetters({ ...task, job }, { ...failure, error }, cause, startedMs)
     }
     const backoffMs = requestedRetryDelayMs(cause) ?? this.#backoffMs(job)
@@ -455,10 +455,10 @@ export class Worker<T> {
       error: failure.error,
     })
     const delayed = () => ({ ...job, dueMs: backoffMs > 0 ? clock.wallMs() + backoffMs : 0 })
-    const isStored = await this.#writeCheck.write(task.delivery, async () => {
+    const isStored = await this.#writeCopy({ ...task, job }, async () => {
       if (job.claim !== null) await this.#gate.record(delayed(), 'released', task.delivery)
-      if (!task.delivery.isLockLost) await store.requeue(delayed())
-      else throw new QueueError('LOCK_LOST', 'The job has lost its lock')
+      if (task.delivery.isLockLost) throw new QueueError('LOCK_LOST', 'The job has lost its lock')
+      return store.requeue(delayed())
     })
     const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${backoffMs} ms: ${failure.error}`
     report(new QueueError('JOB_FAILED', message, { cause, jobId: job.id }))
@@ -498,16 +498,22 @@ export class Worker<T> {
     cause?: unknown,
     startedMs: number | null = null,
   ): Promise<boolean> {
-    const { store, report } = this.#context
-    const isStored = await this.#writeCheck.write(delivery, () =>
-      store.writeDeadLetter(job, failure),
-    )
-    if (!isStored) return false
+    const { store } = this.#context
+    const write = () => store.writeDeadLetter(job, failure)
+    if (!(await this.#writeCheck.write(delivery, write))) return false
+    return this.#onDeadLetter({ job, delivery }, failure, cause, startedMs)
+  }
+
+  async #onDeadLetter(
+    { job, delivery }: DeliveredJob,
+    failure: JobFailure,
+    cause?: unknown,
+    startedMs: number | null = null,
+  ): Promise<boolean> {
     const attempt = startedMs === null ? null : job.attempts
     await this.#addToHistory(job, { outcome: 'dead', attempt, startedMs, error: failure.error })
     const isRecorded = await this.#record({ job, delivery }, 'dead')
-    const message = `Job ${job.id} of queue '${store.layout.name}' is a dead letter: ${failure.error}`
-    report(new QueueError('JOB_DEAD', message, { cause, jobId: job.id }))
+    reportDeadLetter(this.#context, job, failure, cause)
     return isRecorded
   }
 
@@ -539,7 +545,19 @@ export class Worker<T> {
   async #requeue({ delivery }: DeliveredJob, job: JobRecord): Promise<boolean> {
     await this.#record({ job, delivery }, 'released')
     job = nextCopyOf(this.#shared.current, job)
-    return this.#writeCheck.write(delivery, () => this.#context.store.requeue(job))
+    return this.#writeCopy({ job, delivery }, () => this.#context.store.requeue(job))
+  }
+
+  /** Retries a call of {@link JobStore.requeue}, which may write a dead letter instead. */
+  async #writeCopy(
+    task: DeliveredJob,
+    requeue: () => Promise<JobFailure | null>,
+  ): Promise<boolean> {
+    let failure = null as JobFailure | null
+    const isStored = await this.#writeCheck.write(task.delivery, async () => {
+      failure = await requeue()
+    })
+    return failure === null ? isStored : this.#onDeadLetter(task, failure)
   }
 }
 
