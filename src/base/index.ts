@@ -16,9 +16,12 @@ export {
   writeInt64,
 } from './int64.ts'
 export {
+  DEAD_PREFIX,
   DELAYED_SUFFIX,
   queueOfDeadLetterTopic,
   queueOfTopic,
+  queueTopicsByRole,
+  STATE_SUFFIX,
   stateTopicOfQueue,
   topicsOfQueue,
 } from './job-queues.ts'

@@ -1,13 +1,30 @@
-/** By these names brokers and tools know the topics of a job queue (`src/queue`). */
+/** The names of a job queue's topics, for the queue (`src/queue`), for brokers and for tools. */
 
 /** After a queue's name: the topic of its delayed jobs, and the consumer group that moves them. */
 export const DELAYED_SUFFIX = '.delayed'
 
-const DEAD_PREFIX = 'dlq.'
-const STATE_SUFFIX = '.queue-state'
+/** Before a queue's name. Brokers write dead letters (KIP-1191) only to topics named `dlq.*`. */
+export const DEAD_PREFIX = 'dlq.'
+/** After a queue's name: the log of its shared state. */
+export const STATE_SUFFIX = '.queue-state'
 
+/** Every topic that a queue can have, by its role. The first three always exist. */
+export function queueTopicsByRole(queue: string) {
+  const state = queue + STATE_SUFFIX
+  return {
+    jobs: queue,
+    delayed: queue + DELAYED_SUFFIX,
+    dead: DEAD_PREFIX + queue,
+    state,
+    'state-meta': `${state}.meta`,
+    history: `${state}.history`,
+  }
+}
+
+/** The topics that every queue has. */
 export function topicsOfQueue(queue: string): string[] {
-  return [queue, queue + DELAYED_SUFFIX, DEAD_PREFIX + queue]
+  const { jobs, delayed, dead } = queueTopicsByRole(queue)
+  return [jobs, delayed, dead]
 }
 
 /** The job queue whose dead letters the topic holds; null for any other topic. */
@@ -22,7 +39,7 @@ export function queueOfDeadLetterTopic(
 
 /** The log of a queue's shared state. Its records refer to jobs that were stored before them. */
 export function stateTopicOfQueue(queue: string): string {
-  return queue + STATE_SUFFIX
+  return queueTopicsByRole(queue).state
 }
 
 /** The job queue whose jobs or shared state the topic holds; null for any other topic. */

@@ -5,7 +5,7 @@
  * The evidence is one topic, which every version creates first and deletes last: `NAME.meta` of a
  * log, and `NAME.delayed` of a queue. Its partitions and settings count, and a log's header.
  */
-import { sortedByText } from '../../base/index.ts'
+import { DELAYED_SUFFIX, queueTopicsByRole, sortedByText } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { batchesOf, fetchOnce } from '../consumer/fetch.ts'
@@ -17,14 +17,7 @@ import { visibleTopics } from './nearest.ts'
 
 /** `*` stands for the owner's name. */
 const TOPIC_NAMES = {
-  queue: {
-    jobs: '*',
-    delayed: '*.delayed',
-    dead: 'dlq.*',
-    state: '*.queue-state',
-    'state-meta': '*.queue-state.meta',
-    history: '*.queue-state.history',
-  },
+  queue: queueTopicsByRole('*'),
   log: { records: '*', meta: '*.meta' },
 } as const
 
@@ -58,7 +51,7 @@ const INT64_MAX = '9223372036854775807'
 /** Every version has created that topic with these partitions and settings. */
 const EVIDENCE = {
   queue: {
-    suffix: '.delayed',
+    suffix: DELAYED_SUFFIX,
     partitionCount: 20,
     settings: { 'retention.ms': '-1', 'segment.bytes': String(16 * MIB) },
   },

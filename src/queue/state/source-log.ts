@@ -1,4 +1,5 @@
 /** Makes a queue a named reader of the replicated log in its option `topic`, so that trimming waits. */
+import { STATE_SUFFIX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { groupOffsets, visibleTopics } from '../../client/admin/index.ts'
 import { checkError, KafkaError, retry } from '../../client/index.ts'
@@ -7,7 +8,6 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { RecordView } from '../../records/index.ts'
 import type { LogError, TopicReader } from '../../replicated/client/index.ts'
 import { QueueError } from '../errors.ts'
-import { STATE_SUFFIX } from '../storage/layout.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { asQueueError } from '../wrap-error.ts'
 import { LazyHandle, toQueueErrorCode } from './lazy-handle.ts'

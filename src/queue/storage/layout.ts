@@ -1,5 +1,5 @@
-/** The names of a queue's topics and groups. External tools rely on them. */
-import { DELAYED_SUFFIX } from '../../client/index.ts'
+/** A queue's topics and groups. `base/job-queues.ts` defines their names, on which other tools rely. */
+import { DEAD_PREFIX, DELAYED_SUFFIX, queueTopicsByRole, topicsOfQueue } from '../../base/index.ts'
 import { QueueError } from '../errors.ts'
 
 export interface QueueLayout {
@@ -7,7 +7,7 @@ export interface QueueLayout {
   readonly name: string
   /** The topic of the delayed jobs, and the consumer group that moves them when they are due. */
   readonly delayed: string
-  /** The dead-letter topic. Brokers write dead letters (KIP-1191) only to topics named `dlq.*`. */
+  /** The dead-letter topic. */
   readonly dead: string
   /**
    * The replicated log with the state that all clients of the queue share. Created at first use.
@@ -16,9 +16,6 @@ export interface QueueLayout {
   /** What has become of the jobs, if the queue keeps that. The ACLs of `state` cover it by prefix. */
   readonly history: string
 }
-
-const DEAD_PREFIX = 'dlq.'
-export const STATE_SUFFIX = '.queue-state'
 
 function isQueueName(name: string): boolean {
   const isLegal = typeof name === 'string' && /^[a-z\d][\w.-]{0,199}$/i.test(name)
@@ -35,25 +32,19 @@ export function layoutOf(name: string): QueueLayout {
       `Cannot name a queue ${JSON.stringify(name)}: allowed are 1 to 200 letters, digits, '.', '_' and '-' that begin with a letter or a digit, without 'dlq' as the first word or '${DELAYED_SUFFIX}' at the end`,
     )
   }
-  return {
-    name,
-    delayed: name + DELAYED_SUFFIX,
-    dead: DEAD_PREFIX + name,
-    state: name + STATE_SUFFIX,
-    history: `${name}${STATE_SUFFIX}.history`,
-  }
+  const { delayed, dead, state, history } = queueTopicsByRole(name)
+  return { name, delayed, dead, state, history }
 }
 
 /** All topics that a queue can have. */
-export function topicsOf({ name, delayed, dead, state, history }: QueueLayout): string[] {
-  return [name, delayed, dead, state, `${state}.meta`, history]
+export function topicsOf({ name }: QueueLayout): string[] {
+  return Object.values(queueTopicsByRole(name))
 }
 
 /** The names of the queues whose topics are among these. */
 export function findQueueNames(topics: readonly string[]): string[] {
   const existing = new Set(topics)
   return topics.filter(
-    (name) =>
-      existing.has(name + DELAYED_SUFFIX) && existing.has(DEAD_PREFIX + name) && isQueueName(name),
+    (name) => topicsOfQueue(name).every((it) => existing.has(it)) && isQueueName(name),
   )
 }
