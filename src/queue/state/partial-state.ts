@@ -41,9 +41,10 @@ export class PartialState {
 
   /** Null if that would need version 1. The row of `id` is kept. Rejects with LogError. */
   static async read(log: ReplicatedLog, id = ''): Promise<PartialState | null> {
-    const { splitSnapshot, upgradeOf } = await loadReplicatedLog()
+    const { builtInMachines } = await loadReplicatedLog()
+    const { splitSnapshot, upgradeOf } = builtInMachines
     let plan = null as Plan | null
-    const snapshot = await log.loadFilteredSnapshot(async (offset, firstChunk) => {
+    const snapshot = await builtInMachines.loadFilteredSnapshot(log, async (offset, firstChunk) => {
       plan = splitSnapshot(firstChunk).upgrades.length === 1 ? await planOf(log, offset, id) : null
       return plan === null ? () => Buffer.of() : filterRowsOfSnapshot(rowFilter(plan.keepsRow))
     })
@@ -117,7 +118,7 @@ async function planOf(log: ReplicatedLog, offset: number, id: string) {
 
 async function* changesOf(log: ReplicatedLog, from: number, offsetEnd: number) {
   if (from === offsetEnd) return
-  const { upgradeOf, versionOf } = await loadReplicatedLog()
+  const { upgradeOf, versionOf } = (await loadReplicatedLog()).builtInMachines
   const changeIn = (record: LogRecord): Change | null => {
     if (versionOf(record) > 2) throw new Error('the queue needs a later version of Highwater')
     if (upgradeOf(record) !== null) return null

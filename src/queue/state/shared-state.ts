@@ -426,7 +426,7 @@ export class SharedState {
     client: ClusterClient,
     onEvent: LogSettings['onEvent'],
   ): Promise<StateMachine> {
-    const { ReplicatedMachine, ENCODE_IN_PARTS, TAKES_EARLIER_CHANGE } = await loadReplicatedLog()
+    const { builtInMachines } = await loadReplicatedLog()
     const ends = (this.#ends = { changed: 0, summarized: 0 })
     const noting =
       <State>(apply: (state: State, change: never, offset: number) => unknown) =>
@@ -454,17 +454,18 @@ export class SharedState {
       apply: noting(version2.apply),
       changeFormat: CHANGE_FORMAT,
       stateFormat: ROW_SNAPSHOT_FORMAT,
-      [ENCODE_IN_PARTS]: encodeInParts,
-      // Who only adds jobs does not know the version, and appends its claims as version 1.
-      [TAKES_EARLIER_CHANGE]: (bytes: Buffer | null) =>
-        bytes?.toString('latin1', 0, CLAIM_START.length) === CLAIM_START,
-      [ReplicatedMachine.TRUSTED_RULES]: true as const,
       onEvent,
     }
-    const machine = await ReplicatedMachine.open<RowState, QueueCommand, unknown, QueueState>(
+    const machine = await builtInMachines.open<RowState, QueueCommand, QueueState>(
       client,
       this.layout.state,
       settings,
+      {
+        encodeInParts,
+        // Who only adds jobs does not know the version, and appends its claims as version 1.
+        takesEarlierChange: (bytes) =>
+          bytes?.toString('latin1', 0, CLAIM_START.length) === CLAIM_START,
+      },
     )
     await this.#upgradeIfNew(client, machine, machine.appliedEnd, () =>
       upgradeMachine(machine, { isNew: true }),
@@ -611,8 +612,8 @@ export class SharedState {
 
 /** It counts at any offset: those who add jobs would not pause for it, and `migrate` cannot fail. */
 async function appendUpgrade(log: ReplicatedLog): Promise<void> {
-  const { encodeUpgrade, ANY_OFFSET } = await loadReplicatedLog()
-  await log.commit(encodeUpgrade({ version: 2, at: ANY_OFFSET, pauseMs: 0 }))
+  const { builtInMachines } = await loadReplicatedLog()
+  await builtInMachines.appendUpgrade(log, 2)
 }
 
 async function upgradeMachine(machine: StateMachine, { isNew = false } = {}): Promise<void> {
@@ -620,5 +621,6 @@ async function upgradeMachine(machine: StateMachine, { isNew = false } = {}): Pr
   await machine.sync()
   assert(hasRows(machine.state), 'An upgrade that is stored counts')
   // The commits of all copies wait for it. All workers of a new queue get here at once.
-  await (isNew ? machine.snapshotAfterUpgrade() : machine.snapshot())
+  const { builtInMachines } = await loadReplicatedLog()
+  await (isNew ? builtInMachines.snapshotAfterUpgrade(machine) : machine.snapshot())
 }

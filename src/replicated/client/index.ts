@@ -1,16 +1,8 @@
 /** The log and the machine without the moves, which need the embedded log's engine. */
-export {
-  ANY_OFFSET,
-  ENCODE_IN_PARTS,
-  encodeUpgrade,
-  splitSnapshot,
-  TAKES_EARLIER_CHANGE,
-  upgradeOf,
-  versionOf,
-} from '../../log/embedded/machine/index.ts'
 export type { LogError, LogRecord } from '../../log/embedded/machine/index.ts'
 export type { LogSettings } from '../api.ts'
 export { ReplicatedLog } from '../log.ts'
-export { ReplicatedMachine } from '../state-machine.ts'
+export type { ReplicatedMachine } from '../state-machine.ts'
 export { planLogTopics } from '../storage/topics.ts'
 export { TopicReader } from '../topic-reader.ts'
+export { builtInMachines } from './built-in-machines.ts'
