@@ -12,9 +12,9 @@ it(
   inWorld(async (world) => {
     const queue = await world.open('q')
     await queue.pause()
-    const { encodeUpgrade, ANY_OFFSET } = await import('../replicated/client/index.ts')
+    const { builtInMachines } = await import('../replicated/client/index.ts')
     const log = await ReplicatedLog.open(world.client(), layoutOf('q').state)
-    await log.commit(encodeUpgrade({ version: 3, at: ANY_OFFSET, pauseMs: 0 }))
+    await builtInMachines.appendUpgrade(log, 3)
     await world.sleep(1_000)
     expect(world.reports).toEqual([])
     expect((await failureOf(queue.isPaused()))?.message).toContain('version 3')

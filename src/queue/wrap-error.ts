@@ -36,11 +36,11 @@ function isAuthorizationError(error: unknown): boolean {
   return error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
-function describeRequiredAcls({ name, delayed, dead }: QueueLayout): string {
+function describeRequiredAcls({ name, delayed, dead, state }: QueueLayout): string {
   return (
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +
     `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the topic in the 'topic' option, if set. ` +
-    `Shared state, the history and erasing need CREATE, READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics with the prefix '${name}.queue-state'. ` +
+    `Shared state, the history and erasing need CREATE, READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics with the prefix '${state}'. ` +
     `Whoever opens it first, or runs 'highwater queue create ${name}', also needs CREATE on its topics and ALTER_CONFIGS on group '${name}'. ` +
     `'highwater acl create --queue ${name} --role ROLE' grants only what a role needs`
   )

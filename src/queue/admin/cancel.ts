@@ -5,14 +5,13 @@
 import { findGroup } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
+import { formatOf } from '../state/format.ts'
 import { toJobRef } from '../state/machine.ts'
 import type { JobRef } from '../state/machine.ts'
-import { hasRows, isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
-import type { RowState } from '../state/rows.ts'
+import { isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
-import { isGeneratedId } from '../storage/job-record.ts'
 import {
   findCopiesWithoutRow,
   hasRowForEachRecord,
@@ -41,25 +40,30 @@ export class Canceller {
 
   /** Refresh the state first. Throws QueueError and the client's errors. */
   async cancel(id: string): Promise<boolean> {
-    const state = this.#sharedState.current
+    const hadState = this.#sharedState.current !== null
     const copies =
-      !hasRows(state) || mayLackRow(state, id)
-        ? await this.#findUnstartedCopies(id)
-        : await this.#findCopiesWithoutRow(id)
-    if (!hasRows(state) && !hasRows(this.#sharedState.current))
-      return this.#cancelCopies(id, copies)
+      hadState && !this.#mayLackRow(id)
+        ? await this.#findCopiesWithoutRow(id)
+        : await this.#findUnstartedCopies(id)
+    if (!hadState && this.#sharedState.current === null) return this.#cancelCopies(id, copies)
+    const format = formatOf(this.#sharedState.loaded)
     const isCancelled = await this.#cancelRows(
       id,
-      copies.filter(({ job }) => job.claim !== null),
+      copies.filter(({ job }) => format.givesRowTo(job)),
     )
-    const plain = copies.filter(({ job }) => job.claim === null)
-    return (await this.#cancelCopies(id, plain)) || isCancelled
+    const others = copies.filter(({ job }) => !format.givesRowTo(job))
+    return (await this.#cancelCopies(id, others)) || isCancelled
+  }
+
+  #mayLackRow(id: string): boolean {
+    const state = this.#sharedState.loaded
+    return formatOf(state).mayLackRow(state, id)
   }
 
   async #cancelRows(id: string, copies: readonly StoredJob[]): Promise<boolean> {
     const shared = this.#sharedState
     await shared.recordStored(copies.map(({ job }) => job))
-    const state = shared.currentRows
+    const state = shared.loaded
     const jobs = [rowOfId(state, id), ...copies.map(({ job }) => rowOfJob(state, job))].flatMap(
       (it) => (it?.row.status === 'waiting' ? [{ key: it.key, token: it.row.token }] : []),
     )
@@ -102,11 +106,11 @@ export class Canceller {
     if (!(await hasRowForEachRecord(client, shared, ranges))) {
       for (const list of ['delayed', 'waiting'] as const) {
         for (const range of await this.#findUnacquiredRanges(list))
-          copies.push(await findCopiesWithoutRow(client, shared.currentRows, id, range))
+          copies.push(await findCopiesWithoutRow(client, shared.loaded, id, range))
       }
     }
     // A worker may have given a second job of this id its row meanwhile.
-    return mayLackRow(shared.currentRows, id) ? this.#findUnstartedCopies(id) : copies.flat()
+    return this.#mayLackRow(id) ? this.#findUnstartedCopies(id) : copies.flat()
   }
 
   #findUnacquiredRanges(list: JobState): Promise<Backlog[]> {
@@ -160,15 +164,6 @@ export class Canceller {
     }
     return allCopies
   }
-}
-
-/** True if the id's row may not be that of its only job. */
-function mayLackRow(state: RowState, id: string): boolean {
-  const { winners, hasForgottenJobs } = state
-  if (winners.has(id) || winners.has(`schedule ${id}`)) return true
-  const found = rowOfId(state, id)
-  if (found === null) return hasForgottenJobs || isGeneratedId(id)
-  return found.row.otherCount > 0 || (!found.row.isOwn && isGeneratedId(id))
 }
 
 /**

@@ -5,9 +5,10 @@
 import { isUnreadable } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import type { QueueState } from '../state/machine.ts'
+import type { Counts } from '../state/format.ts'
 import { LARGE_STATE_ENTRIES } from '../state/partial-state.ts'
 import { isDiscarded } from '../state/rows.ts'
+import type { RowState } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import type { Summary } from '../state/summary.ts'
 import type { Backlog, JobState, RecordCount } from '../storage/backlog.ts'
@@ -19,8 +20,6 @@ import { findUnacquiredRanges } from './cancel.ts'
 const RECORDS_MAX = 1_000
 const BYTES_MAX = 1024 * 1024
 
-type Counts = Readonly<Record<JobState, number | null>>
-
 /** @param records how many each topic holds. Throws QueueError and the client's errors. */
 export async function countJobs(
   client: ClusterClient,
@@ -28,10 +27,8 @@ export async function countJobs(
   summary: Summary | null,
   records: Readonly<Record<JobState, RecordCount | null>>,
 ): Promise<Counts> {
-  const counts = subtractDiscardedJobs(summary, {
-    waiting: records.waiting?.count ?? null,
-    delayed: records.delayed?.count ?? null,
-  })
+  const all = { waiting: records.waiting?.count ?? null, delayed: records.delayed?.count ?? null }
+  const counts = { ...(summary?.format.subtractDiscards(all, summary) ?? all) }
   const { entryCount = 0 } = summary ?? {}
   const hasState = entryCount > 0 && (entryCount < LARGE_STATE_ENTRIES || shared.current !== null)
   for (const list of ['waiting', 'delayed'] as const) {
@@ -74,7 +71,7 @@ async function whereProbesLie(client: ClusterClient, topic: string, levels: read
 async function countOthers(
   client: ClusterClient,
   ranges: readonly Backlog[],
-  state: Readonly<QueueState> | null,
+  state: Readonly<RowState> | null,
 ) {
   let [probes, discards, count, sizeBytes] = [0, 0, 0, 0]
   for (const range of ranges) {
@@ -92,14 +89,4 @@ async function countOthers(
     }
   }
   return { probes, discards, isComplete: true }
-}
-
-function subtractDiscardedJobs(summary: Summary | null, { waiting, delayed }: Counts) {
-  const { waiting: dueCount = 0, delayed: notDueCount = 0 } = summary ?? {}
-  // Version 1 goes by the time. But while no worker runs, due jobs remain in the topic of delayed jobs.
-  const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
-  return {
-    waiting: waiting === null ? null : waiting - dueCount + overdueCount,
-    delayed: delayed === null ? null : Math.max(0, delayed - notDueCount - overdueCount),
-  }
 }

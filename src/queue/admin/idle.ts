@@ -4,7 +4,7 @@ import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index
 import { unreadRecords } from '../../client/admin/index.ts'
 import { isDue } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
-import { findWorkers } from '../state/versions.ts'
+import { findWorkers } from '../state/members.ts'
 import { backlogLag } from '../storage/backlog.ts'
 import type { QueueAdmin } from './queue-admin.ts'
 

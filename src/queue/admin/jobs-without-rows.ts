@@ -41,7 +41,7 @@ export async function hasRowForEachRecord(
   backlogs: readonly Backlog[],
 ): Promise<boolean> {
   await withRetries(client, () => shared.refresh())
-  const { rows, discards } = shared.currentRows
+  const { rows, discards } = shared.loaded
   let knownCount = rows.count((it) => !isOver(it))
   for (const { status } of discards.values()) if (status === 'waiting') knownCount += 1
   const offsets = await listStartAndEndOffsets(client, backlogs)
@@ -61,12 +61,12 @@ export async function giveRowsToBacklog(
   signal: AbortSignal,
 ): Promise<void> {
   const { client } = shared
-  const unchecked = (backlog: Backlog) => uncheckedPartOf(shared.currentRows, backlog)
+  const unchecked = (backlog: Backlog) => uncheckedPartOf(shared.loaded, backlog)
   // Every worker of version 2 keeps the highest offset for any name in `ends`.
   const note = (checked: readonly Backlog[]) =>
     shared.commitToRows('enrol', {
       members: [],
-      asksForAll: shared.currentRows.asksForAll,
+      asksForAll: shared.loaded.asksForAll,
       ends: checked.map((it) => [checkedEndKey(it), it.to] as const),
     })
   if (sizeOf(backlogs.map(unchecked)) <= SHORT_SCAN_RECORDS) return

@@ -17,12 +17,14 @@ import {
   SCHEDULE_TIMING_OPTIONS,
 } from '../arguments.ts'
 import { QueueError } from '../errors.ts'
+import { upgradeQueue } from '../old-format/upgrade.ts'
+import { formatOf } from '../state/format.ts'
 import { SCHEDULES_MAX } from '../state/machine.ts'
-import type { JobRef, QueueState, Timing } from '../state/machine.ts'
-import { awaitsLastRun, hasRows, isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
+import type { JobRef, Timing } from '../state/machine.ts'
+import { awaitsLastRun, isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
+import type { RowState } from '../state/rows.ts'
 import { SharedState } from '../state/shared-state.ts'
 import { dueTimeAfter } from '../state/timing.ts'
-import { needsUpgradeError } from '../state/versions.ts'
 import { countBacklog, readJobs } from '../storage/backlog.ts'
 import type { JobState, StoredJob } from '../storage/backlog.ts'
 import { countDeadLetters } from '../storage/dead-letters.ts'
@@ -34,7 +36,6 @@ import { readSizeLimits } from '../storage/setup.ts'
 import { awaitWorkerRegistration, Canceller, findUnacquiredRanges } from './cancel.ts'
 import { countJobs } from './counts.ts'
 import { checkQueueExists } from './queues.ts'
-import { upgradeQueue } from './upgrade.ts'
 
 /** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
 export interface QueueStatus {
@@ -138,8 +139,7 @@ export class QueueAdmin {
   async get(id: string): Promise<JobStatus | null> {
     const state = (await this.#view(id)) ?? (await this.#readSharedState())
     if (state === null) return null
-    if (!hasRows(state))
-      throw needsUpgradeError(`get a job of queue '${this.#layout.name}'`, this.#layout)
+    formatOf(state).checkHasRows(`get a job of queue '${this.#layout.name}'`, this.#layout)
     const found = rowOfId(state, id)
     if (found === null) return null
     const { status, place, attempts, dueMs, changedMs: sinceMs } = found.row
@@ -180,7 +180,7 @@ export class QueueAdmin {
   async isDuplicate(job: JobRef): Promise<boolean> {
     await this.#sharedState.load()
     const state = this.#sharedState.current
-    const found = hasRows(state) ? rowOfJob(state, job) : null
+    const found = state && rowOfJob(state, job)
     return found === null
       ? state !== null && isDiscarded(state, job)
       : found.row.status === 'duplicate'
@@ -253,8 +253,7 @@ export class QueueAdmin {
     const { overlap = true } = options
     if (!overlap) {
       await this.#sharedState.load()
-      if (!hasRows(this.#sharedState.current))
-        throw needsUpgradeError(`${action} without overlap`, this.#layout)
+      formatOf(this.#sharedState.loaded).checkHasRows(`${action} without overlap`, this.#layout)
     }
     const schedule = { name, timing, overlap, nextDueMs, value: value.toString('base64') }
     if (await this.#sharedState.commit('setSchedule', schedule)) return
@@ -298,7 +297,7 @@ export class QueueAdmin {
   }
 
   /** Null if the state is hidden, and perhaps if there is none. */
-  async #view(id?: string): Promise<Readonly<QueueState> | null> {
+  async #view(id?: string): Promise<Readonly<RowState> | null> {
     if (this.#savesMemory) return withRetries(this.#client, () => this.#sharedState.readPart(id))
     await this.#refreshSharedState()
     return this.#sharedState.current
@@ -309,7 +308,7 @@ export class QueueAdmin {
   }
 
   /** Refreshes and returns the shared state; null if it has not been created yet. */
-  async #readSharedState(): Promise<Readonly<QueueState> | null> {
+  async #readSharedState(): Promise<Readonly<RowState> | null> {
     if (await this.#refreshSharedState()) return this.#sharedState.current
     const { name, state } = this.#layout
     const message = `Cannot read the shared state of queue '${name}': that needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${state}' and '${state}.meta'`

@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest'
+import { OLD_RULES } from '../old-format/rules.ts'
 import { newJob } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { nextCopyOf } from './erasure.ts'
-import { claim, COMMANDS, decideVerdict, initialState } from './machine.ts'
+import { claim, COMMANDS, decideVerdict } from './machine.ts'
 import type { QueueState } from './machine.ts'
 import { DAY_MS } from './rows.ts'
+
+const initialState = OLD_RULES.initial
 
 function jobOf(token: number, fromMs: number): JobRecord {
   const job = newJob('a', Buffer.from(`value ${token}`))
@@ -26,7 +29,7 @@ it("a job keeps its value at a worker that has not yet seen its predecessor's ca
 
 it('in the old format, a duplicate loses its value only once its original has started', () => {
   const [state, first, second] = [initialState(), jobOf(1, 1000), jobOf(2, 2000)]
-  COMMANDS.claim(state, { jobs: [first, second] })
+  for (const job of [first, second]) claim(state, job)
   expect(nextCopyOf(state, second)).toBe(second)
   decideVerdict(state, first, 3000)
   expect(nextCopyOf(state, second).value).toBeNull()

@@ -21,10 +21,11 @@ import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
+import { formatOf } from './format.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
 import type { JobEvent, TakenJob } from './row-machine.ts'
-import { hasRows, isDiscarded } from './rows.ts'
+import { isDiscarded } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -320,7 +321,7 @@ export class AdmissionGate {
 
   #unregisteredMemberIds(): string[] {
     const state = this.#sharedState.current
-    if (state === null || !(state.asksForAll || hasRows(state))) return []
+    if (state === null || !formatOf(state).needsEnrolment(state)) return []
     const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
     return ids.filter((id) => !state.members.has(id))
   }

@@ -9,13 +9,13 @@ import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import { Batcher } from './batcher.ts'
 import { DeadLetterLock } from './dead-letter-lock.ts'
-import * as version1 from './machine.ts'
-import type { QueueState } from './machine.ts'
+import { discardKey } from './machine.ts'
 import type { Row } from './row-table.ts'
-import { hasRows, holderOf, isOpen, isRetriedLetter, rowOfJob } from './rows.ts'
+import { holderOf, isOpen, isRetriedLetter, rowOfJob } from './rows.ts'
+import type { RowState } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
-/** A job that the shared state takes for unfinished. One of version 1 has no row. */
+/** A job that the shared state takes for unfinished. One in `winners` has no row. */
 interface Holder {
   readonly claim: DedupClaim
   readonly row: Row | null
@@ -27,8 +27,8 @@ interface Candidate {
   readonly claim: DedupClaim
 }
 
-export function unfinishedHolderOf(state: Readonly<QueueState>, key: string): Holder | null {
-  const row = hasRows(state) ? holderOf(state, key)?.row : null
+export function unfinishedHolderOf(state: Readonly<RowState>, key: string): Holder | null {
+  const row = holderOf(state, key)?.row
   const entry = state.winners.get(key)
   const open = row && isOpen(row) ? row : null
   const window = open ?? (entry?.forgetMs === null ? entry : null)
@@ -38,21 +38,21 @@ export function unfinishedHolderOf(state: Readonly<QueueState>, key: string): Ho
 }
 
 /** The unfinished job of which this one is a duplicate, or null. */
-export function originalOf(state: Readonly<QueueState>, job: JobRecord): Holder | null {
+export function originalOf(state: Readonly<RowState>, job: JobRecord): Holder | null {
   const { id, claim, value } = job
   // An erasure has left nothing to run.
   if (value === null) return null
   const holder = claim && unfinishedHolderOf(state, claim.key)
   if (claim === null || holder === null || holder.claim.token === claim.token) return null
-  const found = hasRows(state) ? rowOfJob(state, job) : null
+  const found = rowOfJob(state, job)
   if (found !== null) return found.row.status === 'duplicate' ? holder : null
   // A retried dead letter that is over need not have started.
-  if (hasRows(state) && isRetriedLetter(id, claim)) {
+  if (isRetriedLetter(id, claim)) {
     const letter = rowOfJob(state, { ...job, claim: holder.claim })
     if (letter !== null && !isOpen(letter.row)) return null
   }
-  const discard = state.discards.get(version1.discardKey(job))
-  // In version 1, only the entry of a cancelled job has no expiry time.
+  const discard = state.discards.get(discardKey(job))
+  // In `discards`, only the entry of a cancelled job has no expiry time.
   if (discard === undefined || discard.forgetMs === null) return null
   // Once dropped, it looks like a duplicate, but is older than the holder.
   return claim.fromMs >= holder.claim.fromMs ? holder : null

@@ -1,8 +1,8 @@
 /**
  * The replicated state machine that all clients of a queue share, for deduplication, cancellation,
  * pausing, schedules and the dead-letter lock. It is deterministic: every client applies the same
- * commands in the same order. ../README.md says how the features use them. This is version 1,
- * on which version 2 builds (row-machine.ts).
+ * commands in the same order. ../README.md says how the features use them.
+ * This file has what needs no row, and is the same in both formats. row-machine.ts adds the rest.
  *
  * Commands and snapshots are persisted as JSON, so their types and fields must not be renamed or
  * change their meaning. Some of these stored names need explaining:
@@ -38,6 +38,13 @@ export type Verdict = 'run' | 'drop' | 'requeue'
  * acquired in order to run it.
  */
 export type AcquiredEndOffsets = ReadonlyArray<readonly [partition: string, end: number]>
+
+/** A worker's request to start these jobs. Its result has a verdict for each. */
+export interface TakeCommand<Job = JobRef> {
+  readonly jobs: readonly Job[]
+  readonly ends: AcquiredEndOffsets
+  readonly nowMs: number
+}
 
 export type Timing =
   | { readonly cron: string; readonly timeZone: string; readonly everyMs: null }
@@ -81,7 +88,7 @@ export interface StoredSchedule {
   readonly timingVersion: number
   /** The log offset of the last change to `nextDueMs` or `isReserved`. */
   version: number
-  /** Both from version 2 on. */
+  /** The old format lacks both. */
   overlap?: boolean
   lastRunId?: string
 }
@@ -148,23 +155,6 @@ export function initialState(): QueueState {
  * caller retries a commit whose response was lost.
  */
 export const COMMANDS = {
-  /** Records the deduplication keys of jobs that have been written. */
-  claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
-    for (const job of jobs) claim(state, job)
-  },
-
-  /** A worker's request to start these jobs. Returns a verdict for each. */
-  take(
-    state: QueueState,
-    { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: AcquiredEndOffsets; nowMs: number },
-  ): Verdict[] {
-    if (state.isPaused) return jobs.map(() => 'requeue')
-    advanceAcquiredEndOffsets(state, ends)
-    const verdicts = jobs.map((job) => decideVerdict(state, job, nowMs))
-    removeExpiredEntries(state, nowMs)
-    return verdicts
-  },
-
   /**
    * Marks a job as finished whose handler succeeded after its acquisition lock had expired, so that
    * other workers drop the redelivered copies.
@@ -291,8 +281,7 @@ export const COMMANDS = {
     },
     offset: number,
   ): void {
-    const { name, timingVersion, job, dueMs, nextDueMs } = command
-    claim(state, job)
+    const { name, timingVersion, dueMs, nextDueMs } = command
     const schedule = state.schedules.get(name)
     if (schedule?.timingVersion !== timingVersion || schedule.nextDueMs !== dueMs) return
     schedule.lastDueMs = dueMs
@@ -327,16 +316,13 @@ export const COMMANDS = {
   },
 }
 
-export type CommandType = keyof typeof COMMANDS
+type CommandType = keyof typeof COMMANDS
 export type CommandFields<Type extends CommandType> = Parameters<(typeof COMMANDS)[Type]>[1]
-/** A command as it is stored in the log: its type, and the fields of that type. */
-type QueueCommand = { readonly type: CommandType }
 
-export function apply(state: QueueState, command: QueueCommand, offset: number): unknown {
-  if (!Object.hasOwn(COMMANDS, command.type)) {
-    throw new Error(`the command '${command.type}' needs a later version of Highwater`)
-  }
-  return COMMANDS[command.type](state, command as never, offset)
+/** Stops the state machine at a command that these rules lack. */
+export function checkCommandType(commands: object, type: string): void {
+  if (!Object.hasOwn(commands, type))
+    throw new Error(`the command '${type}' needs a later version of Highwater`)
 }
 
 /** Strips the job's key, value and headers. */
@@ -434,13 +420,16 @@ export function dedupEntryOf(
   return entry !== undefined && entry.token === claim?.token ? entry : null
 }
 
-function advanceAcquiredEndOffsets({ takenEnds }: QueueState, ends: AcquiredEndOffsets): void {
+export function advanceAcquiredEndOffsets(
+  { takenEnds }: QueueState,
+  ends: AcquiredEndOffsets,
+): void {
   for (const [partition, end] of ends) {
     takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
   }
 }
 
-function removeExpiredEntries(state: QueueState, nowMs: number): void {
+export function removeExpiredEntries(state: QueueState, nowMs: number): void {
   if (Math.abs(nowMs - state.sweptMs) < SWEEP_INTERVAL_MS) return
   state.sweptMs = nowMs
   for (const entries of [state.winners, state.discards]) {

@@ -42,7 +42,7 @@ it(
         rowOfId(state, id),
       ]
       const part = (await reader.readPart(id)) as RowState
-      expect(answersOf(part)).toEqual(answersOf(whole.currentRows))
+      expect(answersOf(part)).toEqual(answersOf(whole.loaded))
       expect(part.rows.size).toBeLessThan(12_000)
     }
   }),

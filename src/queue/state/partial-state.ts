@@ -5,10 +5,9 @@
  */
 import { assert } from '../../base/index.ts'
 import type { LogRecord, ReplicatedLog } from '../../replicated/client/index.ts'
-import { initialState } from './machine.ts'
 import type { JobRef } from './machine.ts'
 import { loadReplicatedLog } from './replicated-log.ts'
-import { apply, migrate } from './row-machine.ts'
+import { apply, initialRowState } from './row-machine.ts'
 import type { QueueCommand } from './row-machine.ts'
 import { rowFilter } from './row-table.ts'
 import type { RowKind } from './row-table.ts'
@@ -56,7 +55,7 @@ export class PartialState {
     const { end, needsNextJob, omitted } = plan
     const state = snapshot
       ? ROW_SNAPSHOT_FORMAT.decode(splitSnapshot(snapshot.data).state)
-      : migrate(initialState())
+      : initialRowState()
     for await (const [change, offset] of changesOf(log, snapshot?.offset ?? 0, end)) {
       const isSmall = state.rows.size < LARGE_STATE_ENTRIES
       const jobs = jobsOf(change).filter((job) => {

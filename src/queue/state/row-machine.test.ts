@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { COMMANDS, initialState } from './machine.ts'
+import { OLD_RULES } from '../old-format/rules.ts'
+import { initialState } from './machine.ts'
 import type { JobRef } from './machine.ts'
 import { apply, migrate } from './row-machine.ts'
 import type { CommandFields, CommandType, JobEvent } from './row-machine.ts'
@@ -139,9 +140,10 @@ it('the row of an id stays while an earlier job with that id is unfinished', () 
 })
 
 it('a late claim does not make a job wait that has started before the upgrade', () => {
-  const old = initialState()
+  const old = OLD_RULES.initial()
   const [started, waiting] = [jobWith('started', 1), jobWith('waiting', 1)]
-  COMMANDS.take(old, { jobs: [started], ends: [], nowMs: 0 })
+  const take = { type: 'take', jobs: [started], ends: [], nowMs: 0 }
+  OLD_RULES.apply(old, take, 0)
   const state = migrate(old)
   const claim = { type: 'claim', jobs: [started, waiting] } as const
   apply(state, claim, 0)

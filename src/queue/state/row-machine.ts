@@ -1,10 +1,16 @@
 /**
  * The commands of version 2 of the shared state, in which each job with a claim has a row (rows.ts).
- * All others are those of version 1 (machine.ts). Their names and fields are stored.
+ * The others are in machine.ts. Their names and fields are stored.
  */
 import { present } from '../../base/index.ts'
-import * as version1 from './machine.ts'
-import type { CommandFields as Fields1, QueueState, Verdict } from './machine.ts'
+import * as common from './machine.ts'
+import type {
+  CommandFields as CommonFields,
+  JobRef,
+  QueueState,
+  TakeCommand,
+  Verdict,
+} from './machine.ts'
 import { RowTable } from './row-table.ts'
 import type { Row } from './row-table.ts'
 import {
@@ -37,26 +43,23 @@ export type JobEvent = SeenJob & {
 /** Far longer than any `add` takes, and than clocks differ. */
 const ABANDONED_MS = 3 * 3_600_000
 
-const COMMANDS_1 = version1.COMMANDS
-
 const COMMANDS = {
-  ...COMMANDS_1,
+  ...common.COMMANDS,
 
-  claim(state: RowState, { jobs }: Fields1<'claim'> & { summary?: object }): void {
+  /** Records the claims of jobs that have been written. */
+  claim(state: RowState, { jobs }: { jobs: readonly JobRef[]; summary?: object }): void {
     for (const job of jobs) {
       // A job that has started under version 1 may be done, so a late claim must not make it wait.
-      if ((version1.dedupEntryOf(state, job)?.forgetMs ?? null) === null) admit(state, job)
+      if ((common.dedupEntryOf(state, job)?.forgetMs ?? null) === null) admit(state, job)
     }
   },
 
-  take(
-    state: RowState,
-    command: Omit<Fields1<'take'>, 'jobs'> & { jobs: readonly TakenJob[] },
-  ): Verdict[] {
+  take(state: RowState, command: TakeCommand<TakenJob>): Verdict[] {
     const { jobs, ends, nowMs } = command
     if (state.isPaused) return jobs.map(() => 'requeue')
     const verdicts = jobs.map((job) => start(state, job, nowMs))
-    COMMANDS_1.take(state, { jobs: [], ends, nowMs })
+    common.advanceAcquiredEndOffsets(state, ends)
+    common.removeExpiredEntries(state, nowMs)
     sweep(state, nowMs)
     return verdicts
   },
@@ -94,26 +97,26 @@ const COMMANDS = {
   },
 
   /** Workers enrol at once, and again when they have to ask for all jobs. */
-  enrol(state: RowState, command: Fields1<'enrol'> & { asksForAll: boolean }): void {
-    if (command.asksForAll === state.asksForAll) COMMANDS_1.enrol(state, command)
+  enrol(state: RowState, command: CommonFields<'enrol'> & { asksForAll: boolean }): void {
+    if (command.asksForAll === state.asksForAll) common.COMMANDS.enrol(state, command)
   },
 
   setSchedule(
     state: RowState,
-    command: Fields1<'setSchedule'> & { overlap: boolean },
+    command: CommonFields<'setSchedule'> & { overlap: boolean },
     offset: number,
   ): boolean {
     const { lastRunId } = state.schedules.get(command.name) ?? {}
-    if (!COMMANDS_1.setSchedule(state, command, offset)) return false
+    if (!common.COMMANDS.setSchedule(state, command, offset)) return false
     const schedule = present(state.schedules.get(command.name), 'The schedule has just been set')
     schedule.overlap = command.overlap
     if (lastRunId !== undefined) schedule.lastRunId = lastRunId
     return true
   },
 
-  passDueTime(state: RowState, command: Fields1<'passDueTime'>, offset: number): void {
+  passDueTime(state: RowState, command: CommonFields<'passDueTime'>, offset: number): void {
     COMMANDS.claim(state, { jobs: [command.job] })
-    COMMANDS_1.passDueTime(state, { ...command, job: { ...command.job, claim: null } }, offset)
+    common.COMMANDS.passDueTime(state, command, offset)
   },
 }
 
@@ -122,15 +125,17 @@ export type CommandFields<Type extends CommandType> = Parameters<(typeof COMMAND
 export type CommandResult<Type extends CommandType> = ReturnType<(typeof COMMANDS)[Type]>
 export type QueueCommand = { readonly type: CommandType }
 
+export function initialRowState(): RowState {
+  return migrate(common.initialState())
+}
+
 /** Version 1 does not know where its jobs are. Each gets its row when it is next seen. */
 export function migrate(state: QueueState): RowState {
   return { ...state, rows: new RowTable(), rowsSweptMs: 0, hasForgottenJobs: false }
 }
 
 export function apply(state: RowState, command: QueueCommand, offset: number): unknown {
-  if (!Object.hasOwn(COMMANDS, command.type)) {
-    throw new Error(`the command '${command.type}' needs a later version of Highwater`)
-  }
+  common.checkCommandType(COMMANDS, command.type)
   const { asksForAll } = state
   const result = COMMANDS[command.type](state, command as never, offset)
   if (state.asksForAll !== asksForAll) state.members.clear()
@@ -144,13 +149,13 @@ export function isOverdue(row: Row, nowMs: number): boolean {
 
 function start(state: RowState, job: TakenJob, nowMs: number): Verdict {
   const found = admit(state, job)
-  if (found === null) return version1.decideVerdict(state, job, nowMs)
+  if (found === null) return common.decideVerdict(state, job, nowMs)
   const { row } = found
   // A `cancel` that has begun before the upgrade leaves its entry in `discards`.
-  const isInVersion1 =
-    state.discards.has(version1.discardKey(job)) ||
+  const isInMaps =
+    state.discards.has(common.discardKey(job)) ||
     (job.claim !== null && isRetriedLetter(job.id, job.claim))
-  const isDropped = isInVersion1 && version1.decideVerdict(state, job, nowMs) === 'drop'
+  const isDropped = isInMaps && common.decideVerdict(state, job, nowMs) === 'drop'
   if (isDropped || mustNotRun(row)) {
     const untilMs = row.freesId ? 0 : row.untilMs
     const change = row.status === 'waiting' && ({ status: 'cancelled', untilMs } as const)
@@ -196,7 +201,7 @@ function end(state: RowState, job: JobEvent, status: 'done' | 'dead', nowMs: num
 function locate(state: RowState, job: JobEvent, nowMs: number): void {
   const found = admit(state, job, job.event === 'moved' && isAbandoned(state, job, nowMs))
   if (job.dueMs > 0) return
-  const key = version1.discardKey(job)
+  const key = common.discardKey(job)
   const discard = state.discards.get(key)
   if (discard !== undefined) state.discards.set(key, { ...discard, dueMs: 0 })
   // With more attempts, the job has run since, and is delayed again.

@@ -8,7 +8,7 @@
 import { assert } from '../../base/index.ts'
 import { holdsIdWhileWaiting } from '../storage/job-record.ts'
 import type { DedupClaim } from '../storage/job-record.ts'
-import * as version1 from './machine.ts'
+import * as common from './machine.ts'
 import type { JobRef, QueueState, StoredSchedule } from './machine.ts'
 import { hashOfKey } from './row-table.ts'
 import type { Row, RowKind, RowTable } from './row-table.ts'
@@ -36,15 +36,11 @@ const SCHEDULE_PREFIX = 'schedule '
 
 /** Each class has its own limit, so that none pushes out another. A cancelled job that waits has none. */
 const LIMITS: ReadonlyArray<readonly [rowsMax: number, matches: (kind: RowKind) => boolean]> = [
-  [version1.DEDUP_KEYS_MAX, (it) => isOver(it) && it.isOwn],
+  [common.DEDUP_KEYS_MAX, (it) => isOver(it) && it.isOwn],
   [250_000, (it) => isOver(it) && !it.isOwn],
   [4_000_000, (it) => isOpen(it) && it.isOwn],
   [4_000_000, (it) => !isOver(it) && !it.isOwn && it.status !== 'cancelled'],
 ]
-
-export function hasRows(state: Readonly<QueueState> | null): state is RowState {
-  return state !== null && 'rows' in state
-}
 
 export function isOpen({ status }: RowKind): boolean {
   return status === 'waiting' || status === 'running'
@@ -84,16 +80,16 @@ export function hashOfHolder(key: string): number {
   return hashOfKey(` ${key}`)
 }
 
-/** True if a worker will drop the job. For both versions. */
-export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
-  const found = hasRows(state) ? rowOfJob(state, job) : null
-  return found === null ? version1.isDiscarded(state, job) : mustNotRun(found.row)
+/** True if a worker will drop the job. */
+export function isDiscarded(state: Readonly<RowState>, job: JobRef): boolean {
+  const found = rowOfJob(state, job)
+  return found === null ? common.isDiscarded(state, job) : mustNotRun(found.row)
 }
 
 /** True while a schedule with `overlap: false` must add no job. */
-export function awaitsLastRun(state: Readonly<QueueState>, schedule: StoredSchedule): boolean {
+export function awaitsLastRun(state: Readonly<RowState>, schedule: StoredSchedule): boolean {
   const { overlap, lastRunId } = schedule
-  if (overlap !== false || lastRunId === undefined || !hasRows(state)) return false
+  if (overlap !== false || lastRunId === undefined) return false
   const found = rowOfId(state, lastRunId)
   return found !== null && isOpen(found.row)
 }
@@ -105,8 +101,8 @@ export function admit(state: RowState, job: SeenJob, isDuplicate = false): Found
   const known = rowOfJob(state, job)
   if (known !== null) return known
   const isLetter = isRetriedLetter(id, claim)
-  if (isLetter) version1.claim(state, job)
-  if (state.discards.size > 0 && state.discards.has(version1.discardKey(job))) return null
+  if (isLetter) common.claim(state, job)
+  if (state.discards.size > 0 && state.discards.has(common.discardKey(job))) return null
   const row = newRow(job, claim)
   if (isLetter) return admitLetter(state, id, row)
 
@@ -114,10 +110,10 @@ export function admit(state: RowState, job: SeenJob, isDuplicate = false): Found
   const holder = holderOf(state, key)?.row ?? null
   const isScheduled = key !== id && key === SCHEDULE_PREFIX + id
   const schedule = isScheduled ? state.schedules.get(id.slice(0, id.lastIndexOf('@'))) : undefined
-  if (version1.dedupEntryOf(state, job) !== null) state.winners.delete(key)
+  if (common.dedupEntryOf(state, job) !== null) state.winners.delete(key)
   else if (
     isDuplicate ||
-    version1.isDuplicate(state, job) ||
+    common.isDuplicate(state, job) ||
     (holder !== null && excludes(holder, row)) ||
     (schedule !== undefined && row.attempts === 0 && awaitsLastRun(state, schedule))
   ) {

@@ -12,8 +12,9 @@ import { LeaderClocks } from '../worker/leader-clocks.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { toJobRef } from './machine.ts'
-import type { QueueState, StoredSchedule } from './machine.ts'
+import type { StoredSchedule } from './machine.ts'
 import { awaitsLastRun } from './rows.ts'
+import type { RowState } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
 
@@ -25,11 +26,7 @@ const SLEEP_MS_MAX = 1_000
 const CLOCK_SYNC_INTERVAL_MS = 600_000
 
 /** True if a worker must add the schedule's job now, unless the queue is paused. */
-export function isDue(
-  state: Readonly<QueueState>,
-  schedule: StoredSchedule,
-  nowMs: number,
-): boolean {
+export function isDue(state: Readonly<RowState>, schedule: StoredSchedule, nowMs: number): boolean {
   if ((schedule.nextDueMs ?? Infinity) > nowMs) return false
   return schedule.isReserved || !awaitsLastRun(state, schedule)
 }

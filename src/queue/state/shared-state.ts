@@ -4,7 +4,6 @@
  * it is needed. A process that only adds jobs appends to the machine's log, and never loads the
  * state.
  */
-import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { repeat } from '../../io/index.ts'
@@ -14,15 +13,23 @@ import type {
   ReplicatedMachine,
 } from '../../replicated/client/index.ts'
 import { QueueError } from '../errors.ts'
+import { FirstFormat } from '../old-format/first-format.ts'
+import { OLD_FORMAT } from '../old-format/format.ts'
+import { countsAfterUpgrade, OLD_RULES } from '../old-format/rules.ts'
+import { appendUpgrade, upgradeMachine } from '../old-format/upgrade-state.ts'
 import type { QueueLayout } from '../storage/layout.ts'
+import type { QueueLimits } from '../storage/setup.ts'
 import { Batcher } from './batcher.ts'
+import { formatOf, ROW_FORMAT } from './format.ts'
+import type { QueueFormat } from './format.ts'
 import { LazyHandle, toQueueErrorCode } from './lazy-handle.ts'
 import type { Closable } from './lazy-handle.ts'
-import * as version1 from './machine.ts'
-import type { JobRef, QueueState } from './machine.ts'
+import { toJobRef } from './machine.ts'
+import type { JobRef } from './machine.ts'
+import { findWorkers } from './members.ts'
 import { LARGE_STATE_ENTRIES, PartialState } from './partial-state.ts'
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
-import * as version2 from './row-machine.ts'
+import { apply, initialRowState, isOverdue, migrate } from './row-machine.ts'
 import type {
   CommandFields,
   CommandResult,
@@ -30,17 +37,16 @@ import type {
   JobEvent,
   QueueCommand,
 } from './row-machine.ts'
-import { hasRows, isOpen, rowOfJob } from './rows.ts'
+import { isOpen, rowOfJob } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
-import { encodeInParts, ROW_SNAPSHOT_FORMAT, SNAPSHOT_FORMAT } from './snapshot-format.ts'
-import { readSummary, summarize, SUMMARY_OFFSET_MIN } from './summary.ts'
+import { encodeInParts, ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { readSummary, summarize, SUMMARY_OFFSET_MIN, toStoredSummary } from './summary.ts'
 import type { StoredSummary, Summary } from './summary.ts'
 import { TopicExistenceChecker } from './topic-finder.ts'
 import type { TopicPresence } from './topic-finder.ts'
-import { findWorkers, oldFormatWarning, whyOldFormat } from './versions.ts'
 
 /** A `Change` is a command of the state machine. */
-type StateMachine = ReplicatedMachine<QueueState, QueueCommand, unknown>
+type StateMachine = ReplicatedMachine<RowState, QueueCommand, unknown>
 
 /** For delay levels, named by topic id and index: the jobs below this offset must leave now. */
 type EarlyMoves = Readonly<Record<string, number>>
@@ -51,8 +57,6 @@ const DELETION_CHECK_MS = 1_000
 const CLOSE_GRACE_MS = 5_000
 /** A partial copy does not notice a log that has lost its end and grown again, so it expires. */
 const PART_AGE_MS_MAX = 600_000
-
-const CLAIM_START = '{"type":"claim",'
 
 const CHANGE_FORMAT = {
   encode: (change: QueueCommand) => JSON.stringify(change),
@@ -73,7 +77,7 @@ export class SharedState {
   readonly listeners = new Set<() => void>()
   /** The last request of an erasure, which is no part of the state. */
   earlyMoves: EarlyMoves = {}
-  readonly #program: Program | undefined
+  readonly firstFormat: FirstFormat
   readonly #topicFinder: TopicExistenceChecker
   readonly #machine: LazyHandle<StateMachine>
   readonly #log: LazyHandle<ReplicatedLog>
@@ -93,8 +97,7 @@ export class SharedState {
   #isKnownSmall = false
   #part: { readonly copy: PartialState | null; readonly expiresMs: number } | null = null
   #lastPartRead: Promise<unknown> = Promise.resolve()
-  #hadRows: boolean | null = null
-  #warnsOfOldFormat = true
+  #lastFormat: QueueFormat | null = null
   #isClosed = false
 
   /**
@@ -108,7 +111,7 @@ export class SharedState {
     peers?: Set<SharedState>,
   ) {
     this.#peers = peers?.add(this)
-    this.#program = program
+    this.firstFormat = new FirstFormat(client, layout, program?.warn)
     this.client = client
     this.layout = layout
     this.#topicFinder = new TopicExistenceChecker(client, layout.state)
@@ -145,7 +148,7 @@ export class SharedState {
   }
 
   /** The local copy of the state, which may lag. Null unless the state machine is open. */
-  get current(): Readonly<QueueState> | null {
+  get current(): Readonly<RowState> | null {
     try {
       return (this.#machine.value ?? (this.#lender && this.#lender.#machine.value))?.state ?? null
     } catch (error) {
@@ -155,22 +158,15 @@ export class SharedState {
     }
   }
 
-  /** Whether the state had rows when it was last loaded. Null if it never was. */
-  get hadRows(): boolean | null {
-    return this.#hadRows
+  /** The format of the state when it was last loaded. If it never was, that for which the topics are marked. */
+  lastFormat({ isMarked }: QueueLimits): QueueFormat {
+    return this.#lastFormat ?? (isMarked ? ROW_FORMAT : OLD_FORMAT)
   }
 
   /** For a caller that has loaded the state. Throws QueueError if it is gone since. */
-  get loaded(): Readonly<QueueState> {
+  get loaded(): Readonly<RowState> {
     const state = this.current
     if (state === null) throw this.#reloadedError()
-    return state
-  }
-
-  /** For a caller that has seen version 2. Throws QueueError if the state is gone since. */
-  get currentRows(): RowState {
-    const state = this.current
-    if (!hasRows(state)) throw this.#reloadedError()
     return state
   }
 
@@ -202,7 +198,7 @@ export class SharedState {
     if (this.current === null && !this.#isKnownSmall) {
       const presence = await this.#dropIfDeleted()
       if (presence === 'unauthorized') return null
-      if (presence === 'absent') return summarize(version1.initialState(), 0)
+      if (presence === 'absent') return summarize(initialRowState(), 0)
       // Without an answer, the state itself is read.
       const hasWorkers = () =>
         findWorkers(client, layout).then(
@@ -221,13 +217,13 @@ export class SharedState {
 
   /**
    * The present state, in which own ids other than `id` may lack their rows, unless their jobs must
-   * not run. Only version 1 is loaded whole for that. Null if ACLs hide it. Throws as {@link refresh}.
+   * not run. Only the old format is loaded whole for that. Null if ACLs hide it. Throws as {@link refresh}.
    */
-  async readPart(id?: string): Promise<Readonly<QueueState> | null> {
+  async readPart(id?: string): Promise<Readonly<RowState> | null> {
     if (this.current === null && !this.#machine.isOpenOrOpening) {
       const presence = await this.#dropIfDeleted()
       if (presence === 'unauthorized') return null
-      if (presence === 'absent') return version2.migrate(version1.initialState())
+      if (presence === 'absent') return initialRowState()
       const reading = this.#lastPartRead.then(() =>
         this.#use(this.#log, (log) => this.#updatePart(log, id)),
       )
@@ -242,14 +238,14 @@ export class SharedState {
     }
     this.#part = null
     if (!(await this.refresh())) return null
-    return this.current ?? version2.migrate(version1.initialState())
+    return this.current ?? initialRowState()
   }
 
   /** Frees a large state with rows. Call it while nothing uses the state. */
   unload(): void {
     const [state, machine] = [this.current, this.#machine.value]
     const isLent = [...(this.#peers ?? [])].some((it) => it.#lender === this)
-    if (state !== null && (!hasRows(state) || state.rows.size < LARGE_STATE_ENTRIES)) return
+    if (state !== null && state.rows.size < LARGE_STATE_ENTRIES) return
     this.#lender = null
     if (machine !== null && !isLent) this.#machine.drop(machine)
   }
@@ -270,7 +266,7 @@ export class SharedState {
   async commitSummary(): Promise<void> {
     const [state, at] = [this.current, this.#machine.value?.appliedEnd]
     if (state === null || at === undefined) return
-    const summary: StoredSummary = { at, ...summarize(state, this.client.io.clock.wallMs()) }
+    const summary = toStoredSummary(summarize(state, this.client.io.clock.wallMs()), at)
     await this.commitIfMachineOpen('claim', { jobs: [], summary })
   }
 
@@ -290,33 +286,27 @@ export class SharedState {
     await this.#useWithRetry(this.#machine, (machine) => machine.sync())
   }
 
-  /** Keeps an opening from advising the upgrade that follows. */
-  expectUpgrade(): void {
-    this.#warnsOfOldFormat = false
-  }
-
   /** Stops every program of Highwater 0.3 that has loaded the state. Throws QueueError. */
   upgrade(): Promise<void> {
     return this.#use(this.#machine, upgradeMachine)
   }
 
-  /** Updates the job's row, if the state is loaded and has rows. Throws QueueError. */
+  /** Updates the job's row, if the state is loaded and has one for it. Throws QueueError. */
   async record(job: SeenJob, event: JobEvent['event'], delivery?: number): Promise<void> {
     const state = this.current
-    if (!hasRows(state)) return
-    if (job.claim === null && !state.discards.has(version1.discardKey(job))) return
+    if (state === null || !formatOf(state).tracks(state, job)) return
     const { attempts = 0 } = job
-    await this.#eventBatcher.add({ ...version1.toJobRef(job), attempts, event, delivery }).outcome
+    await this.#eventBatcher.add({ ...toJobRef(job), attempts, event, delivery }).outcome
   }
 
   /** Gives those jobs a row that were found in a topic, and lack one. Throws QueueError. */
   async recordStored(jobs: readonly SeenJob[]): Promise<void> {
-    const state = this.currentRows
+    const state = this.loaded
     const unknown = jobs.filter((job) => rowOfJob(state, job) === null)
     await Promise.all(unknown.map((job) => this.record(job, 'stored')))
   }
 
-  /** For a command that version 1 lacks, and that would stop it. It is never sent twice. Throws QueueError. */
+  /** For a command that the old format lacks, and that would stop it. It is never sent twice. Throws QueueError. */
   async commitToRows<Type extends CommandType>(
     type: Type,
     fields: CommandFields<Type>,
@@ -338,13 +328,13 @@ export class SharedState {
       { type: 'forgetOverdue', nowMs } as const,
       this.#machine.value?.appliedEnd,
     ]
-    if (!hasRows(this.current)) return
+    if (!this.current?.rows.size) return
     await this.#use(this.#machine, (machine) =>
       machine.commit(change, { ifEnd }).catch((error: unknown) => {
         if (!isLogError(error) || !['CONFLICT', 'UNSUITABLE'].includes(error.code)) throw error
         if (error.code === 'CONFLICT') return false
-        const mayHideJob = this.currentRows.rows.some(
-          (row) => row.isOwn && isOpen(row) && version2.isOverdue(row, nowMs),
+        const mayHideJob = this.loaded.rows.some(
+          (row) => row.isOwn && isOpen(row) && isOverdue(row, nowMs),
         )
         return !mayHideJob && machine.commit(change)
       }),
@@ -397,7 +387,7 @@ export class SharedState {
    * Throws QueueError.
    */
   recordDedupKey(job: JobRef): Promise<unknown> {
-    return this.#dedupBatcher.add(version1.toJobRef(job)).outcome
+    return this.#dedupBatcher.add(toJobRef(job)).outcome
   }
 
   /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
@@ -409,7 +399,7 @@ export class SharedState {
 
   readonly #notifyListeners = (): void => {
     const state = this.current
-    if (state !== null) this.#hadRows = hasRows(state)
+    if (state !== null) this.#lastFormat = formatOf(state)
     for (const listener of this.listeners) listener()
   }
 
@@ -429,43 +419,33 @@ export class SharedState {
     const { builtInMachines } = await loadReplicatedLog()
     const ends = (this.#ends = { changed: 0, summarized: 0 })
     const noting =
-      <State>(apply: (state: State, change: never, offset: number) => unknown) =>
+      (applyChange: (state: RowState, change: QueueCommand, offset: number) => unknown) =>
       (
-        state: State,
+        state: RowState,
         change: QueueCommand & { summary?: StoredSummary; earlyMoves?: EarlyMoves },
         offset: number,
       ) => {
         this.earlyMoves = change.earlyMoves ?? this.earlyMoves
         if (change.summary === undefined) ends.changed = offset + 1
         else ends.summarized = Math.max(ends.summarized, change.summary.at)
-        return apply(state, change as never, offset)
+        return applyChange(state, change, offset)
       }
     const settings = {
       version: 2,
-      previous: {
-        initial: version1.initialState,
-        apply: noting(version1.apply),
-        changeFormat: CHANGE_FORMAT,
-        stateFormat: SNAPSHOT_FORMAT,
-      },
+      previous: { ...OLD_RULES, apply: noting(OLD_RULES.apply), changeFormat: CHANGE_FORMAT },
       autoUpgrade: false,
-      initial: () => version2.migrate(version1.initialState()),
-      migrate: version2.migrate,
-      apply: noting(version2.apply),
+      initial: initialRowState,
+      migrate,
+      apply: noting(apply),
       changeFormat: CHANGE_FORMAT,
       stateFormat: ROW_SNAPSHOT_FORMAT,
       onEvent,
     }
-    const machine = await builtInMachines.open<RowState, QueueCommand, QueueState>(
+    const machine = await builtInMachines.open<RowState, QueueCommand, RowState>(
       client,
       this.layout.state,
       settings,
-      {
-        encodeInParts,
-        // Who only adds jobs does not know the version, and appends its claims as version 1.
-        takesEarlierChange: (bytes) =>
-          bytes?.toString('latin1', 0, CLAIM_START.length) === CLAIM_START,
-      },
+      { encodeInParts, takesEarlierChange: countsAfterUpgrade },
     )
     await this.#upgradeIfNew(client, machine, machine.appliedEnd, () =>
       upgradeMachine(machine, { isNew: true }),
@@ -479,7 +459,7 @@ export class SharedState {
     return machine
   }
 
-  /** Each client that finds the log of a new queue empty upgrades it, so no change comes first. */
+  /** Gives an empty log its format. Closes what was opened if that fails. */
   async #upgradeIfNew<T extends Closable>(
     client: ClusterClient,
     opened: T,
@@ -487,27 +467,13 @@ export class SharedState {
     upgrade: () => Promise<void>,
   ): Promise<T> {
     try {
-      if (end > 0) return opened
-      const reason = await whyOldFormat(client.patient, this.layout, this.#program === undefined)
-      if (reason === null) await upgrade()
-      else this.#warnOfOldFormat(reason)
+      if (end === 0) await this.firstFormat.choose(client, upgrade)
       return opened
     } catch (error) {
       void client.end()
       void opened.close()
       throw error
     }
-  }
-
-  #warnOfOldFormat(reason: string): void {
-    if (!this.#warnsOfOldFormat) return
-    this.#warnsOfOldFormat = false
-    const message = oldFormatWarning(
-      this.layout,
-      `gets the format of Highwater 0.3, because ${reason}`,
-    )
-    if (this.#program === undefined) this.client.onWarning?.(message)
-    else this.#program.warn('OLD_FORMAT', message)
   }
 
   #findLender(): SharedState | null {
@@ -608,19 +574,4 @@ export class SharedState {
       timer.cancel()
     }
   }
-}
-
-/** It counts at any offset: those who add jobs would not pause for it, and `migrate` cannot fail. */
-async function appendUpgrade(log: ReplicatedLog): Promise<void> {
-  const { builtInMachines } = await loadReplicatedLog()
-  await builtInMachines.appendUpgrade(log, 2)
-}
-
-async function upgradeMachine(machine: StateMachine, { isNew = false } = {}): Promise<void> {
-  if (machine.version < 2) await appendUpgrade(machine.log)
-  await machine.sync()
-  assert(hasRows(machine.state), 'An upgrade that is stored counts')
-  // The commits of all copies wait for it. All workers of a new queue get here at once.
-  const { builtInMachines } = await loadReplicatedLog()
-  await (isNew ? builtInMachines.snapshotAfterUpgrade(machine) : machine.snapshot())
 }

@@ -4,46 +4,45 @@
  * which has no effect in any version.
  */
 import type { Clock } from '../../io/index.ts'
-import type { ReplicatedLog } from '../../replicated/client/index.ts'
-import type { QueueState } from './machine.ts'
-import { hasRows, mustNotRun } from './rows.ts'
+import type { LogRecord, ReplicatedLog } from '../../replicated/client/index.ts'
+import { OLD_FORMAT } from '../old-format/format.ts'
+import { formatOf, ROW_FORMAT } from './format.ts'
+import type { DiscardCounts, QueueFormat } from './format.ts'
+import { loadReplicatedLog } from './replicated-log.ts'
+import type { RowState } from './rows.ts'
 
-export interface Summary {
-  /** The cancelled jobs and duplicates in each topic. */
-  readonly waiting: number
-  readonly delayed: number
-  /** Version 1 tells their topic by the time, so its figures end. Null if they do not. */
-  readonly untilMs: number | null
+interface Figures extends DiscardCounts {
   readonly isPaused: boolean
   readonly scheduleCount: number
   readonly entryCount: number
 }
 
+export interface Summary extends Figures {
+  /** That of the state. In the log, the version of the summary's record tells it. */
+  readonly format: QueueFormat
+}
+
 /** It includes the changes below the offset `at`. */
-export type StoredSummary = Summary & { readonly at: number }
+export type StoredSummary = Figures & { readonly at: number }
 
 /** A shorter log gets no summary, because it is quickly read. */
 export const SUMMARY_OFFSET_MIN = 64
 const WAIT_MS = 3_000
 
-export function summarize(state: Readonly<QueueState>, nowMs: number): Summary {
-  const rows = hasRows(state) ? state.rows : null
-  const countIn = (place: string) => rows?.count((it) => mustNotRun(it) && it.place === place) ?? 0
-  let [waiting, delayed, untilMs] = [countIn('waiting'), countIn('delayed'), Infinity]
-  for (const { status, dueMs } of state.discards.values()) {
-    if (status !== 'waiting') continue
-    if (dueMs > (rows === null ? nowMs : 0)) delayed += 1
-    else waiting += 1
-    if (rows === null && dueMs > nowMs) untilMs = Math.min(untilMs, dueMs)
-  }
+export function summarize(state: Readonly<RowState>, nowMs: number): Summary {
+  const format = formatOf(state)
   return {
-    waiting,
-    delayed,
-    untilMs: untilMs < Infinity ? untilMs : null,
+    ...format.countDiscards(state, nowMs),
     isPaused: state.isPaused,
     scheduleCount: state.schedules.size,
-    entryCount: (rows?.size ?? 0) + state.winners.size + state.discards.size,
+    entryCount: state.rows.size + state.winners.size + state.discards.size,
+    format,
   }
+}
+
+export function toStoredSummary(summary: Summary, at: number): StoredSummary {
+  const { waiting, delayed, untilMs, isPaused, scheduleCount, entryCount } = summary
+  return { at, waiting, delayed, untilMs, isPaused, scheduleCount, entryCount }
 }
 
 /** One that includes all changes before the call. Null if none comes. Rejects with LogError. */
@@ -55,10 +54,10 @@ export async function readSummary(
   await log.sync()
   const { end } = log
   if (end < SUMMARY_OFFSET_MIN) return null
-  let [changedEnd, newest] = [end, null as StoredSummary | null]
+  let [changedEnd, newest] = [end, null as (Summary & StoredSummary) | null]
   while (changedEnd > log.start) {
     const [record] = await log.read(changedEnd - 1, { maxBytes: 1 })
-    const summary = summaryIn(record?.value)
+    const summary = await summaryIn(record)
     if (summary === null) break
     if (newest === null || summary.at > newest.at) newest = summary
     if (newest.at >= --changedEnd) return newest
@@ -67,8 +66,8 @@ export async function readSummary(
   const waiting = new AbortController()
   const timer = clock.after(WAIT_MS, () => waiting.abort())
   try {
-    for await (const { value } of log.tail(end, { signal: waiting.signal })) {
-      const summary = summaryIn(value)
+    for await (const record of log.tail(end, { signal: waiting.signal })) {
+      const summary = await summaryIn(record)
       if (summary !== null && summary.at >= changedEnd) return summary
     }
     return null
@@ -77,8 +76,10 @@ export async function readSummary(
   }
 }
 
-function summaryIn(value: Buffer | null | undefined): StoredSummary | null {
-  if (!value?.toString('latin1', 0, 40).startsWith('{"type":"claim","jobs":[],"summary":'))
+async function summaryIn(record: LogRecord | undefined): Promise<(Summary & StoredSummary) | null> {
+  if (!record?.value?.toString('latin1', 0, 40).startsWith('{"type":"claim","jobs":[],"summary":'))
     return null
-  return (JSON.parse(value.toString()) as { summary: StoredSummary }).summary
+  const { summary } = JSON.parse(record.value.toString()) as { summary: StoredSummary }
+  const version = (await loadReplicatedLog()).builtInMachines.versionOf(record)
+  return { ...summary, format: version === 1 ? OLD_FORMAT : ROW_FORMAT }
 }

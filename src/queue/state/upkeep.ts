@@ -6,10 +6,11 @@ import { giveRowsToBacklog, SHORT_SCAN_RECORDS } from '../admin/jobs-without-row
 import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
 import { newJob } from '../storage/job-record.ts'
 import type { WorkerContext } from '../worker/retries.ts'
+import { formatOf } from './format.ts'
 import { originalOf, unfinishedHolderOf } from './lost-jobs.ts'
 import type { LostJobs } from './lost-jobs.ts'
 import { isOverdue } from './row-machine.ts'
-import { awaitsLastRun, hasRows } from './rows.ts'
+import { awaitsLastRun } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** Each worker waits for a random part of it, so that usually one writes the summary. */
@@ -53,7 +54,7 @@ export async function checkRows(
   stopping.addEventListener('abort', wakeup.wake)
   try {
     for (let checkMs = client.nowMs() + FIRST_CHECK_MS; !stopping.aborted;) {
-      if (!hasRows(shared.current)) {
+      if (shared.current === null || !formatOf(shared.current).needsUpkeep) {
         await wakeup.sleep(Infinity)
         continue
       }
@@ -79,7 +80,7 @@ export async function checkRows(
 /** Only where a `cancel` is likely, so that a few own ids do not slow many plain jobs. */
 async function checkBacklog(shared: SharedState, stopping: AbortSignal): Promise<void> {
   const { client, current: state } = shared
-  if (!hasRows(state) || state.hasForgottenJobs) return
+  if (state === null || state.hasForgottenJobs) return
   const countOf = (status: string) => state.rows.count((it) => it.isOwn && it.status === status)
   if (countOf('cancelled') === 0 && countOf('waiting') <= SHORT_SCAN_RECORDS) return
   const backlogs = [
@@ -109,8 +110,8 @@ async function replaceLostRuns({ current: state }: SharedState, lost: LostJobs):
 async function forgetVanishedJobs(shared: SharedState, lost: LostJobs): Promise<void> {
   const { client, layout, current: state } = shared
   const nowMs = client.io.clock.wallMs()
-  if (!hasRows(state) || !state.rows.some((row) => isOverdue(row, nowMs))) return
-  const countDuplicates = () => shared.currentRows.rows.count((it) => it.status === 'duplicate')
+  if (state === null || !state.rows.some((row) => isOverdue(row, nowMs))) return
+  const countDuplicates = () => shared.loaded.rows.count((it) => it.status === 'duplicate')
   const duplicateCount = countDuplicates()
   const isBusy = async () => (await countBacklog(client, layout, 'waiting')).count > 0
   if (await isBusy()) return

@@ -138,7 +138,7 @@ export class Worker<T> {
     this.#finished = new FinishedJobs(client.io.clock)
     const setup = (): SetupOptions => ({
       ...options.queue,
-      keepsOldFormat: !(shared.hadRows ?? store.limits.isMarked),
+      ...shared.lastFormat(store.limits).setupOptions,
     })
     this.#writeCheck = new WritabilityMonitor(context, setup, () => this.#dispatch())
     this.#gate = new AdmissionGate(context, shared, () => this.#dispatch())

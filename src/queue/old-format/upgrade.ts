@@ -1,21 +1,21 @@
 /** Gives a queue of Highwater 0.3 version 2 of the shared state. */
 import { withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { findUnacquiredRanges } from '../admin/cancel.ts'
+import { checkQueueExists } from '../admin/queues.ts'
 import { QueueError } from '../errors.ts'
-import { hasRows } from '../state/rows.ts'
+import { formatOf, ROW_FORMAT } from '../state/format.ts'
+import { findWorkers } from '../state/members.ts'
 import type { SharedState } from '../state/shared-state.ts'
-import { findWorkers } from '../state/versions.ts'
 import { readJobs } from '../storage/backlog.ts'
-import { findUnacquiredRanges } from './cancel.ts'
-import { checkQueueExists } from './queues.ts'
 
 /** A second call finishes what an interrupted one has left. Throws QueueError and the client's errors. */
 export async function upgradeQueue(client: ClusterClient, shared: SharedState): Promise<void> {
   const { layout } = shared
   await checkQueueExists(client, layout)
-  shared.expectUpgrade()
+  shared.firstFormat.expectUpgrade()
   await withRetries(client, () => shared.refresh())
-  if (!hasRows(shared.current)) {
+  if (shared.current === null || formatOf(shared.current) !== ROW_FORMAT) {
     const { older } = await findWorkers(client, layout)
     if (older.length > 0) {
       const hosts = [...new Set(older.map(({ host }) => host))].join(', ')

@@ -1,25 +1,42 @@
-/** Which version of the shared state a queue gets, and which workers can follow version 2. */
+/** Decides which format a queue's shared state gets at its first use, and says why if it is the old one. */
 import { describeTopicConfigs, findGroup } from '../../client/admin/index.ts'
-import type { GroupDescription } from '../../client/admin/index.ts'
 import { KafkaError, retry } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { QueueError } from '../errors.ts'
+import { MEMBER_ID_PREFIX } from '../state/members.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { NEW_QUEUE_MARK } from '../storage/setup.ts'
 
-/** Begins the member id of a worker that knows version 2. */
-export const MEMBER_ID_PREFIX = 'hwq2-'
+type Warn = (code: string, message: string) => void
 
-type Members = GroupDescription['members']
+export class FirstFormat {
+  readonly #layout: QueueLayout
+  readonly #isTool: boolean
+  /** Null once it has been used, or is not wanted. */
+  #warn: Warn | null
 
-/** Throws the client's errors. */
-export async function findWorkers(
-  client: ClusterClient,
-  { name }: QueueLayout,
-): Promise<{ current: Members; older: Members }> {
-  const { members = [] } = (await findGroup(client, name)) ?? {}
-  const current = members.filter(({ memberId }) => memberId.startsWith(MEMBER_ID_PREFIX))
-  return { current, older: members.filter((it) => !current.includes(it)) }
+  /** @param warn undefined for a command or a console, which is warned through its client */
+  constructor(client: ClusterClient, layout: QueueLayout, warn: Warn | undefined) {
+    this.#layout = layout
+    this.#isTool = warn === undefined
+    this.#warn = warn ?? ((_code, message) => client.onWarning?.(message))
+  }
+
+  /** Keeps an opening from advising the upgrade that follows. */
+  expectUpgrade(): void {
+    this.#warn = null
+  }
+
+  /**
+   * For a log that is empty, and so at version 1. Each client that finds it so upgrades it if it may,
+   * so no change comes first. Throws the client's errors, and those of `upgrade`.
+   */
+  async choose(client: ClusterClient, upgrade: () => Promise<unknown>): Promise<void> {
+    const reason = await whyOldFormat(client.patient, this.#layout, this.#isTool)
+    if (reason === null) return void (await upgrade())
+    const finding = `gets the format of Highwater 0.3, because ${reason}`
+    this.#warn?.('OLD_FORMAT', oldFormatWarning(this.#layout, finding))
+    this.#warn = null
+  }
 }
 
 /**
@@ -28,7 +45,7 @@ export async function findWorkers(
  *
  * @param isTool the release of a command or a console says nothing about that of stopped workers
  */
-export function whyOldFormat(
+function whyOldFormat(
   client: ClusterClient,
   layout: QueueLayout,
   isTool: boolean,
@@ -64,9 +81,4 @@ export async function findSignOfOldRelease(
 /** @param finding follows the queue's name */
 export function oldFormatWarning({ name }: QueueLayout, finding: string): string {
   return `Queue '${name}' ${finding}. That format has no get(), and can hide a lost job. Unless the queue has programs of 0.3, run 'highwater queue upgrade ${name}'`
-}
-
-export function needsUpgradeError(action: string, { name }: QueueLayout): QueueError {
-  const message = `Cannot ${action}: the queue has the format of Highwater 0.3. When all its programs are newer, call upgrade() or run 'highwater queue upgrade ${name}'`
-  return new QueueError('UNSUITABLE', message)
 }

@@ -2,7 +2,7 @@
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { findSignOfOldRelease } from '../state/versions.ts'
+import { findSignOfOldRelease } from './first-format.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 
 /**

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest'
-import { apply, initialState, DEDUP_KEYS_MAX, SCHEDULES_MAX } from './machine.ts'
-import type { CommandType, CommandFields, JobRef, QueueState } from './machine.ts'
-import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { DEDUP_KEYS_MAX, SCHEDULES_MAX } from '../state/machine.ts'
+import type { JobRef, QueueState } from '../state/machine.ts'
+import { OLD_RULES } from './rules.ts'
+import type { CommandFields, CommandType } from './rules.ts'
 
+const { apply, initial: initialState, stateFormat: SNAPSHOT_FORMAT } = OLD_RULES
 const DAY_MS = 86_400_000
 
 function commit<Type extends CommandType>(
@@ -65,6 +67,13 @@ it('a snapshot of the shared state decodes to the same state', () => {
   const timing = { cron: null, timeZone: null, everyMs: 1_000 }
   commit(state, 'setSchedule', { name: '__proto__', timing, value: 'e30=', nextDueMs: 1 })
   expect(SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(state))).toStrictEqual(state)
+})
+
+it('a snapshot has only the fields that Highwater 0.3 knows', () => {
+  const state = SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(initialState()))
+  expect(SNAPSHOT_FORMAT.encode(state).toString()).toBe(
+    '{"members":[],"asksForAll":false,"isPaused":false,"schedulesVersion":-1,"letterLock":null,"sweptMs":0,"overflowCount":0}\n',
+  )
 })
 
 it('the shared state evicts the oldest job ids when there are too many', { tags: 'ci' }, () => {
@@ -150,5 +159,5 @@ it('schedules and members are bounded, and an unknown command stops the state', 
   const members = Array.from({ length: 2_001 }, (_, index) => String(index))
   commit(state, 'enrol', { members, ends: [] })
   expect([...state.members]).toEqual(members.slice(1))
-  expect(() => apply(state, { type: 'toString' as never }, 0)).toThrow('needs a later version')
+  expect(() => apply(state, { type: 'toString' }, 0)).toThrow('needs a later version')
 })
