@@ -9,6 +9,9 @@ import { FinalError } from '../../src/queue/index.ts'
 import { ADMIN_PORT, QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
 
+// Simulated time does not wait for the import that telling a queue's format needs.
+await import('../../src/replicated/inspect/index.ts')
+
 const HOUR_MS = 3_600_000
 const DEFAULTS = { queue: 'mails', search: '', limit: 50 }
 
@@ -240,5 +243,17 @@ test(
       await expect(change(name, query)).rejects.toThrow(/AUTHORIZATION/)
     const unchanged = { waiting: 2, isPaused: false, scheduleCount: 1 }
     expect(await consoleOf(world).view('jobQueue')).toMatchObject(unchanged)
+  }),
+)
+
+test(
+  'a pause that leaves a queue with the old format says so',
+  inWorld(async (world) => {
+    const worker = await world.open('mails')
+    worker.work(() => {})
+    await world.sleep(1_000)
+    await worker.close()
+    const { done } = await consoleOf(world).change('pauseQueue')
+    expect(done).toMatch(/^Paused queue mails. .* format of Highwater 0.3.*queue upgrade mails/)
   }),
 )

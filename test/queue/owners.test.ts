@@ -36,7 +36,7 @@ test(
       await alterConfigs(
         client,
         { kind: 'topic', name },
-        [{ name: 'segment.bytes', value: null }],
+        ['segment.bytes', 'segment.ms'].map((key) => ({ name: key, value: null })),
         false,
       )
     const owners = await listOwners(client)

@@ -1,9 +1,9 @@
 /** The queue and the replicated log under a policy for new topics. `policy.e2e.ts` has a real one. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { describeTopicConfigs } from '../../src/client/admin/index.ts'
+import { deleteTopics, describeTopicConfigs } from '../../src/client/admin/index.ts'
 import { ClusterClient } from '../../src/client/index.ts'
 import { CreateTopicsRequest, errorCodes } from '../../src/protocol/index.ts'
-import { declareQueue, layoutOf, topicsOf } from '../../src/queue/index.ts'
+import { declareQueue, deleteQueue, layoutOf, topicsOf } from '../../src/queue/index.ts'
 import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ReplicatedLog } from '../../src/replicated/log.ts'
@@ -104,5 +104,16 @@ it(
   inWorld(async (world) => {
     const { topics } = await declareQueue(world.client('alice'), layoutOf('q'), {})
     expect(topics.map(({ status }) => status)).toEqual(topics.map(() => 'unchecked'))
+  }),
+)
+
+it(
+  'an interrupted deletion can be finished, although the queue has larger segments',
+  inWorld(async (world) => {
+    refuseTopics(hasSmallSegments)
+    await (await world.open('q')).close()
+    await deleteTopics(world.client(), [{ name: 'q' }])
+    await world.sleep(100)
+    expect(await deleteQueue(world.client(), layoutOf('q'))).toBe(true)
   }),
 )

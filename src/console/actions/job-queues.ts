@@ -1,6 +1,7 @@
 /** The changes to a job queue. Each `done` is logged as an event, so it names no job. */
 import * as v from 'valibot'
 import { counted } from '../../base/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import * as queues from '../../queue/index.ts'
 import type { Changes } from '../contract/index.ts'
 import { BadRequest, natural, topicName } from '../core/endpoint.ts'
@@ -32,16 +33,28 @@ function takingOut(
         throw new BadRequest(
           `Cannot ${purpose} the dead letter: the queue has no such job any more`,
         )
-      return { done: sentence(counted(count, 'dead letter'), `queue ${queue}`) }
+      return withFormatWarning(
+        client,
+        queue,
+        sentence(counted(count, 'dead letter'), `queue ${queue}`),
+      )
     },
   }
+}
+
+/** For the changes that can be the first use of the shared state, which decides a queue's format. */
+async function withFormatWarning(client: ClusterClient, queue: string, done: string) {
+  const layout = queues.layoutOf(queue)
+  // The change is made, also if this fails.
+  const found = await queues.describeOldFormat(client, layout).catch(() => null)
+  return { done: found === null ? done : `${done}. ${queues.oldFormatWarning(layout, found)}` }
 }
 
 export const cancelJob: Endpoint<Changes['cancelJob']> = {
   query: v.object({ ...ofQueue, id: v.string() }),
   async run(context, { queue, id }) {
     if (await withQueueAdmin(context, queue, (admin) => admin.cancel(id)))
-      return { done: `Cancelled a job of queue ${queue}` }
+      return withFormatWarning(context.client, queue, `Cancelled a job of queue ${queue}`)
     throw new BadRequest('Cannot cancel the job: it has started, or is no longer in the queue')
   },
 }
@@ -50,7 +63,7 @@ export const pauseQueue: Endpoint<Changes['pauseQueue']> = {
   query: v.object(ofQueue),
   async run(context, { queue }) {
     await withQueueAdmin(context, queue, (admin) => admin.pause())
-    return { done: `Paused queue ${queue}` }
+    return withFormatWarning(context.client, queue, `Paused queue ${queue}`)
   },
 }
 

@@ -12,6 +12,7 @@ import {
   describeTopicConfigs,
   findGroup,
   listFeatures,
+  NEW_QUEUE_MARK,
 } from '../../client/admin/index.ts'
 import type { ConfigValue } from '../../client/admin/index.ts'
 import {
@@ -35,13 +36,7 @@ import { turnOnFlushing } from './flush.ts'
 import { enableBrokerDeadLetters, setUpGroup } from './group-setup.ts'
 import type { QueueLayout } from './layout.ts'
 import { settingOf, tryOptional, unsuitableClusterError } from './setup-steps.ts'
-import {
-  createIfAbsent,
-  LOG_APPEND_TIME,
-  NEW_QUEUE_MARK,
-  NO_RETENTION,
-  planQueueTopics,
-} from './topic-plans.ts'
+import { createIfAbsent, LOG_APPEND_TIME, NO_RETENTION, planQueueTopics } from './topic-plans.ts'
 import type { PlanOptions } from './topic-plans.ts'
 
 export { NEW_QUEUE_MARK }

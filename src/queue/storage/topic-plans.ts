@@ -4,6 +4,7 @@ import {
   createTopics,
   fitToPolicy,
   isRefusedSetting,
+  NEW_QUEUE_MARK,
 } from '../../client/admin/index.ts'
 import type { TopicPlan } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
@@ -29,12 +30,6 @@ export const NO_RETENTION = {
 
 /** Job delays are measured by the partition leaders' clocks (worker/leader-clocks.ts). */
 export const LOG_APPEND_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
-
-/**
- * Marks `NAME.delayed` of a queue whose shared state may begin at version 2. A topic has no labels,
- * so this is Kafka's default and 2 ms.
- */
-export const NEW_QUEUE_MARK = { name: 'segment.ms', value: '604800002' }
 
 /** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
 export async function planQueueTopics(
