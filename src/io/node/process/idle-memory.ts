@@ -22,6 +22,15 @@ const AFTER_BURST_MS = 5_000
  */
 const USED_BYTES_MIN = 40 * 1024 * 1024
 const HELD_BYTES_MIN = 64 * 1024 * 1024
+/**
+ * After memory was returned, the next time waits for so much more. Otherwise the heartbeats of idle
+ * clients cause a full collection twice a minute, which frees a few megabytes and drops compiled code.
+ */
+const GROWN_BYTES_MIN = 16 * 1024 * 1024
+/** The heap has lost so many of its pages since the last check: V8 has begun to return memory. */
+const SHRUNK_BYTES_MIN = 1024 * 1024
+/** From then on, long enough for the marking after a burst, and the memory reducer's second pass. */
+const RETURNING_MS = 20_000
 /** V8's defaults. */
 const USUAL_FLAGS = '--no-optimize-for-size --incremental-marking-hard-trigger=0'
 /** Long enough for an idle node to allocate something, at which V8 looks at its trigger. */
@@ -35,6 +44,31 @@ export interface MemorySeen {
   readonly heapUsedBytes: number
   /** The heap's resident pages, used or not, and the buffers outside it, live or not. */
   readonly heldBytes: number
+  /** See {@link Growth}. */
+  readonly grownBytes: number
+}
+
+/** Tells how much more the process holds than it did when it had last returned memory. */
+export class Growth {
+  #last = { pageBytes: 0, heldBytes: 0 }
+  #baseBytes = 0
+  #returningUntilMs = -Infinity
+
+  /**
+   * Call it at each check. Infinity while memory is being returned.
+   *
+   * @param wasReturning the flags since the last check were those of an idle process
+   */
+  measure(nowMs: number, wasReturning: boolean, pageBytes: number, heldBytes: number): number {
+    const hasShrunk = wasReturning && this.#last.pageBytes - pageBytes >= SHRUNK_BYTES_MIN
+    if (hasShrunk && this.#last.heldBytes - this.#baseBytes >= GROWN_BYTES_MIN) {
+      this.#baseBytes = heldBytes
+      this.#returningUntilMs = nowMs + RETURNING_MS
+    }
+    this.#baseBytes = Math.min(this.#baseBytes, heldBytes)
+    this.#last = { pageBytes, heldBytes }
+    return nowMs < this.#returningUntilMs ? Infinity : heldBytes - this.#baseBytes
+  }
 }
 
 /**
@@ -42,9 +76,11 @@ export interface MemorySeen {
  * starts only if the heap has grown much, so for a while after a burst V8 must also begin to mark
  * at a twentieth of the usual garbage.
  */
-export function flagsFor({ quietMs, utilization, heapUsedBytes, heldBytes }: MemorySeen): string {
+export function flagsFor(seen: MemorySeen): string {
+  const { quietMs, utilization, heapUsedBytes, heldBytes, grownBytes } = seen
   const isIdle = utilization !== null && utilization <= IDLE_MAX
-  if (!isIdle || (heapUsedBytes < USED_BYTES_MIN && heldBytes < HELD_BYTES_MIN)) return USUAL_FLAGS
+  const isSmall = heapUsedBytes < USED_BYTES_MIN && heldBytes < HELD_BYTES_MIN
+  if (!isIdle || isSmall || grownBytes < GROWN_BYTES_MIN) return USUAL_FLAGS
   const isDue = quietMs >= AFTER_BURST_MS && quietMs < AFTER_BURST_MS + MARKING_MS
   return `--optimize-for-size --incremental-marking-hard-trigger=${isDue ? 5 : 0}`
 }
@@ -67,6 +103,7 @@ export function expectWork(): void {
 
 /** Starts the periodic check, which keeps no process alive. Only for the owner of the process. */
 export function returnMemoryWhenIdle(): void {
+  const growth = new Growth()
   let burstMs = -Infinity
   let last = performance.eventLoopUtilization()
   setInterval(() => {
@@ -79,11 +116,13 @@ export function returnMemoryWhenIdle(): void {
     if (utilization !== null && utilization > BURST_MIN) burstMs = nowMs
     // Not process.memoryUsage(), which opens a file and throws when no descriptor is left.
     const heap = getHeapStatistics()
+    const heldBytes = heap.total_physical_size + heap.external_memory
     const seen = {
       quietMs: nowMs - burstMs,
       utilization,
       heapUsedBytes: heap.used_heap_size,
-      heldBytes: heap.total_physical_size + heap.external_memory,
+      heldBytes,
+      grownBytes: growth.measure(nowMs, flags !== USUAL_FLAGS, heap.total_physical_size, heldBytes),
     }
     setFlags(nowMs < expectedUntilMs ? USUAL_FLAGS : flagsFor(seen))
   }, CHECK_MS).unref()
