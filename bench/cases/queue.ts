@@ -29,8 +29,14 @@ type Measure = (systems: readonly System[], options: BenchOptions) => Promise<Fi
 const WARM_UP_JOBS = { 1: 4_000, 100: 40_000 }
 
 const IDLE_QUEUES = 100
-/** For turns of a second. It spans several of each queue's heartbeats and polls. */
-const IDLE_MS = 20_000
+/**
+ * One after the other, for turns of a second. In the first, V8 still collects what the creation of
+ * the queues has left. The second spans five of a queue's heartbeats, and three of its polls.
+ */
+const IDLE_WINDOWS = [
+  { queues: 'idle queues, just created', restMs: 10_000, forMs: 20_000 },
+  { queues: 'idle queues', restMs: 15_000, forMs: 45_000 },
+]
 
 const LOADS: ReadonlyArray<{ readonly name: string; readonly measure: Measure }> = [
   { name: 'work-100', measure: working(100) },
@@ -108,14 +114,20 @@ function adding(loops: number, hasIds = false): Measure {
 }
 
 async function idle(systems: readonly System[], { durationMs }: BenchOptions): Promise<Figure[]> {
-  const forMs = (IDLE_MS * durationMs) / 1000
+  const scale = durationMs / 1000
   await Promise.all(systems.map((system) => startIdling(system, IDLE_QUEUES)))
-  // Side by side, because together they leave the machine almost idle.
-  const all = await Promise.all(systems.map((system) => idleTurn(system, forMs)))
-  return (['server', 'worker'] as const).map((part) => ({
-    label: `${part}'s % of a core, ${IDLE_QUEUES} idle queues`,
-    values: all.map((cores) => 100 * cores[part]),
-  }))
+  const figures: Figure[] = []
+  for (const { queues, restMs, forMs } of IDLE_WINDOWS) {
+    // Side by side, because together they leave the machine almost idle.
+    const all = await Promise.all(systems.map((it) => idleTurn(it, scale * restMs, scale * forMs)))
+    for (const part of ['server', 'worker'] as const) {
+      figures.push({
+        label: `${part}'s % of a core, ${IDLE_QUEUES} ${queues}`,
+        values: all.map((cores) => 100 * cores[part]),
+      })
+    }
+  }
+  return figures
 }
 
 async function latency(systems: readonly System[], options: BenchOptions): Promise<Figure[]> {

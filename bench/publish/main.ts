@@ -48,7 +48,7 @@ const PLAN: Readonly<Record<string, Planned>> = {
     budgetSeconds: 310,
   },
   replicated: { args: '--peers', againArgs: '--state-mb 2', budgetSeconds: 240 },
-  queue: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 470 },
+  queue: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 530 },
   registry: { args: '--seconds 1 --rounds 4', budgetSeconds: 160 },
 }
 

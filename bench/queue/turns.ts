@@ -91,9 +91,9 @@ export async function startIdling(
   await worker.call('workOnOthers', count)
 }
 
-/** The cores that the workers' process takes, and its server, once they have settled. */
-export async function idleTurn({ server, worker }: System, forMs: number) {
-  await sleep(forMs / 2)
+/** The cores that the workers' process takes, and its server, after a rest. */
+export async function idleTurn({ server, worker }: System, restMs: number, forMs: number) {
+  await sleep(restMs)
   const before = new Map(
     [worker.pid, ...(await server.pids())].map((it) => [it, cpuSecondsOf([it])]),
   )
