@@ -40,6 +40,7 @@ describe('the default codec', () => {
     const codec = plainJson((type) => warnings.push(type))
     const plain = [new Order(), new URL('https://example.com'), { none: undefined }, [undefined]]
     expect([codec.encode(plain), warnings]).toEqual([JSON.stringify(plain), []])
+    expect(codec.encode([Object(1), Object(false)])).toBe('[1,false]')
     const changed = [new Date(0), Buffer.from('a'), new Date(1), Buffer.from('b')]
     for (const value of changed) expect(codec.encode({ value })).toBe(JSON.stringify({ value }))
     expect(warnings).toEqual(['Date', 'Buffer'])

@@ -136,3 +136,20 @@ test(
     expect([runs, machine.log.start, world.reports]).toEqual([['a', 'b', 'c'], 2, []])
   }),
 )
+
+test(
+  'an erasure ends although jobs keep being cancelled, and takes those from before its start',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    const addCancelled = async (id: string, value: string): Promise<void> => {
+      await queue.add(value, { id })
+      await queue.cancel(id)
+    }
+    await addCancelled('first', MARK)
+    const erasing = queue.erase().then(() => true)
+    let count = 0
+    do await addCancelled(String(++count), 'later')
+    while (!(await Promise.race([erasing, world.sleep(100)])))
+    expect(traces(world)).toEqual([])
+  }),
+)

@@ -99,3 +99,23 @@ for (const deadCount of [0, 1]) {
     }),
   )
 }
+
+test(
+  'a running copy that commits right after the first upgrade waits for its snapshot, and stores none',
+  LogWorld.with(1, async (world) => {
+    const waiting = await world.openList({ ...VERSION_2, autoUpgrade: false })
+    const save = vi.spyOn(Snapshots.prototype, 'save')
+    save.mockImplementationOnce(async function (this: Snapshots, ...args) {
+      await world.sleep(300)
+      save.mockClear()
+      return this.save(...args)
+    })
+    const upgrading = world.openList(VERSION_2)
+    await world.until(() => waiting.version === 2)
+    const askedMs = world.world.nowMs
+    await waiting.commit('a')
+    expect(world.world.nowMs - askedMs).toBeGreaterThan(100)
+    await upgrading
+    expect(save).toHaveBeenCalledTimes(1)
+  }),
+)

@@ -42,6 +42,10 @@ describe('BatchQueue', () => {
     expect(queue.isEmpty).toBe(true)
   })
 
+  it('reports a batch as full at once if one record fills it', () => {
+    expect(add(queueOf([], null), 'x'.repeat(100))).toBe(true)
+  })
+
   it('takes a record that is larger than a batch by itself', () => {
     const large = 'x'.repeat(100)
     expect(drain(queueOf(['a', large, 'b'], null)).map(([values]) => values)).toEqual([
