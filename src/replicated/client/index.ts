@@ -2,7 +2,7 @@
 export type { LogError, LogRecord } from '../../log/embedded/machine/index.ts'
 export type { LogSettings } from '../api.ts'
 export { ReplicatedLog } from '../log.ts'
-export type { ReplicatedMachine } from '../state-machine.ts'
+export { ReplicatedMachine } from '../state-machine.ts'
 export { planLogTopics } from '../storage/topics.ts'
 export { TopicReader } from '../topic-reader.ts'
 export { builtInMachines } from './built-in-machines.ts'
