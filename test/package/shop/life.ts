@@ -5,10 +5,7 @@ import { Prng } from '../../../src/base/index.ts'
 import { Buyers } from './buyers.ts'
 import { EVENTS } from './events.ts'
 import type { EventName, LifeEvent, World } from './events.ts'
-import { Site, V4 } from './site.ts'
-
-/** As a node, Fastify, a command and Node.js write one. */
-const WARNING = /^.*("level":("warn"|"error"|[456]0)|\bwarning:).*\n/gim
+import { Site, V4, WARNING } from './site.ts'
 
 /** Every event, in an order that is possible. A cluster that was restored onto one machine may grow again. */
 export function eventsOf(seed: number): EventName[] {

@@ -16,6 +16,9 @@ export const FINISHED_MAX = 8
 /** The rules of the second release, as source text. */
 export const V4 = '{ version: 4, previous: v3, initial, apply: applyWithLimit(4000) }'
 
+/** As a node, Fastify, a command and Node.js write a warning. */
+export const WARNING = /^.*("level":("warn"|"error"|[456]0)|\bwarning:).*\n/gim
+
 /** The ports that the manual names. Each machine has free ones in their place. */
 const PORTS = [9092, 9093, 9094, 9095, 9096, 9644]
 
