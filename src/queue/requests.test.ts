@@ -2,6 +2,8 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { ShareSession } from '../client/consumer/index.ts'
+import { IncrementalAlterConfigsRequest } from '../protocol/index.ts'
+import { NodeConnection } from '../rpc/index.ts'
 import { inWorld } from './queue-world.fixture.ts'
 import { findBacklogs } from './storage/backlog.ts'
 import { layoutOf } from './storage/layout.ts'
@@ -49,5 +51,20 @@ it(
     expect(waitsOf(true)).toHaveLength(3)
     expect(Math.max(...waitsOf(true))).toBeLessThan(500)
     expect(Math.max(...waitsOf(false))).toBeGreaterThan(500)
+  }),
+)
+
+it(
+  'opening a queue that is set up asks for no change of settings, which its user may lack the right to',
+  inWorld(async (world) => {
+    const sent = vi.spyOn(NodeConnection.prototype, 'send')
+    const changesWhileOpening = async (): Promise<number> => {
+      sent.mockClear()
+      await world.open('q')
+      await world.sleep(100)
+      return sent.mock.calls.filter(([it]) => it === IncrementalAlterConfigsRequest).length
+    }
+    expect(await changesWhileOpening()).toBeGreaterThan(0)
+    expect(await changesWhileOpening()).toBe(0)
   }),
 )
