@@ -11,7 +11,7 @@ interface Heartbeat {
 }
 
 /** A member whose heartbeats the test answers. No timer fires, so they come only when hurried. */
-function joining(clock: object = { after: () => ({ cancel() {} }) }) {
+function joining() {
   const pending: Array<{ heartbeat: Heartbeat; resolve: (answer: object) => void }> = []
   const node = {
     isClosed: false,
@@ -23,7 +23,7 @@ function joining(clock: object = { after: () => ({ cancel() {} }) }) {
       }),
   }
   const client = {
-    io: { entropy: { randomBytes, random: () => 0 }, clock },
+    io: { entropy: { randomBytes, random: () => 0 }, clock: { after: () => ({ cancel() {} }) } },
     nowMs: () => 0,
     sleep: () => Promise.resolve(),
     coordinator: vi.fn(() => Promise.resolve(Object.assign(node, { isClosed: false }))),
@@ -40,7 +40,7 @@ function joining(clock: object = { after: () => ({ cancel() {} }) }) {
     await new Promise(setImmediate)
     return [heartbeat.memberEpoch, heartbeat.topicPartitions.flatMap((it) => it.partitions)]
   }
-  return { member, answer, client, pending }
+  return { member, answer, client }
 }
 
 it('names a revoked partition until the consumer has let go of it, and then says so at once', async () => {
@@ -82,36 +82,6 @@ it('keeps its partitions and its epoch when the coordinator moves', async () => 
   await answer(0, null, errorCodes.NOT_COORDINATOR)
   expect(await answer(2, [0])).toEqual([2, [0]])
   expect([changedSignal.aborted, client.coordinator.mock.calls.length]).toEqual([false, 2])
-})
-
-it('sends the heartbeats of many members from one timer, which the last to leave cancels', async () => {
-  const armed = new Set<{ delayMs: number; fire: () => void }>()
-  const clock = {
-    after(delayMs: number, fire: () => void) {
-      const timer = { delayMs, fire }
-      armed.add(timer)
-      return { cancel: () => armed.delete(timer) }
-    },
-  }
-  const all = Array.from({ length: 5 }, () => joining(clock))
-  const sentCounts = async (): Promise<number[]> => {
-    await new Promise(setImmediate)
-    return all.map(({ pending }) => pending.length)
-  }
-  for (const { answer } of all) await answer(2, [0])
-  expect([...armed]).toMatchObject([{ delayMs: 5_000 }])
-
-  all[0]?.member.heartbeatNow()
-  expect(await sentCounts()).toEqual([1, 0, 0, 0, 0])
-  for (const { fire } of armed) fire()
-  expect(await sentCounts()).toEqual([1, 1, 1, 1, 1])
-
-  for (const { answer } of all) await answer(2, null)
-  for (const { member, answer } of all) {
-    expect(armed.size).toBe(1)
-    await Promise.all([member.leave(), answer(-1, null)])
-  }
-  expect(armed.size).toBe(0)
 })
 
 it('leaves only after its join was answered', async () => {

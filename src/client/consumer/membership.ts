@@ -20,7 +20,6 @@ import type { NewGroupKind } from '../admin/group-features.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError, isRetriable } from '../errors.ts'
-import { sleepUntilMultiple } from './shared-sleep.ts'
 
 const JOIN = 0
 const LEAVE = -1
@@ -171,12 +170,10 @@ export class Membership {
           intervalMs,
           this.#options.heartbeatIntervalMsMin?.(this.#assigned.length) ?? 0,
         )
-        const { signal } = this.#heartbeatNow
-        if (idleCount === 0) await sleepUntilMultiple(this.#client, Math.max(fullMs, 1), signal)
-        else {
-          const delayMs = retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
-          await sleepUnlessAborted(this.#client.io.clock, delayMs, signal)
-        }
+        // The members of a process beat at the same moments, which wakes it and the broker once.
+        const alignedMs = fullMs - (this.#client.nowMs() % Math.max(fullMs, 1))
+        const delayMs = idleCount === 0 ? alignedMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
+        await sleepUnlessAborted(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)
       } catch (error) {
         if (this.#wasDropped(error)) continue
         this.#useCoordinator(null)
