@@ -1,4 +1,5 @@
 /** The state machine on a simulated disk. `sim/embedded` adds crashes and faults at every step. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, describe, expect, expectTypeOf, test, vi } from 'vitest'
 import { World } from '../../../../sim/index.ts'
 import { openLog, openStateMachine } from '../index.ts'
@@ -77,6 +78,16 @@ test('a state machine parses each change once, while the disk flushes it', async
   const commits = upTo(3).map(() => list.commit('a'))
   expect(parsedCount()).toBe(0)
   expect(await settle(Promise.all(commits))).toEqual([3, 3, 3])
+})
+
+test('apply runs in the asynchronous context of its commit, also when commits share a flush', async () => {
+  const { open, settle } = lists()
+  const request = new AsyncLocalStorage<string>()
+  const list = await open({
+    apply: ({ items }, change) => items.push([change, request.getStore()]),
+  })
+  await settle(Promise.all(['a', 'b'].map((id) => request.run(id, () => list.commit(id)))))
+  expect(list.state.items.join(' ')).toBe('a,a b,b')
 })
 
 test('the types of a state machine are inferred from its options', async () => {

@@ -2,6 +2,7 @@
  * The changes that an embedded machine has given to its log. Those of one flush are handed back in
  * one step, so that none needs a promise of its own.
  */
+import { AsyncResource } from 'node:async_hooks'
 import type { Clock } from '../../../io/index.ts'
 import type { PendingCommit } from '../commits.ts'
 import type { OpenedLog } from '../log.ts'
@@ -10,10 +11,14 @@ import type { CommitOptions } from './interface.ts'
 import { copyOf } from './rules.ts'
 import type { EncodedChange } from './rules.ts'
 
+const CONTEXT_OPTIONS = { requireManualDestroy: true }
+
 export class StoringChange implements PendingCommit {
   index = 0
   readonly commit: Commit<CommitOptions>
   readonly change: EncodedChange
+  /** The caller's, so that what `apply` logs or traces belongs to the request that has committed. */
+  readonly context = new AsyncResource('HighwaterCommit', CONTEXT_OPTIONS)
   /** -1 unless it is stored. */
   offset = -1
   /** Why it is not. */
@@ -76,11 +81,12 @@ export class StoringChanges {
   readonly #handBackAll = (): void => {
     for (const storing of this.#answered.splice(0)) {
       try {
-        this.#handBack(storing)
+        storing.context.runInAsyncScope(this.#handBack, undefined, storing)
       } catch (error) {
         // Such as that of the program's `onEvent`. It stays unhandled, but must not drop the others.
         void Promise.reject(error)
       }
+      storing.context.emitDestroy()
       storing.onEnd?.()
     }
   }
