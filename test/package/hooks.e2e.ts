@@ -32,7 +32,13 @@ for (const { version, tags } of [{ version: process.versions.node, tags: [] }, .
 
     test('V8 knows the flags of an idle node', async () => {
       const flags = [0, 1].map((utilization) =>
-        flagsFor({ quietMs: 6_000, utilization, heapUsedBytes: Infinity, heldBytes: Infinity }),
+        flagsFor({
+          quietMs: 6_000,
+          utilization,
+          heapUsedBytes: Infinity,
+          heldBytes: Infinity,
+          grownBytes: Infinity,
+        }),
       )
       const script = `${JSON.stringify(flags)}.forEach((it) => v8.setFlagsFromString(it))`
       expect(await runOk(await program(), ['-e', script])).toMatchObject({ stdout: '', stderr: '' })
