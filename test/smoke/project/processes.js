@@ -63,13 +63,13 @@ export class Program {
   /** As in a terminal, Ctrl-C reaches the program and all that it has started. */
   async pressCtrlC() {
     if (isWindows) await new Program(['ctrl-c.js', String(this.#child.pid)]).endsWith(0)
-    else process.kill(-this.#child.pid, 'SIGINT')
+    else process.kill(-Number(this.#child.pid), 'SIGINT')
   }
 
   /** Ends it at once, with its children. On Windows those end with their parent. */
   kill() {
     try {
-      process.kill(isWindows ? this.#child.pid : -this.#child.pid, 'SIGKILL')
+      process.kill(isWindows ? this.#child.pid : -Number(this.#child.pid), 'SIGKILL')
     } catch (error) {
       if (error.code !== 'ESRCH') throw error
     }
