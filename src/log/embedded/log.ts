@@ -42,6 +42,8 @@ import type { Retention } from './history/retention.ts'
 import { countFailedSnapshot, measureSnapshot } from './instruments.ts'
 import { eraseFiles } from './erasure.ts'
 import { flatten } from './flatten.ts'
+import { readChunks, readTail } from './iterators.ts'
+import type { IteratedLog } from './iterators.ts'
 import { confirmStart } from './losses/confirm-start.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, BACKUP_TRUNCATION_MARKER_FILE } from './internals.ts'
 import type { LogInternals } from './internals.ts'
@@ -267,21 +269,8 @@ export class OpenedLog implements Log {
   ): AsyncGenerator<LogRecord, void, undefined> {
     this.#checkOptions('iterate', options, ITERATE_OPTIONS)
     const reader = this.#createReader(offset, options)
-    const chunks = this.#readChunks(reader, options.offsetEnd ?? this.end)
+    const chunks = readChunks(this.#iterated, reader, options.offsetEnd ?? this.end)
     return flatten(chunks, (record) => reader.validateOrRewind(record))
-  }
-
-  async *#readChunks(reader: Reader, offsetEnd: number): AsyncGenerator<readonly LogRecord[]> {
-    this.#checkOffset(reader.nextOffset)
-    while (reader.nextOffset < offsetEnd) {
-      reader.throwIfTruncated()
-      if (reader.nextOffset === this.end) return
-      if (this.#isTruncating) {
-        await this.#changeWaiters.wait(undefined)
-        continue
-      }
-      yield await reader.read(offsetEnd)
-    }
   }
 
   tail(
@@ -289,27 +278,7 @@ export class OpenedLog implements Log {
     options: TailOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
     this.#checkOptions('tail', options, TAIL_OPTIONS)
-    return this.#tail(this.#createReader(offset, options), options)
-  }
-
-  async *#tail(
-    reader: Reader,
-    { signal, durable = false }: TailOptions,
-  ): AsyncGenerator<LogRecord, void, undefined> {
-    while (!isAborted(signal) && this.#closing === null) {
-      reader.throwIfTruncated()
-      const { end } = this
-      if (reader.nextOffset === end || this.#isTruncating) {
-        await this.#changeWaiters.wait(signal)
-        continue
-      }
-      if (durable && !(await this.#awaitDurable(end))) continue
-      for (const record of await this.#readUnlessClosed(reader, end)) {
-        if (isAborted(signal)) return
-        if (!reader.validateOrRewind(record)) break
-        yield record
-      }
-    }
+    return readTail(this.#iterated, this.#createReader(offset, options), options)
   }
 
   async truncateBefore(offset: number, options?: unknown): Promise<number> {
@@ -500,29 +469,14 @@ export class OpenedLog implements Log {
     throw new LogError('BUSY', `Cannot ${action} ${this.path}: its end is being truncated`)
   }
 
-  /**
-   * Waits until the records below `end` are flushed. Returns false if the log was truncated or
-   * closed during the wait, so that the caller must read the log end again.
-   */
-  async #awaitDurable(end: number): Promise<boolean> {
-    try {
-      await this.#partition.whenDurable(end)
-      return true
-    } catch (error) {
-      if (error instanceof LogError && (error.code === 'TRUNCATED' || error.code === 'CLOSED')) {
-        return false
-      }
-      throw error
-    }
-  }
-
-  /** Reads the next records. If the log closes in the meantime, the tail ends without an error. */
-  async #readUnlessClosed(reader: Reader, end: number): Promise<readonly LogRecord[]> {
-    try {
-      return await reader.read(end)
-    } catch (error) {
-      if (error instanceof LogError && error.code === 'CLOSED') return []
-      throw error
+  get #iterated(): IteratedLog {
+    return {
+      partition: this.#partition,
+      changeWaiters: this.#changeWaiters,
+      end: () => this.end,
+      isTruncating: () => this.#isTruncating,
+      isClosing: () => this.#closing !== null,
+      checkOffset: (offset) => this.#checkOffset(offset),
     }
   }
 
@@ -660,7 +614,3 @@ export class OpenedLog implements Log {
 }
 
 const APPEND_OPTIONS = { leaderEpoch: 0 } as const
-
-function isAborted(signal: AbortSignal | undefined): boolean {
-  return signal?.aborted === true
-}
