@@ -39,6 +39,8 @@ interface ApiSpec<Request, Response> {
   readonly refuse: (request: Request, errorCode: number, errorMessage: string | null) => Response
 }
 
+// A client needs only an API's messages, so its bundle may leave the call out.
+/* @__NO_SIDE_EFFECTS__ */
 export function defineApi<Request, Response>(
   request: Message<Request, never>,
   response: Message<unknown, Response>,
