@@ -1,4 +1,3 @@
-import { performance as nodePerformance } from 'node:perf_hooks'
 import type { Clock, Timer } from '../clock.ts'
 import { Histogram, LATENCY_BUCKETS_MS } from '../histogram.ts'
 
@@ -54,8 +53,11 @@ export const nodeClock: Clock = {
   soon: (callback) => {
     setImmediate(callback)
   },
-  // The console's tests are checked with the browser's types, where the global has no `nodeTiming`.
-  idleMs: () => nodePerformance.nodeTiming?.idleTime ?? 0,
+  idleMs: () => {
+    // The console's tests are checked with the browser's types, where the global has no `nodeTiming`.
+    const timing: { now(): number; nodeTiming?: { idleTime: number } } = performance
+    return timing.nodeTiming?.idleTime ?? 0
+  },
 }
 
 /** A monotonic time that all processes of one machine share. */

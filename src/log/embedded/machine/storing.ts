@@ -2,7 +2,7 @@
  * The changes that an embedded machine has given to its log. Those of one flush are handed back in
  * one step, so that none needs a promise of its own.
  */
-import { AsyncResource } from 'node:async_hooks'
+import type { AsyncResource } from 'node:async_hooks'
 import type { Clock } from '../../../io/index.ts'
 import type { PendingCommit } from '../commits.ts'
 import type { OpenedLog } from '../log.ts'
@@ -18,7 +18,7 @@ export class StoringChange implements PendingCommit {
   readonly commit: Commit<CommitOptions>
   readonly change: EncodedChange
   /** The caller's, so that what `apply` logs or traces belongs to the request that has committed. */
-  readonly context = new AsyncResource('HighwaterCommit', CONTEXT_OPTIONS)
+  readonly context: AsyncResource
   /** -1 unless it is stored. */
   offset = -1
   /** Why it is not. */
@@ -30,8 +30,10 @@ export class StoringChange implements PendingCommit {
   constructor(
     commit: Commit<CommitOptions>,
     change: EncodedChange,
+    context: AsyncResource,
     onAnswer: (storing: StoringChange) => void,
   ) {
+    this.context = context
     this.commit = commit
     this.change = change
     this.#onAnswer = onAnswer
@@ -52,6 +54,8 @@ export class StoringChanges {
   readonly #log: OpenedLog
   readonly #clock: Clock
   readonly #handBack: (storing: StoringChange) => void
+  /** Not imported, because a plain log does not need it. */
+  readonly #asyncHooks = process.getBuiltinModule('node:async_hooks')
   #undecoded: EncodedChange[] = []
   #answered: StoringChange[] = []
 
@@ -63,7 +67,8 @@ export class StoringChanges {
   }
 
   add(commit: Commit<CommitOptions>, change: EncodedChange): StoringChange {
-    const storing = new StoringChange(commit, change, this.#onAnswer)
+    const context = new this.#asyncHooks.AsyncResource('HighwaterCommit', CONTEXT_OPTIONS)
+    const storing = new StoringChange(commit, change, context, this.#onAnswer)
     this.#log.commitDraft(change.record, storing)
     // The log has scheduled its flush, so this runs while the disk works.
     if (this.#undecoded.push(change) === 1) this.#clock.soon(this.#decode)
