@@ -91,6 +91,7 @@ export {
   saveCompileCache,
   serveHttp,
   servePlainHttp,
+  systemdNotifier,
   thisProcess,
 } from './node/index.ts'
 export type {

@@ -59,11 +59,14 @@ const CONNECT_MS_MAX = 2_000
 /**
  * Resolves with the bound addresses when the broker is registered and unfenced; requests wait until
  * the node serves.
+ *
+ * @param onListening runs when the listeners are open, before the broker waits for the quorum
  */
 export async function startBroker(
   core: NodeCore,
   access: ClusterAccess,
   consoleUsers: ConsoleUsers | null,
+  onListening: () => void,
 ): Promise<ListenerAddress[]> {
   const { io, config, identity, logs, metadata, quorum, server, membership, teardown } = core
   const { controller, voters } = access
@@ -118,6 +121,7 @@ export async function startBroker(
   teardown.push(() => endpoint.close())
   for (const [name, port] of endpoint.ports) ports.set(name, port)
   warnOfUnreachable(io.telemetry, config.listeners, endpoint.localListenerNames)
+  onListening()
 
   await quorum.whenCaughtUp()
   // A copy of a disk has the marker of a clean stop too, but with an older epoch.

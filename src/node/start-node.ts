@@ -66,7 +66,6 @@ import { Teardown } from './teardown.ts'
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
  *
  * @param givenUp cancels an unfinished start when it resolves; everything is closed as by `stop`
- * @param onLocked runs when the node has locked its log dirs
  * @throws ConfigError, LogError (`LOCKED`: another process has the log dirs), QuorumError,
  *   NetworkError, DiskError, StartGivenUp
  */
@@ -74,7 +73,7 @@ export async function startNode(
   { telemetry, ...seams }: Io,
   sources: readonly PropertySource[],
   givenUp: Promise<unknown> = new Promise(() => {}),
-  onLocked?: OnLocked,
+  hooks: StartHooks = {},
 ): Promise<RunningNode> {
   const events = new EventLog(seams.clock)
   const allowances = new LogAllowances(telemetry, seams.clock)
@@ -97,7 +96,7 @@ export async function startNode(
       events,
       startedMs,
       refusal,
-      onLocked,
+      ...hooks,
     })
   } catch (error) {
     // Report the error that stopped the start, not any later one from the cleanup.
@@ -114,23 +113,32 @@ export class StartGivenUp extends Error {
   }
 }
 
+export interface StartHooks {
+  /** Runs when the node has locked its log dirs. */
+  readonly onLocked?: OnLocked
+  /**
+   * Runs, perhaps repeatedly, when the start cannot go on without other nodes. The node's ports are
+   * open then, unless it must ask those nodes before it formats. The only voter never calls it.
+   */
+  readonly onWaitingForPeers?: () => void
+}
+
 /** Resolves with a function that the node calls before it unlocks its log dirs. */
 export type OnLocked = (node: LockedNode) => Promise<() => void>
 export type LockedNode = Pick<NodeCore, 'config' | 'identity' | 'logs'>
 
-interface StartContext {
+interface StartContext extends StartHooks {
   readonly teardown: Teardown
   readonly events: EventLog
   readonly startedMs: number
   /** Resolves with the error to throw when the start is cancelled. */
   readonly refusal: Promise<Error>
-  readonly onLocked: OnLocked | undefined
 }
 
 async function assemble(
   io: Io,
   config: NodeConfig,
-  { teardown, events, startedMs, refusal, onLocked }: StartContext,
+  { teardown, events, startedMs, refusal, onLocked, onWaitingForPeers = () => {} }: StartContext,
 ): Promise<RunningNode> {
   const security = new NodeSecurity(io, config)
   teardown.push(() => security.close())
@@ -139,8 +147,9 @@ async function assemble(
   checkRestoredCluster(io.disk, config)
   checkEvidence(io, config)
   if (config.derivedListener !== null) await recallSecurity(io.disk, config, security)
-  if (config.members.length > 0) await joinCluster(io, config, security, refusal)
-  else await formatNewNode(io, config, security, refusal)
+  const wait = { givenUp: refusal, onWaitingForPeers }
+  if (config.members.length > 0) await joinCluster(io, config, security, wait)
+  else await formatNewNode(io, config, security, wait)
   const failed = Promise.withResolvers<Error>()
   const dirListeners: Array<() => void> = []
   const core = await startCore(io, config, security, teardown, {
@@ -178,8 +187,13 @@ async function assemble(
     kafka: () => kafka,
   })
 
+  const onListening = (): void => {
+    const isOnlyVoter = quorum.voters.length === 1 && quorum.voters[0]?.id === identity.nodeId
+    if (!isOnlyVoter) onWaitingForPeers()
+  }
+  if (!config.isBroker) onListening()
   const started = config.isBroker
-    ? startBroker(core, access, consoleUsers)
+    ? startBroker(core, access, consoleUsers, onListening)
     : quorum.whenCaughtUp().then(() => [])
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)

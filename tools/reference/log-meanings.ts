@@ -325,6 +325,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Free some inodes or correct the rights, and restart the node. Until then use `--bootstrap`.',
   ],
   'node.formatted': ['The node formatted its empty directories at its first start.'],
+  'node.notify.failed': [
+    '`NOTIFY_SOCKET` is set, but `systemd-notify` is missing or has failed. The node runs, but `systemctl start` does not return.',
+    'Put `systemd-notify` on the PATH of the service, or set `Type=exec` in the unit.',
+  ],
   'node.shared.differs': [
     'A call of `startNode` with `shared` has other settings or another version than the node that runs.',
     'During a deploy, nothing. Otherwise give all processes the same settings.',

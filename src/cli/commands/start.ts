@@ -7,6 +7,7 @@ import {
   nodeIo,
   returnMemoryWhenIdle,
   saveCompileCache,
+  systemdNotifier,
 } from '../../io/index.ts'
 import type { Threshold } from '../../io/index.ts'
 import {
@@ -136,8 +137,13 @@ async function runNode(options: StartOptions, stopped: Promise<null>): Promise<v
   const io = nodeIo(format === undefined ? {} : { telemetry: { format } })
   // The node's timers do not keep a process alive, and when it stops there comes a moment without an open socket.
   const alive = setInterval(() => {}, DAY_MS)
+  const notifySystemd = systemdNotifier(io.telemetry)
   try {
-    const node = await startWithAddressFile(io, sourcesOf(options), stopped)
+    // Whoever starts the nodes of a cluster in turn must get past the first.
+    const node = await startWithAddressFile(io, sourcesOf(options), stopped, {
+      onWaitingForPeers: notifySystemd,
+    })
+    notifySystemd()
     returnMemoryWhenIdle()
     const consoleLine = node.consoleUrl === null ? '' : `Console: ${node.consoleUrl}\n`
     const registry = node.schemaRegistryUrl

@@ -31,6 +31,7 @@ export type { ProcessIdentity } from './process/identity.ts'
 export { returnMemoryWhenIdle } from './process/idle-memory.ts'
 export { openFilesMax } from './process/limits.ts'
 export type { NodeTelemetryOptions } from './telemetry.ts'
+export { systemdNotifier } from './process/systemd.ts'
 export { keepThreadsForOthers } from './process/threads.ts'
 export { nodeUsage } from './process/usage.ts'
 

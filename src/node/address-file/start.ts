@@ -15,25 +15,31 @@ import { endpointOf } from '../../metadata/index.ts'
 import type { PropertySource } from '../config/server-properties.ts'
 import type { RunningNode } from '../node-core.ts'
 import { startNode } from '../start-node.ts'
-import type { LockedNode } from '../start-node.ts'
+import type { LockedNode, OnLocked, StartHooks } from '../start-node.ts'
 import { ADDRESS_FILE, ADDRESS_LOCK, describeOwner, readRunningNode } from './format.ts'
 import type { Addresses, AddressFile, Ports, Sharing } from './format.ts'
 
 const RETRY_MS = 5
+
+interface Options extends Pick<StartHooks, 'onWaitingForPeers'> {
+  readonly sharing?: Sharing | undefined
+}
 
 /** Like {@link startNode}. A LogError `LOCKED` names the process that has the directory. */
 export async function startWithAddressFile(
   io: Io,
   sources: readonly PropertySource[],
   givenUp: Promise<unknown>,
-  sharing?: Sharing,
+  { sharing, ...hooks }: Options = {},
 ): Promise<RunningNode> {
   let writer: AddressWriter | undefined
-  const node = await startNode(io, sources, givenUp, async (locked) => {
+  const onLocked: OnLocked = async (locked) => {
     const opened = (writer = new AddressWriter(io, locked, sharing))
     await opened.write(null, sharing?.ports ?? {})
     return () => opened.close()
-  }).catch((error: unknown) => {
+  }
+  const starting = startNode(io, sources, givenUp, { ...hooks, onLocked })
+  const node = await starting.catch((error: unknown) => {
     throw withOwner(error)
   })
   await writer?.write(addressesOf(node), portsOf(node))

@@ -19,6 +19,7 @@ import type { NodeConfig } from '../config/node-config.ts'
 import { ConfigError } from '../config/server-properties.ts'
 import { reportWhileWaiting, showVoter } from '../reports/waiting.ts'
 import { serveHealth } from '../storage/first-start.ts'
+import type { PeerWait } from '../storage/first-start.ts'
 import { formatNodeOf } from '../storage/format-node.ts'
 import { allDirectories, storedIdentity } from '../storage/identity.ts'
 import { judgeEmptyNode, knowsOtherVoters, loneNodeProblem } from './join.ts'
@@ -32,14 +33,13 @@ const CONTROLLERS = 2
 /**
  * Resolves when the node's directories belong to the cluster of its `cluster.join`.
  *
- * @param givenUp resolves with the error to throw when the node is stopped meanwhile
  * @throws ConfigError, QuorumError, LogError LOCKED, NetworkError, DiskError
  */
 export async function joinCluster(
   io: Io,
   config: NodeConfig,
   security: NodeSecurity,
-  givenUp: Promise<Error>,
+  wait: PeerWait,
 ): Promise<void> {
   const { members, metadataLogDir } = config
   const { nodeId, dirs } = formatNodeOf(config.settings)
@@ -58,7 +58,7 @@ export async function joinCluster(
     return
   }
   // If it is known, an earlier start may have been killed between two directories.
-  const clusterId = known?.clusterId ?? (await findCluster(io, config, security, givenUp))
+  const clusterId = known?.clusterId ?? (await findCluster(io, config, security, wait))
   const plan = { clusterId, nodeId, dirs, metadataLogDir, standalone: null }
   const formatted = await withLockedDirs(io.disk, allDirectories(config), () =>
     formatDirectories(io, { ...plan, ignoreFormatted: true, isLocked: true }),
@@ -74,7 +74,7 @@ async function findCluster(
   io: Io,
   config: NodeConfig,
   security: NodeSecurity,
-  givenUp: Promise<Error>,
+  { givenUp, onWaitingForPeers }: PeerWait,
 ): Promise<string> {
   const { nodeId } = formatNodeOf(config.settings)
   let reason = `this node has no data, and asks the machines of ${JOIN_KEY}`
@@ -89,6 +89,7 @@ async function findCluster(
       if (verdict.kind === 'refuse')
         throw new ConfigError(`Cannot join as node ${nodeId}: ${verdict.reason}`)
       reason = verdict.reason
+      onWaitingForPeers()
       await sleep(io.clock, ASK_EVERY_MS)
     }
   }

@@ -52,7 +52,7 @@ async function run(
     }
     const { sharing } = setup
     if (sharing) sources.push(await keepPorts(io, sources, sharing.ports))
-    node = await startWithAddressFile(io, sources, stopped, sharing)
+    node = await startWithAddressFile(io, sources, stopped, { sharing })
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
     const error = caught as NodeJS.ErrnoException

@@ -52,17 +52,24 @@ const REMEDIES = {
     `This voter has lost its data, and must not vote as if it were new. If its volume is only missing, mount it. To replace the node: wait until 'highwater quorum describe' shows the other voters without lag, run 'highwater format' with this node's configuration, and start it again. With kraft.version 1, also run 'highwater quorum remove-voter' before and 'highwater quorum add-voter' after (${manualPage('docs/operations/cluster.md', 'Replace a node that is lost')})`,
 }
 
+/** What a node that asks its peers before it formats has from its caller. */
+export interface PeerWait {
+  /** Resolves with the error to throw when the node is stopped meanwhile. */
+  readonly givenUp: Promise<Error>
+  /** Runs after each round of answers that decides nothing. */
+  readonly onWaitingForPeers: () => void
+}
+
 /**
  * Does nothing when one of the node's directories is formatted already.
  *
- * @param givenUp resolves with the error to throw when the node is stopped meanwhile
  * @throws ConfigError, QuorumError, LogError LOCKED, NetworkError, DiskError
  */
 export async function formatNewNode(
   io: Io,
   config: NodeConfig,
   security: NodeSecurity,
-  givenUp: Promise<Error>,
+  wait: PeerWait,
 ): Promise<void> {
   const { standsAlone, isController, settings } = config
   const clusterId = config.clusterId ?? config.defaultClusterId
@@ -73,7 +80,7 @@ export async function formatNewNode(
       `${plan}. CLUSTER_ID alone is not enough: run 'highwater format' with that flag, or set controller.quorum.voters`,
     )
   }
-  if (isController) await checkVoterIsNew(io, config, security, plan, givenUp)
+  if (isController) await checkVoterIsNew(io, config, security, plan, wait)
   // Not locked while it waits, because the operator may have to format or restore this node then.
   // Another start of the same node may have formatted it meanwhile.
   const dirs = await withLockedDirs(io.disk, allDirectories(config), () =>
@@ -94,7 +101,7 @@ async function checkVoterIsNew(
   config: NodeConfig,
   security: NodeSecurity,
   identity: Identity,
-  givenUp: Promise<Error>,
+  { givenUp, onWaitingForPeers }: PeerWait,
 ): Promise<void> {
   const peers = config.staticVoters.filter(({ id }) => id !== identity.nodeId)
   // An empty voter that won the first election would begin a cluster without the restored topics.
@@ -122,6 +129,7 @@ async function checkVoterIsNew(
         const action = `Cannot format ${config.metadataLogDir} for node ${identity.nodeId}`
         throw new ConfigError(`${action}: ${findings()}. ${REMEDIES[verdict]()}`)
       }
+      onWaitingForPeers()
       await sleep(io.clock, ASK_EVERY_MS)
     }
   }

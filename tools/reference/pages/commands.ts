@@ -39,6 +39,8 @@ const VARIABLES: Readonly<Record<string, string>> = {
   AWS_ENDPOINT_URL: 'Stands in for `AWS_ENDPOINT_URL_S3`.',
   NO_COLOR: 'Turns colours off.',
   NODE_OPTIONS: "Node's own flags. The modules that it preloads do not run in a node's threads.",
+  NOTIFY_SOCKET:
+    'Set by [systemd](../operations/deploy.md#systemd). `start` then runs `systemd-notify` when the node has started.',
   UV_THREADPOOL_SIZE:
     "The threads for a node's disk calls. `start` sets it to 16 unless you set it.",
 }

@@ -49,7 +49,7 @@ it.each([
     const small = { 'log.flush.journal.bytes': '0', 'log.dir.reserve.bytes': '0' }
     const source = sourceOf({ ...small, 'log.dirs': dir, listeners: 'PLAINTEXT://127.0.0.1:0' })
     const sharing = { ports: {}, settings: { salt: 'salt', byName: { key: 'hash' } } }
-    const node = await startWithAddressFile(io, [source], new Promise(() => {}), sharing)
+    const node = await startWithAddressFile(io, [source], new Promise(() => {}), { sharing })
     const { mode } = statSync(`${dir}/${ADDRESS_FILE}`)
     await node.stop()
     expect((mode & 0o777).toString(8)).toBe(wanted)
