@@ -24,6 +24,7 @@ import { firstJobCase } from './cases/first-job.ts'
 import { idleCase } from './cases/idle.ts'
 import { javaCase } from './cases/java.ts'
 import { joinCase } from './cases/join.ts'
+import { layersCase } from './cases/layers.ts'
 import { limitCase } from './cases/limit.ts'
 import { membersCase } from './cases/members.ts'
 import { memoryCase, partitionsCase } from './cases/memory.ts'
@@ -58,6 +59,7 @@ function withApache(run: Case): Case {
 const CASES: Readonly<Record<string, Case>> = {
   day: dayCase,
   limit: limitCase,
+  layers: layersCase,
   clients: clientsCase,
   start: startCase,
   'first-job': firstJobCase,
@@ -98,15 +100,16 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst`, `clients` and `day` need librdkafka, so they run only when they are named. */
+/** `burst`, `clients` and `day` need librdkafka, and `layers` needs perf, so they run only when named. */
 const DEFAULT_CASES = Object.keys(CASES).filter(
-  (name) => !['burst', 'clients', 'day'].includes(name),
+  (name) => !['burst', 'clients', 'day', 'layers'].includes(name),
 )
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */
 const SHORT_TURNS: Readonly<Record<string, object>> = {
   day: { seconds: 2, rounds: 6 },
   embedded: { seconds: 0.2, rounds: 12 },
+  layers: { seconds: 2 },
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
   replicated: { seconds: 1 },

@@ -108,7 +108,7 @@ export async function prepareHighwater(
   return new HighwaterNode(name, checkout, port as number, settings)
 }
 
-function highwaterArgs(port: number, logDir: string, settings: Settings): string[] {
+export function highwaterArgs(port: number, logDir: string, settings: Settings): string[] {
   const all = {
     listeners: `PLAINTEXT://127.0.0.1:${port}`,
     'log.dirs': logDir,

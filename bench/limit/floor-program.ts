@@ -3,10 +3,11 @@
  * nothing else. It understands only the requests of bench/lib/frames.ts.
  *
  * - Produce: computes each batch's CRC, decompresses it, and writes it through the page cache.
+ *   For the loads on default settings, it answers after a flush (floor-flush.ts).
  * - Fetch: reads the batches, computes one CRC over them, and sends them. The last answer of each
  *   partition is kept for all who ask for the same.
  */
-import { ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
+import { ftruncateSync, openSync, readSync, writeSync, writevSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { join } from 'node:path'
@@ -16,6 +17,7 @@ import { FrameReader } from '../../src/rpc/index.ts'
 import { MIB } from '../lib/figures.ts'
 import { FETCH_BYTES } from '../lib/frames.ts'
 import { AT, CODECS } from './events.ts'
+import { FloorFlush } from './floor-flush.ts'
 import { fetchedSizeAt, PARTITION_ANSWER_BYTES, producedErrorAt } from './replay.ts'
 import type { ProduceVersion } from './replay.ts'
 
@@ -33,11 +35,20 @@ const HEADER_END = 2 + 2 + 4 + 2 + 'bench'.length
 
 const [, folder = '.'] = process.argv.slice(2)
 
+let flush: FloorFlush | undefined
+
+/** Null for a topic that is acknowledged from the page cache. */
+function flushOf(topic: string): FloorFlush | null {
+  if (!topic.endsWith('-default')) return null
+  return (flush ??= new FloorFlush(join(folder, 'ring'), writevSync))
+}
+
 /** One that is read holds batches of one size. */
 class Log {
   end = 0
   readonly #topic: string
   readonly #file: number
+  readonly #flush: FloorFlush | null
   #sizeBytes = 0
   #batchBytes = 0
   #batchRecords = 0
@@ -46,7 +57,8 @@ class Log {
 
   constructor(topic: string, index: number) {
     this.#topic = topic
-    this.#file = openSync(join(folder, `${topic}-${index}.log`), 'w+')
+    this.#file = openSync(join(folder, `${topic}-${index}.log`), 'a+')
+    this.#flush = flushOf(topic)
   }
 
   append(batch: Buffer): void {
@@ -59,7 +71,9 @@ class Log {
     }
     const baseOffset = this.end
     batch.writeUIntBE(baseOffset, 2, 6)
-    this.#sizeBytes += writeSync(this.#file, batch, 0, batch.length, this.#sizeBytes)
+    if (this.#flush === null) writeSync(this.#file, batch)
+    else this.#flush.add(this.#file, batch)
+    this.#sizeBytes += batch.length
     this.#batchBytes = batch.length
     this.#batchRecords = batch.readInt32BE(AT.recordCount)
     this.end += this.#batchRecords
@@ -125,6 +139,17 @@ function produce(socket: Socket, request: Buffer): void {
     response.writeUIntBE(log.end, firstErrorAt + done * answerBytes + 2 + 2, 6)
     if (sizeBytes > 0) log.append(request.subarray(position, position + sizeBytes))
     position += sizeBytes + tagBytes
+  }
+  const topicFlush = flushOf(topic)
+  if (topicFlush === null) socket.write(response)
+  else topicFlush.after(() => answerTogether(socket, response))
+}
+
+/** The answers of one round to one socket share a write. */
+function answerTogether(socket: Socket, response: Buffer): void {
+  if (socket.writableCorked === 0) {
+    socket.cork()
+    process.nextTick(() => socket.uncork())
   }
   socket.write(response)
 }
