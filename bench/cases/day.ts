@@ -7,7 +7,7 @@ import { ratioText } from '../lib/ratio.ts'
 import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { DAY_RECORDS_PER_SECOND, dayLoads } from '../limit/day.ts'
-import { startEntrants } from '../limit/entrants.ts'
+import { startEntrants, warmUpGroups } from '../limit/entrants.ts'
 import type { Entrant } from '../limit/entrants.ts'
 import type { Load } from '../limit/loads.ts'
 import { takeTurn } from '../limit/turn.ts'
@@ -23,7 +23,7 @@ const LEAD_IN_MS = 200
 export async function dayCase(table: Table, options: BenchOptions): Promise<void> {
   const entrants = await startEntrants(1, { ...options, brief: true })
   try {
-    for (const entrant of entrants.toReversed()) await warm(entrant, table, options)
+    for (const group of warmUpGroups(entrants, options)) await warm(group, table, options)
     for (const load of chosen(dayLoads(), options.loads))
       await compare(load, entrants, table, options)
   } finally {
@@ -31,21 +31,24 @@ export async function dayCase(table: Table, options: BenchOptions): Promise<void
   }
 }
 
-async function warm(entrant: Entrant, table: Table, options: BenchOptions): Promise<void> {
+async function warm(group: readonly Entrant[], table: Table, options: BenchOptions): Promise<void> {
   const loads = chosen(dayLoads(WARM_UP_SPEED * DAY_RECORDS_PER_SECOND), options.loads)
   const pass = async () => {
     const turns = []
-    for (const load of loads) turns.push(await turnOf(load, entrant, WARM_UP_TURN_MS))
+    for (const load of loads)
+      for (const entrant of group) turns.push(await turnOf(load, entrant, WARM_UP_TURN_MS))
     return turns
   }
-  const msMin = WARM_UP_SHARE * entrant.warmUpMsMin
-  const { seconds, isSteady } = await warmUp(pass, msMin, options.warmUpMsMax)
-  table.row({
-    load: 'all',
-    server: entrant.name,
-    'warm-up s': Math.round(seconds),
-    'stopped rising': isSteady ? 'yes' : 'no',
-  })
+  const msMin = WARM_UP_SHARE * group.reduce((sum, { warmUpMsMin }) => sum + warmUpMsMin, 0)
+  const { seconds, isSteady } = await warmUp(pass, msMin, group.length * options.warmUpMsMax)
+  for (const { name } of group) {
+    table.row({
+      load: 'all',
+      server: name,
+      'warm-up s': Math.round(seconds / group.length),
+      'stopped rising': isSteady ? 'yes' : 'no',
+    })
+  }
 }
 
 async function compare(

@@ -6,7 +6,7 @@ import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
-import { startEntrants } from '../limit/entrants.ts'
+import { startEntrants, warmUpGroups } from '../limit/entrants.ts'
 import type { Entrant } from '../limit/entrants.ts'
 import { DEFAULT_LOADS, LOADS } from '../limit/loads.ts'
 import type { Drive, Load } from '../limit/loads.ts'
@@ -37,10 +37,7 @@ export async function limitCase(table: Table, options: BenchOptions): Promise<vo
     try {
       await sleep(REST_MS)
       const runners = entrants.map((entrant) => new Runner(entrant, small, table, options))
-      // Apache Kafka comes first: a JVM stays warm while it waits, but an idle Node may drop compiled code.
-      for (const runner of runners.toReversed()) await runner.warmUp(loads)
-      // That has happened to the other checkouts meanwhile.
-      for (const runner of runners.slice(1, 1 + options.against.length)) await runner.pass(loads)
+      for (const group of warmUpGroups(runners, options)) await warm(group, loads, options)
       for (const load of loads) {
         await inTurns(runners, options.rounds, (runner) => runner.measure(load))
         for (const runner of runners)
@@ -55,10 +52,29 @@ export async function limitCase(table: Table, options: BenchOptions): Promise<vo
   }
 }
 
+async function warm(
+  group: readonly Runner[],
+  loads: readonly Load[],
+  { warmUpMsMax }: BenchOptions,
+): Promise<void> {
+  for (const runner of group) await runner.prepare(loads)
+  const pass = async (): Promise<Turn[]> => {
+    const turns = []
+    for (const load of loads) for (const runner of group) turns.push(await runner.warmUpTurn(load))
+    const rate = geometricMean(turns.map(({ recordsPerSecond }) => recordsPerSecond))
+    console.error(`warming up ${group[0]?.name}: ${Math.round(rate)} records/s`)
+    return turns
+  }
+  const msMin = group.reduce((sum, { warmUpMsMin }) => sum + warmUpMsMin, 0)
+  const { seconds, isSteady } = await warmUp(pass, msMin, group.length * warmUpMsMax)
+  for (const runner of group) runner.warmedUp = { seconds: seconds / group.length, isSteady }
+}
+
 /** Puts the loads on one entrant, and keeps what it has measured. */
 class Runner {
   readonly name: string
   readonly idleBytes: number
+  readonly warmUpMsMin: number
   warmedUp: WarmUp = { seconds: 0, isSteady: false }
   readonly #entrant: Entrant
   readonly #small: SmallProducer
@@ -71,26 +87,16 @@ class Runner {
   constructor(entrant: Entrant, small: SmallProducer, table: Table, options: BenchOptions) {
     this.name = entrant.name
     this.idleBytes = residentBytesOf(entrant.pids)
+    this.warmUpMsMin = entrant.warmUpMsMin
     this.#entrant = entrant
     this.#small = small
     this.#table = table
     this.#options = options
   }
 
-  async warmUp(loads: readonly Load[]): Promise<void> {
-    await this.#prepare(loads)
-    const pass = () => this.pass(loads)
-    this.warmedUp = await warmUp(pass, this.#entrant.warmUpMsMin, this.#options.warmUpMsMax)
-  }
-
-  /** A short turn of each load, which does not count. */
-  async pass(loads: readonly Load[]): Promise<Turn[]> {
-    const durationMs = WARM_UP_TURN * this.#options.durationMs
-    const turns = []
-    for (const load of loads) turns.push(await this.#turn(load, 0, durationMs))
-    const rate = geometricMean(turns.map(({ recordsPerSecond }) => recordsPerSecond))
-    console.error(`warming up ${this.name}: ${Math.round(rate)} records/s`)
-    return turns
+  /** A short turn, which does not count. */
+  warmUpTurn(load: Load): Promise<Turn> {
+    return this.#turn(load, 0, WARM_UP_TURN * this.#options.durationMs)
   }
 
   async measure(load: Load): Promise<void> {
@@ -109,7 +115,7 @@ class Runner {
     return median(this.turnsOf(load).map((turn) => turn[key]))
   }
 
-  async #prepare(loads: readonly Load[]): Promise<void> {
+  async prepare(loads: readonly Load[]): Promise<void> {
     const { stage } = this.#entrant
     this.#smallPartitions = await stage.topic('limit-small', stage.nodes, {})
     for (const load of loads)
@@ -129,7 +135,7 @@ class Runner {
       return await attempt()
     } catch (error) {
       this.#table.note(`${this.name} repeats a turn of ${load.name}: ${String(error)}`)
-      await this.#prepare([load])
+      await this.prepare([load])
       return attempt()
     }
   }

@@ -53,6 +53,18 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
   return entrants
 }
 
+/**
+ * Who warms up together, and in which order. The peers come first, because a JVM stays warm while it
+ * waits. A Highwater node does not: it drops compiled code, and shrinks its young generation. So the
+ * checkouts take turns, or the last one would look faster and larger than the others.
+ *
+ * @param all in the order of {@link startEntrants}
+ */
+export function warmUpGroups<T>(all: readonly T[], { against }: BenchOptions): T[][] {
+  const peers = all.slice(1 + against.length).map((peer) => [peer])
+  return [...peers.toReversed(), all.slice(0, 1 + against.length)]
+}
+
 function entrantOf(
   server: Node | Cluster,
   nodes: number,
