@@ -140,6 +140,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
     this.commitQueue = new GroupCommitQueue(clock, this.journal, options.isEmbedded)
+    this.writer.queue.beforeRun = () => this.commitQueue.runRoundIfDue()
   }
 
   /**

@@ -117,6 +117,25 @@ export class LogFile {
     else this.#writeSync([bytes], position, nowMs)
   }
 
+  /**
+   * Adds batches to the write that is queued for the end of the file, if there is one and it cannot
+   * fail for lack of space. That is the way of all appends of an event loop iteration but the first.
+   */
+  tryCoalesce(bytes: Buffer, position: number): boolean {
+    const write = this.#mergeableWrite
+    const tail = this.#tail
+    const { length } = bytes
+    if (write?.end !== position || !write.needsSpace || tail === null) return false
+    const writer = this.#writer
+    if (length > COALESCED_BYTES_MAX || !writer.mayCoalesce(length)) return false
+    this.#beginChange(position)
+    writer.writeAdmission.admitUnchecked(length)
+    const block = write.add(bytes, writer.buffers, COALESCING_BLOCK_BYTES)
+    if (block !== null) tail.append(block, position)
+    tail.end = position + length
+    return true
+  }
+
   /** Writes over older content. Reads may return the old bytes until the next {@link sync}. */
   overwrite(bytes: Buffer, position: number): void {
     if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'normal')

@@ -105,8 +105,8 @@ export class DiskReserve {
    * Throws DiskError NO_SPACE unless the disk has space for `sizeBytes` in addition to the reserve
    * at its target size.
    */
-  checkFreeSpace(sizeBytes: number, path: string): void {
-    if (this.#hasFreeSpace(sizeBytes)) return
+  checkFreeSpace(sizeBytes: number, path: string, nowMs?: number): void {
+    if (this.#hasFreeSpace(sizeBytes, nowMs)) return
     const reason = `the disk is full, except for the space reserved for deleting data. Delete a topic or its old records, lower its retention, or add space`
     throw noSpaceError(path, reason)
   }
@@ -143,13 +143,13 @@ export class DiskReserve {
     })
   }
 
-  #hasFreeSpace(sizeBytes: number): boolean {
+  #hasFreeSpace(sizeBytes: number, nowMs?: number): boolean {
     if (this.#targetBytes === 0) return true
     // Under a disk quota, statfs reports free space that writes cannot use. So after an ENOSPC,
     // only regrowing the file proves that there is space.
     if (this.#needsRefill) return false
     const missingBytes = Math.max(0, this.#targetBytes - this.reservedBytes)
-    return this.#freeSpace.bytes() >= sizeBytes + missingBytes + SPARE_BYTES
+    return this.#freeSpace.bytes(nowMs) >= sizeBytes + missingBytes + SPARE_BYTES
   }
 
   #fileBytes(): number {
@@ -302,8 +302,7 @@ export class FreeSpace {
   }
 
   /** Throws DiskError. */
-  bytes(): number {
-    const nowMs = this.#clock.monotonicMs()
+  bytes(nowMs = this.#clock.monotonicMs()): number {
     if (nowMs >= this.#validUntilMs) {
       this.#freeBytes = this.#disk.space(this.#dirPath).freeBytes
       if (this.#freeBytes >= AMPLE_FREE_BYTES) this.#validUntilMs = nowMs + FREE_SPACE_CACHE_MS

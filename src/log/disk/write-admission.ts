@@ -36,8 +36,8 @@ export class WriteAdmission {
    * Call before appending records or creating a partition, which must not use the reserved disk
    * space. Throws DiskError NO_SPACE.
    */
-  checkSpaceForData(sizeBytes: number, path: string): void {
-    this.#reserve?.checkFreeSpace(this.#pendingDiskBytes + sizeBytes, path)
+  checkSpaceForData(sizeBytes: number, path: string, nowMs?: number): void {
+    this.#reserve?.checkFreeSpace(this.#pendingDiskBytes + sizeBytes, path, nowMs)
   }
 
   /**

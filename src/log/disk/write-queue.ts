@@ -23,6 +23,8 @@ export class WriteQueue {
   addedCount = 0
   /** Number of jobs finished so far. */
   doneCount = 0
+  /** Called before the queue begins to run its jobs. */
+  beforeRun = (): void => {}
   readonly #clock: Clock
   readonly #onFailure: (error: DiskError) => void
   readonly #jobs: Job[] = []
@@ -45,7 +47,7 @@ export class WriteQueue {
     if (this.#failure !== null) throw this.#failure
     const job = { run, onDone, completion: null }
     this.addedCount += 1
-    if (this.#jobs.push(job) === 1) this.#clock.soon(() => void this.#drain())
+    if (this.#jobs.push(job) === 1) this.#clock.soon(this.#run)
   }
 
   /** Resolves when the jobs added so far are finished. Rejects with DiskError. */
@@ -54,6 +56,11 @@ export class WriteQueue {
     const last = this.#jobs.at(-1)
     if (last === undefined) return Promise.resolve()
     return (last.completion ??= Promise.withResolvers()).promise
+  }
+
+  readonly #run = (): void => {
+    this.beforeRun()
+    void this.#drain()
   }
 
   async #drain(): Promise<void> {

@@ -68,6 +68,14 @@ export class GroupCommitQueue implements GroupCommit {
     return frame
   }
 
+  /**
+   * Runs the scheduled round now. Before the queued writes, its frame takes the bytes from their
+   * memory, and the device writes it while they go to the segments.
+   */
+  runRoundIfDue(): void {
+    if (this.#isScheduled) this.#runRound()
+  }
+
   /** Rejects the log's waiters that wait for a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void {
     for (const waiter of this.#waiters.get(log) ?? []) waiter.rejectFrom?.(offset, error)
@@ -84,10 +92,10 @@ export class GroupCommitQueue implements GroupCommit {
   #scheduleRoundIf(isNeeded: boolean): void {
     if (!isNeeded || this.#isScheduled) return
     this.#isScheduled = true
-    this.#clock.soon(this.#runRound)
+    this.#clock.soon(() => this.runRoundIfDue())
   }
 
-  readonly #runRound = (): void => {
+  #runRound(): void {
     while (this.#beforeRoundCallbacks.length > 0) this.#beforeRoundCallbacks.shift()?.()
     this.#isScheduled = false
     const journal = this.#journal

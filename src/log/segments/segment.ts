@@ -139,8 +139,15 @@ export class Segment {
    * this event loop iteration, and combined with other appends.
    */
   append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayCoalesce: boolean): void {
-    this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayCoalesce && this.#expectsMoreAppends())
-    if (isForJournal) (this.#recentBytes ??= new RecentBytes()).add(bytes, this.sizeBytes)
+    const { log, sizeBytes } = this
+    if (mayCoalesce && log.tryCoalesce(bytes, sizeBytes)) {
+      this.#hadSeveralAppends = true
+      return
+    }
+    log.appendBatches(bytes, sizeBytes, nowMs, mayCoalesce && this.#expectsMoreAppends())
+    // The journal finds the bytes of a queued write in the queue.
+    if (isForJournal && !log.hasQueuedChanges)
+      (this.#recentBytes ??= new RecentBytes()).add(bytes, this.sizeBytes)
   }
 
   /**

@@ -70,14 +70,14 @@ export function appendLeader(
   const lastOffset = baseOffset + header.lastOffsetDelta
   stampBatch(buffer, 0, baseOffset, options.leaderEpoch)
 
-  const segment = prepareSegmentFor(log, {
+  const nowMs = log.env.clock.monotonicMs()
+  const segment = prepareSegmentFor(log, nowMs, {
     baseOffset,
     lastOffset,
     sizeBytes: buffer.length,
     maxTimestamp: header.maxTimestamp,
     leaderEpoch: options.leaderEpoch,
   })
-  const nowMs = log.env.clock.monotonicMs()
   writeBatches(log, segment, buffer, nowMs, options.mayCoalesce)
   applyBatch(log, segment, header, baseOffset, buffer, null)
   recordAppend(log, baseOffset, buffer, nowMs)
@@ -218,7 +218,8 @@ function appendToOneSegment(
   beginsFlush = false,
 ): number {
   const firstHeader = headers[first] as BatchHeader
-  const segment = prepareSegmentFor(log, {
+  const nowMs = log.env.clock.monotonicMs()
+  const segment = prepareSegmentFor(log, nowMs, {
     baseOffset: firstHeader.baseOffset,
     lastOffset: firstHeader.baseOffset + firstHeader.lastOffsetDelta,
     sizeBytes: firstHeader.sizeBytes,
@@ -241,8 +242,7 @@ function appendToOneSegment(
     if (segment.mustRoll(candidate, log.config)) break
     sizeBytes = candidate.sizeBytes
   }
-  if (sizeBytes > firstHeader.sizeBytes) checkDiskSpace(log, sizeBytes)
-  const nowMs = log.env.clock.monotonicMs()
+  if (sizeBytes > firstHeader.sizeBytes) checkDiskSpace(log, sizeBytes, nowMs)
   const bytes = buffer.subarray(firstHeader.position, firstHeader.position + sizeBytes)
   const frame =
     beginsFlush && next === headers.length ? log.env.commitQueue.beginFrame(log, bytes) : null
@@ -277,9 +277,13 @@ function appendToOneSegment(
  * Only the KRaft metadata log (the one log for which `isDataLog` is false) may use that space,
  * because deleting data begins with a metadata record.
  */
-function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
+function checkDiskSpace(
+  { env, isDataLog, path }: LogState,
+  sizeBytes: number,
+  nowMs: number,
+): void {
   try {
-    if (isDataLog) env.writer.writeAdmission.checkSpaceForData(sizeBytes, path)
+    if (isDataLog) env.writer.writeAdmission.checkSpaceForData(sizeBytes, path, nowMs)
   } catch (error) {
     throw env.health.handleError(error)
   }
@@ -297,10 +301,10 @@ interface IncomingBatch {
  * Returns the segment for the append: rolls if necessary, creates the file, and writes out buffered
  * index entries. Also records a new leader epoch.
  */
-function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
+function prepareSegmentFor(log: LogState, nowMs: number, incoming: IncomingBatch): Segment {
   const { env, config, flushState } = log
   if (flushState.journaledAppendError !== null) throw flushState.journaledAppendError
-  checkDiskSpace(log, incoming.sizeBytes)
+  checkDiskSpace(log, incoming.sizeBytes, nowMs)
   try {
     let segment = activeSegment(log)
     if (segment.mustRoll(incoming, config)) {

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { JournalFile } from '../journal/file.ts'
 import { LogManager } from '../log-manager.ts'
 import { baseOffsets, batch, readAll, SMALL } from '../logs.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -10,12 +11,14 @@ const GATHER = { leaderEpoch: 0, mayCoalesce: true }
 const TOPIC_IDS = ['AAAAAAAAAAAAAAAAAAAAAQ', 'AAAAAAAAAAAAAAAAAAAAAg'] as const
 
 /** Two logs of one log dir, each with one batch. */
-async function start(reserveBytes = 256 * KIB) {
+async function start(reserveBytes = 256 * KIB, journalBytes = 0) {
   const world = new World({ seed: 1 })
   const machine = world.machine('a')
   const { io } = machine.process('node')
   const options = { dirs: ['/log'], clusterId: 'c', nodeId: 1, format: true, reserveBytes }
-  const logs = await world.settle(LogManager.open(io, { ...options, configOf: () => CONFIG }))
+  const logs = await world.settle(
+    LogManager.open(io, { ...options, journalBytes, configOf: () => CONFIG }),
+  )
   const log = await world.settle(logs.openOrCreate('t', 0, TOPIC_IDS[0], CONFIG))
   const other = await world.settle(logs.openOrCreate('u', 0, TOPIC_IDS[1], CONFIG))
   for (const one of [log, other]) one.append(batch(), GATHER)
@@ -57,6 +60,26 @@ test('the appends of a turn share a write, and the ackable offset waits for it',
   const batches = await world.settle(readAll(log))
   expect(baseOffsets(batches)).toEqual(Array.from({ length: 81 }, (_, offset) => offset))
   expect(await world.settle(early)).toEqual(batches)
+})
+
+test('the journal takes gathered appends from memory, before they reach their segments', async () => {
+  const { world, log, other, fileBytes } = await start(256 * KIB, 1024 * KIB)
+  const round = (): Promise<unknown> => {
+    for (const one of [log, other]) appendMany(one, 10)
+    return Promise.all([log, other].map((one) => one.whenDurable(one.logEnd)))
+  }
+  while (log.state.env.journal?.isReady !== true) await world.settle(round())
+  await world.settle(round())
+  const [bytesBefore, seenByFrames] = [fileBytes(), [] as unknown[]]
+  const writeFrame = vi.spyOn(JournalFile.prototype, 'writeFrame')
+  writeFrame.mockImplementation(function (this: JournalFile, ...args) {
+    seenByFrames.push(fileBytes())
+    writeFrame.mockRestore()
+    this.writeFrame(...args)
+  })
+  await world.settle(round())
+  expect(seenByFrames).toEqual([bytesBefore])
+  expect(fileBytes()).toBe(log.sizeBytes)
 })
 
 test('a lone append is written at once, even while another log gathers', async () => {
