@@ -3,6 +3,7 @@ export { retryDelayMs } from './backoff.ts'
 export { BufferPool, POOLED_BYTES_MIN } from './buffer-pool.ts'
 export { copyBytes } from './copy-bytes.ts'
 export { crc32c, joinCrc32c } from './crc32c.ts'
+export { Fifo } from './fifo.ts'
 export { escapeHidden, unicodeEscape } from './hidden-characters.ts'
 export {
   INT16_MAX,

@@ -21,6 +21,7 @@ export function writeInt64(buffer: Buffer, value: number, position: number): voi
   if (!(position >= 0 && position + 8 <= buffer.length)) {
     throw new RangeError(`Cannot write an int64 at byte ${position} of ${buffer.length}`)
   }
+  if ((value | 0) === value) return putHalves(buffer, value >> 31, value, position)
   const high = Math.floor(value / 0x1_0000_0000)
   if (value >= INT64_MAX) putHalves(buffer, INT32_MAX, -1, position)
   else if (value <= INT64_MIN) putHalves(buffer, INT32_MIN, 0, position)

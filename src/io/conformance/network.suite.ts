@@ -212,6 +212,24 @@ function streaming(make: MakeHarness): void {
     await finish(both)
   })
 
+  conforms(make, 'small last writes wait in order while the kernel is full', async (harness) => {
+    const both = await pair(harness)
+    const written = Array.from({ length: 2_000 }, (_, index) => Buffer.alloc(10_000, index))
+    const reported: number[] = []
+    both.server.connection.pause()
+    written.forEach((bytes, index) => {
+      both.client.connection.write([bytes], () => reported.push(index), true)
+    })
+    await sleep(harness.io.clock, 50)
+    expect(reported.length).toBeLessThan(written.length)
+    both.server.connection.resume()
+    const all = Buffer.concat(written)
+    await until(harness, () => both.server.sizeBytes === all.length && reported.length >= 2_000)
+    expect(reported).toEqual([...written.keys()])
+    expect(Buffer.concat(both.server.received).equals(all)).toBe(true)
+    await finish(both)
+  })
+
   conforms(make, 'a small write that must wait is not changed by later ones', async (harness) => {
     const [slow, other] = [await pair(harness), await pair(harness)]
     const write = ({ client }: Pair, mark: number, onSent?: () => void): boolean =>

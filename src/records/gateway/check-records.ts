@@ -32,7 +32,7 @@ export class RecordsCheck {
   readonly #oldestMs: number
   readonly #newestMs: number
   readonly #recordBytesMax: number
-  readonly #errors: RecordError[] = []
+  #errors: RecordError[] | null = null
   #hasInvalidTimestamp = false
 
   constructor(header: BatchHeader, rules: BatchValidationConfig) {
@@ -120,12 +120,13 @@ export class RecordsCheck {
   }
 
   #add(error: RecordError): void {
+    this.#errors ??= []
     if (this.#errors.length < RECORD_ERRORS_MAX) this.#errors.push(error)
   }
 
   #refusalOfRecords(): Refusal | null {
-    const first = this.#errors[0]
-    if (first === undefined) return null
+    if (this.#errors === null) return null
+    const first = this.#errors[0] as RecordError
     const kind = this.#hasInvalidTimestamp ? 'invalidTimestamp' : 'invalidRecord'
     const message = `Cannot append: record ${first.index} was refused: ${first.message}`
     return refuse(kind, message, this.#errors)

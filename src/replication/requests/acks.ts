@@ -17,29 +17,27 @@ export interface PendingAck {
   done(errorCode: number): void
 }
 
-type OnComplete = (ack: PendingAck, errorCode: number) => void
-
 class AckWaiter implements ProduceWaiter {
   readonly offsetEnd: number
   isWaiting = true
   readonly ack: PendingAck
-  readonly #onComplete: OnComplete
+  readonly #owner: PendingAcks
 
-  constructor(ack: PendingAck, onComplete: OnComplete) {
+  constructor(ack: PendingAck, owner: PendingAcks) {
     this.offsetEnd = ack.offsetEnd
     this.ack = ack
-    this.#onComplete = onComplete
+    this.#owner = owner
   }
 
   done(outcome: ProduceWaitOutcome): void {
-    this.#onComplete(this.ack, errorCodeOfOutcome(this.ack, outcome))
+    this.#owner.complete(this.ack, errorCodeOfOutcome(this.ack, outcome))
   }
 
   expire(): void {
     if (!this.isWaiting) return
     // Remove the waiter, or it would keep the request in memory while the partition is stalled.
     waitersOf(this.ack).remove(this)
-    this.#onComplete(this.ack, errorCodes.REQUEST_TIMED_OUT)
+    this.#owner.complete(this.ack, errorCodes.REQUEST_TIMED_OUT)
   }
 }
 
@@ -57,13 +55,6 @@ export class PendingAcks {
   #pendingCount = 0
   #timer: Timer | null = null
   #onAllComplete: (() => void) | null = null
-  readonly #onComplete: OnComplete = (ack, errorCode) => {
-    this.#pendingCount -= 1
-    ack.done(errorCode)
-    if (this.#pendingCount > 0) return
-    this.#timer?.cancel()
-    this.#onAllComplete?.()
-  }
 
   get count(): number {
     return this.#pendingCount
@@ -71,7 +62,7 @@ export class PendingAcks {
 
   /** Call this in the same event loop iteration as the append. */
   add(ack: PendingAck): void {
-    const waiter = new AckWaiter(ack, this.#onComplete)
+    const waiter = new AckWaiter(ack, this)
     waitersOf(ack).insert(waiter)
     // Use an array literal to save memory: V8 grows an empty array to 17 slots on the first push.
     if (this.#waiters.length === 0) this.#waiters = [waiter]
@@ -100,6 +91,15 @@ export class PendingAcks {
   /** Stops waiting. Call it when the client has disconnected. */
   cancel(): void {
     for (const waiter of this.#waiters) waiter.expire()
+  }
+
+  /** For the waiters only. */
+  complete(ack: PendingAck, errorCode: number): void {
+    this.#pendingCount -= 1
+    ack.done(errorCode)
+    if (this.#pendingCount > 0) return
+    this.#timer?.cancel()
+    this.#onAllComplete?.()
   }
 
   #onTimeout(): void {

@@ -43,6 +43,8 @@ export class ResponseMemory {
   isLongPoll = false
   /** The decompressed size of the request's batches, whichever thread decompressed them. */
   decompressedBytes = 0
+  /** Set by {@link accountEncodedSize}. */
+  encodedBytes = 0
   readonly #owner: ResponseOwner
   /**
    * The buffers that hold the response's records. Allocated lazily, because most responses have
@@ -94,6 +96,15 @@ export class ResponseMemory {
       (this.#recordsReservation?.bytesBlockingOthers ?? 0) +
       ((this.#largeResponseReservation ?? this.#encodedReservation)?.bytesBlockingOthers ?? 0)
     )
+  }
+
+  /**
+   * Calls `stop` when nobody will read the response, or at once if that is so already. A request
+   * waits for one thing at a time, so this replaces any earlier callback.
+   */
+  whenClosed(stop: () => void): void {
+    if (this.#isConnectionClosed) stop()
+    else this.#resolveWait = stop
   }
 
   /**
@@ -184,6 +195,7 @@ export class ResponseMemory {
    * the pool.
    */
   accountEncodedSize(sizeBytes: number): void {
+    this.encodedBytes = sizeBytes
     const neededBytes = sizeBytes - this.#heldRecordBytes - UNRESERVED_RESPONSE_BYTES
     if (this.#largeResponseReservation !== null)
       return this.#largeResponseReservation.resize(Math.max(0, neededBytes))

@@ -8,6 +8,7 @@
  * so that the requests of a pipelining producer share one flush.
  */
 import { WireError } from '../../wire/index.ts'
+import { Fifo } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Connection, TimeSliceScheduler } from '../../io/index.ts'
 import {
@@ -92,7 +93,7 @@ export class ClientConnection implements ResponseOwner {
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
   /** Requests in flight, oldest first. */
-  readonly #inFlight: InFlightRequest[] = []
+  readonly #inFlight = new Fifo<InFlightRequest>()
   /**
    * Not a Set: when a Set is rehashed, its old table keeps its entries, and with them whole
    * requests, alive until the next full garbage collection.
@@ -101,7 +102,7 @@ export class ClientConnection implements ResponseOwner {
   /** Why the connection will close, once the earlier requests are answered. */
   #closeReason: FrameProblem | Error | null = null
   /** The responses that are not yet completely written to the socket, oldest first. */
-  readonly #unsentResponses: ResponseMemory[] = []
+  readonly #unsentResponses = new Fifo<ResponseMemory>()
   #unsentBytes = 0
   #writtenBytes = 0
   /** True if the last request came from a follower. */
@@ -174,7 +175,7 @@ export class ClientConnection implements ResponseOwner {
 
   /** The saturated resource for which the connection is waiting, if any. */
   get awaitedResource(): SaturableResource | null {
-    const pool = this.#memory.awaitedPool ?? this.#inFlight.at(-1)?.memory.awaitedPool ?? null
+    const pool = this.#memory.awaitedPool ?? this.#inFlight.last?.memory.awaitedPool ?? null
     if (pool !== null) return `memory-${pool}`
     return this.#isWaitingForEventLoop ? 'cpu' : null
   }
@@ -188,13 +189,15 @@ export class ClientConnection implements ResponseOwner {
       this.stream.frameStartedMs !== null ||
       this.throttle.isDelayingRequest ||
       this.#hasWriteBackpressure
-    const lastRequest = this.#inFlight.at(-1)
+    const lastRequest = this.#inFlight.last
     const isPolling =
       lastRequest?.memory.isLongPoll === true && lastRequest.memory.awaitedPool === null
     return (
       (isWaitingForClient ? this.#memory.bytesBlockingOthers : 0) +
       (isPolling ? (lastRequest.reservation?.bytesBlockingOthers ?? 0) : 0) +
-      this.#unsentResponses.reduce((sum, { bytesBlockingOthers }) => sum + bytesBlockingOthers, 0)
+      this.#unsentResponses
+        .toArray()
+        .reduce((sum, { bytesBlockingOthers }) => sum + bytesBlockingOthers, 0)
     )
   }
 
@@ -232,7 +235,7 @@ export class ClientConnection implements ResponseOwner {
 
   /** True while a request that appends records is unanswered. */
   get isAppending(): boolean {
-    return this.#inFlight.some(({ apiKey }) => isProduceOrRestore(apiKey))
+    return this.#inFlight.toArray().some(({ apiKey }) => isProduceOrRestore(apiKey))
   }
 
   /** True while any request is unanswered. */
@@ -254,7 +257,7 @@ export class ClientConnection implements ResponseOwner {
    * responses. A pending long poll is dropped without a response.
    */
   drain(): void {
-    const last = this.#inFlight.at(-1)
+    const last = this.#inFlight.last
     if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, CLOSED_BY_SHUTDOWN)
     this.#closeAfterResponses(this.#closeReason ?? CLOSED_BY_SHUTDOWN)
     this.#processRequests()
@@ -277,7 +280,7 @@ export class ClientConnection implements ResponseOwner {
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #processRequests(): void {
     const { frames } = this.stream
-    while (!this.#isClosing && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
+    while (!this.#isClosing && frames.length > 0 && this.#mayStart(frames.first as Buffer)) {
       this.#start(frames.shift() as Buffer)
     }
     if (this.#isClosing) return
@@ -296,7 +299,7 @@ export class ClientConnection implements ResponseOwner {
    */
   #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
     if (this.#isWaitingForEventLoop || this.#hasWriteBackpressure) return false
-    const last = this.#inFlight.at(-1)
+    const last = this.#inFlight.last
     const apiKey = apiKeyOf(frame)
     if (last !== undefined && !this.#mayPipeline(last, apiKey)) return false
     if (this.#areAppendsPaused && isProduceOrRestore(apiKey)) return false
@@ -339,7 +342,7 @@ export class ClientConnection implements ResponseOwner {
       return (
         this.#isWaitingForEventLoop &&
         isOnlyFrame &&
-        (frames[0] as Buffer).length <= UNRESERVED_REQUEST_BYTES
+        (frames.first as Buffer).length <= UNRESERVED_REQUEST_BYTES
       )
     }
     if (!isReceivingLargeFrame) return true
@@ -361,7 +364,7 @@ export class ClientConnection implements ResponseOwner {
       return 'heavy'
     // Small fetches with small responses, as from a consumer that reads the tail of the log.
     if (this.#wasLastRequestFetch) return 'tailing'
-    return (this.stream.frames[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
+    return (this.stream.frames.first?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
       ? 'medium'
       : 'light'
   }
@@ -389,7 +392,7 @@ export class ClientConnection implements ResponseOwner {
       apiKey,
       this.#memory.takeReservation(),
       memory,
-      this.#inFlight.at(-1),
+      this.#inFlight.last,
     )
     let started: StartedRequest
     try {
@@ -414,15 +417,15 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #closeAfterResponses(problem: FrameProblem | Error): void {
-    this.stream.frames.length = 0
+    this.stream.frames.removeFrom(0)
     this.#closeReason = problem
   }
 
   /** Handles a failed request: answers the earlier ones, then closes the connection. */
   #fail(request: InFlightRequest, error: unknown): void {
-    const index = this.#inFlight.indexOf(request)
+    const index = this.#inFlight.toArray().indexOf(request)
     if (index === -1) return
-    for (const dropped of this.#inFlight.splice(index)) dropped.discard()
+    for (const dropped of this.#inFlight.removeFrom(index)) dropped.discard()
     this.#closeAfterResponses(toError(error))
     this.#processRequests()
   }
@@ -438,9 +441,9 @@ export class ClientConnection implements ResponseOwner {
     this.#wasLastRequestHeavy ||= completed.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
     completed.memory.accountEncodedSize(response === null ? 0 : sizeOf(response))
     for (
-      let request = this.#inFlight[0];
+      let request = this.#inFlight.first;
       request?.response !== undefined;
-      request = this.#inFlight[0]
+      request = this.#inFlight.first
     ) {
       this.#inFlight.shift()
       request.reservation?.release()
@@ -450,23 +453,23 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #write(response: readonly Buffer[], memory: ResponseMemory): void {
-    const sizeBytes = sizeOf(response)
+    const sizeBytes = memory.encodedBytes
     this.lastActiveMs = this.#options.clock.monotonicMs()
     this.#wasLastRequestHeavy ||= sizeBytes > UNRESERVED_RESPONSE_BYTES
     this.#writtenBytes += sizeBytes
     this.#unsentBytes += sizeBytes
     this.#unsentResponses.push(memory)
-    const onSent = (): void => {
-      const wasBackpressured = this.stream.isPaused && this.#hasWriteBackpressure
-      this.#unsentBytes -= sizeBytes
-      this.#unsentResponses.shift()?.releaseAndRecycle()
-      if (wasBackpressured) this.#scheduleProcessing()
-    }
-    this.#connection.write(
-      response,
-      onSent,
-      this.#inFlight.length + this.stream.frames.length === 0,
-    )
+    const isLast = this.#inFlight.length + this.stream.frames.length === 0
+    this.#connection.write(response, this.#onSent, isLast)
+  }
+
+  /** The kernel has taken the oldest unsent response. */
+  readonly #onSent = (): void => {
+    const wasBackpressured = this.stream.isPaused && this.#hasWriteBackpressure
+    const memory = this.#unsentResponses.shift()
+    this.#unsentBytes -= memory?.encodedBytes ?? 0
+    memory?.releaseAndRecycle()
+    if (wasBackpressured) this.#scheduleProcessing()
   }
 
   /** Closes the connection. Responses that have already been written are still flushed. */
@@ -487,11 +490,11 @@ export class ClientConnection implements ResponseOwner {
   #beginClose(): void {
     if (this.#isClosing) return
     this.#isClosing = true
-    this.stream.frames.length = 0
+    this.stream.frames.removeFrom(0)
     this.throttle.close()
     this.#memory.close()
     this.stream.releasePermit()
-    for (const request of this.#inFlight.splice(0)) request.discard()
+    for (const request of this.#inFlight.removeFrom(0)) request.discard()
     for (const handler of this.#closeHandlers.splice(0)) handler()
   }
 
@@ -499,7 +502,7 @@ export class ClientConnection implements ResponseOwner {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#beginClose()
-    for (const memory of this.#unsentResponses.splice(0)) memory.close()
+    for (const memory of this.#unsentResponses.removeFrom(0)) memory.close()
     this.#options.onClosed(this)
   }
 }

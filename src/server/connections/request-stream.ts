@@ -2,6 +2,7 @@
  * The receiving side of a client's connection: splits the bytes into frames, and applies
  * backpressure to the socket.
  */
+import { Fifo } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection } from '../../io/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
@@ -34,9 +35,9 @@ export interface RequestStreamOptions {
 export class RequestStream {
   readonly reader: FrameReader
   /** Completely received frames whose requests have not started. */
-  readonly frames: Buffer[] = []
+  readonly frames = new Fifo<Buffer>()
   readonly #options: RequestStreamOptions
-  readonly #onFrame = (frame: Buffer): void => void this.frames.push(frame)
+  readonly #onFrame = (frame: Buffer): void => this.frames.push(frame)
   #frameStartedMs = 0
   #isPaused = false
   #pausedAtMs = 0

@@ -18,6 +18,7 @@ import type { ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
 import {
   BATCH_HEADER_SIZE,
   checkProduced,
+  isCompressedBatch,
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
@@ -111,6 +112,14 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
  */
 const DECOMPRESSED_BYTES_PER_YIELD = 16 * 1024 * 1024
 
+/**
+ * A request looks at its time slice again after this much work, which takes about 50 µs. Reading the
+ * clock for each small batch would add a twentieth.
+ */
+const BYTES_PER_LOOK = 16 * 1024
+/** Each partition costs as much as checking this many bytes. */
+const PARTITION_COST_BYTES = 2 * 1024
+
 export const produce = defineHandler(ProduceApi, {
   canRecycleFrame: true,
   authorize(request, authContext) {
@@ -139,6 +148,8 @@ class ProduceCall {
   #pendingAcks: PendingAcks | null = null
   #topicIndex = 0
   #decompressedSinceYield = 0
+  /** The work since the last look at the time slice. */
+  #bytesSinceLook = BYTES_PER_LOOK
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
   /**
@@ -211,11 +222,7 @@ class ProduceCall {
       const ref = this.#topicRefOf(topic)
       const image = findTopic(this.#broker, ref)
       while (results.length < topic.partitionData.length) {
-        if (
-          this.#decompressedSinceYield >= DECOMPRESSED_BYTES_PER_YIELD ||
-          !this.#yielder.hasTimeLeft()
-        )
-          return this.#resumeLater(null)
+        if (this.#mustYield()) return this.#resumeLater(null)
         const data = topic.partitionData[results.length] as PartitionData
         const partitionOrError = isValidAcks(this.#request.acks)
           ? findWritable(this.#broker, ref, data.index, this.#context.authorizeTopic, image)
@@ -225,6 +232,14 @@ class ProduceCall {
       }
     }
     return null
+  }
+
+  #mustYield(): boolean {
+    if (this.#decompressedSinceYield >= DECOMPRESSED_BYTES_PER_YIELD) return true
+    if (this.#bytesSinceLook < BYTES_PER_LOOK) return false
+    if (!this.#yielder.hasTimeLeft()) return true
+    this.#bytesSinceLook = 0
+    return false
   }
 
   /**
@@ -267,9 +282,8 @@ class ProduceCall {
     context.order.allowNextRequest()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#buildResponse()
-    const removeCloseListener = context.onDisconnect(() => pending.cancel())
+    context.memory.whenClosed(() => pending.cancel())
     return pending.waitForAll(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
-      removeCloseListener()
       if (this.#hasTimedOutWithExpiredLease) throw new LeadershipUnconfirmedError()
       return this.#buildResponse()
     })
@@ -361,6 +375,10 @@ class ProduceCall {
     partitionOrError: PartitionOrError,
   ): PartitionResult {
     const result = this.#validateAndAppend(topic, data, partitionOrError)
+    const isPlain = result.errorCode === 0 && !isCompressedBatch(data.records as Buffer)
+    this.#bytesSinceLook += isPlain
+      ? PARTITION_COST_BYTES + (data.records as Buffer).length
+      : BYTES_PER_LOOK
     if (result.errorCode !== 0) this.#rememberRejectedBatch(topic, data, result.errorCode)
     if (typeof partitionOrError !== 'number') {
       partitionOrError.traffic.produces += 1
@@ -430,11 +448,7 @@ class ProduceCall {
       partition: partitionOrError,
       acks,
       offsetEnd: appended.offsetEnd,
-      // This callback captures no local variable, because a closure would double the memory of a
-      // pending append.
-      done(errorCode) {
-        if (errorCode !== 0) this.produceCall.#onAckFailed(this, errorCode)
-      },
+      done: onAck,
       produceCall: this,
       topic,
       data,
@@ -445,7 +459,7 @@ class ProduceCall {
     return result
   }
 
-  #onAckFailed(append: UnackedAppend, errorCode: number): void {
+  onAckFailed(append: UnackedAppend, errorCode: number): void {
     const { partition, acks, offsetEnd, topic, data, result } = append
     if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
       this.#hasTimedOutWithExpiredLease ||= partition.isLeaseExpired
@@ -456,6 +470,11 @@ class ProduceCall {
     this.#setError(result, errorCode)
     this.#rememberRejectedBatch(topic, data, errorCode)
   }
+}
+
+/** All appends share it, because a closure would double the memory of each. */
+function onAck(this: UnackedAppend, errorCode: number): void {
+  if (errorCode !== 0) this.produceCall.onAckFailed(this, errorCode)
 }
 
 /**

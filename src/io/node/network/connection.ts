@@ -135,6 +135,7 @@ export class NodeConnection implements Connection {
 
   write(buffers: readonly Buffer[], onSent?: () => void, isLast = false): boolean {
     if (this.#state !== 'open') return false
+    if (isLast && this.#sendAlone(buffers, onSent)) return true
     for (const buffer of buffers) {
       this.#queue.push(buffer)
       this.#queuedBytes += buffer.length
@@ -176,6 +177,25 @@ export class NodeConnection implements Connection {
     this.#state = 'ending'
     this.#queue.length = this.#queuedBytes = 0
     this.#socket.destroy()
+  }
+
+  /** The usual response is one small buffer that nothing precedes, and needs no queue. */
+  #sendAlone(buffers: readonly Buffer[], onSent?: () => void): boolean {
+    const socket = this.#socket
+    const buffer = buffers[0]
+    const isPlainAndFree = this.#threaded !== null && !this.#isSending && socket.writable
+    if (!isPlainAndFree || buffer === undefined || buffers.length > 1) return false
+    if (buffer.length > COPY_BYTES_MAX) return false
+    socket.write(buffer)
+    if (socket.writableLength > 0) {
+      this.#isSending = true
+      const piece = { buffers: [buffer], sizeBytes: buffer.length, onSent: onSent ? [onSent] : [] }
+      socket.write(NO_BYTES, this.#awaitWrite(piece))
+    } else if (socket.writable) {
+      this.#sentBytes += buffer.length
+      onSent?.()
+    }
+    return true
   }
 
   /** Gives the socket pieces for as long as the kernel takes them at once. */
