@@ -75,6 +75,7 @@ jobs:
           - apache
           - clients
           - upgrades
+          - guest
           - deploy
           - platforms
           - sources

@@ -1,0 +1,104 @@
+/** The guest's two disks. It has no network, so they hold everything that it needs. */
+import { createHash } from 'node:crypto'
+import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+import { INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
+import { runOk, temporaryFolder } from '../../harness/processes.ts'
+import { cache, cachedFolder, exclusively } from '../../harness/shared-folders.ts'
+import { pack } from '../../package/project.ts'
+import { copyWorkingTree } from '../../package/working-tree.ts'
+
+/** Where the guest mounts its second disk. */
+export const INPUT = '/mnt/input'
+/** Version 0.4, whose unit has `Type=exec`. */
+const OLD_UNIT = '31dded0b:deploy/systemd/highwater.service'
+
+const PACKAGES = [
+  'systemd-sysv,udev,dbus,linux-image-cloud-amd64',
+  'docker.io,docker-cli,docker-buildx,docker-compose,iptables',
+  'kcat,netcat-openbsd,curl',
+].join()
+
+const FILES = {
+  'etc/fstab': `/dev/vdb ${INPUT} ext4 ro\n`,
+  'etc/hostname': 'guest\n',
+  'etc/hosts': '127.0.0.1 localhost guest\n',
+  'etc/resolv.conf': '',
+  'etc/systemd/system/shell.service': `[Service]
+Environment=HOME=/root
+ExecStart=bash ${INPUT}/checkout/test/deploy/guest/shell.sh
+StandardInput=tty
+StandardOutput=tty
+TTYPath=/dev/ttyS1
+[Install]
+WantedBy=multi-user.target
+`,
+}
+
+/** Debian with systemd and Docker: a cached folder with `disk.img`, `vmlinuz` and `initrd.img`. */
+export function debianSystem(): Promise<string> {
+  return cachedFolder(`guest-${hashOf(JSON.stringify([PACKAGES, FILES]))}`, async (folder) => {
+    const root = await bootstrap('trixie', PACKAGES)
+    for (const [path, text] of Object.entries(FILES)) write(join(root, path), text)
+    await runLong('chroot', [root, 'systemctl', 'enable', 'shell.service'])
+    mkdirSync(join(root, INPUT))
+    mkdirSync(folder)
+    for (const name of ['vmlinuz', 'initrd.img']) {
+      cpSync(realpathSync(join(root, name)), join(folder, name))
+    }
+    await makeDisk(root, join(folder, 'disk.img'))
+  })
+}
+
+/** A disk with the checkout, the installed package, Node and the old unit. */
+export async function inputDisk(): Promise<string> {
+  const folder = temporaryFolder('input')
+  await copyWorkingTree(join(folder, 'checkout'))
+  const install = ['install', '--prefix', join(folder, 'installed'), '--ignore-scripts']
+  await runLong('npm', [...install, '--prefer-offline', await pack()])
+  cpSync(process.execPath, join(folder, 'node'))
+  write(join(folder, 'old.service'), await runLong('git', ['show', OLD_UNIT]))
+  const disk = join(temporaryFolder('disk'), 'input.img')
+  await makeDisk(folder, disk)
+  return disk
+}
+
+/** Installs a release of Debian into a temporary folder, from the mirror that this machine uses. */
+async function bootstrap(release: string, packages: string): Promise<string> {
+  await exclusively(join(cache, 'apt'), () => runLong('apt-get', ['update', '-q']))
+  const targets = ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']
+  const [mirror] = (await runLong('apt-get', targets)).split('\n')
+  if (!mirror) throw new Error('Cannot install a guest: apt has no mirror of Debian')
+  const root = join(temporaryFolder('debian'), 'root')
+  const flags = ['--variant=apt', '--dpkgopt=force-unsafe-io', `--include=${packages}`]
+  // Its mounts end with the namespace, even if it is killed.
+  await runLong('unshare', ['--mount', 'mmdebstrap', ...flags, release, root, mirror])
+  return root
+}
+
+/** Returns why this machine cannot run the guest, or null. */
+export function whyNoGuest(): string | null {
+  if (!existsSync('/etc/debian_version') || process.arch !== 'x64') {
+    return 'the guest needs Debian on x86-64'
+  }
+  return process.getuid?.() === 0 ? null : 'only root can install the guest'
+}
+
+async function makeDisk(folder: string, disk: string): Promise<void> {
+  await runLong('mkfs.ext4', ['-q', '-d', folder, disk, '12G'])
+  rmSync(folder, { recursive: true })
+}
+
+async function runLong(file: string, args: readonly string[], cwd?: string): Promise<string> {
+  return (await runOk(file, args, { cwd, timeoutMs: INSTALL_TIMEOUT_MS })).stdout
+}
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 8)
+}

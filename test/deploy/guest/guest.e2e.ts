@@ -1,0 +1,143 @@
+/**
+ * Follows `docs/operations/deploy.md` under real systemd, in a virtual machine.
+ * Emulation is slow, so nothing here judges a time.
+ *
+ * @module-tag long
+ */
+import assert from 'node:assert/strict'
+import { beforeEach, test } from 'vitest'
+
+import { once } from '../../harness/once.ts'
+import { INPUT, whyNoGuest } from './disks.ts'
+import { Guest } from './guest.ts'
+import { Load } from './load.ts'
+import type { Target } from './load.ts'
+
+const INSTALLED = '/opt/highwater/current'
+const UNIT = `${INSTALLED}/node_modules/highwater/deploy/systemd/highwater.service`
+const SINGLE_NODE = 'log.dirs=/var/lib/highwater'
+const SERVICE: Target = {
+  highwater: 'highwater',
+  bootstrap: '127.0.0.1:9092',
+  brokers: '127.0.0.1:9092',
+}
+
+const started = once(() => Guest.start())
+let guest: Guest
+
+beforeEach(async ({ skip }) => {
+  const reason = whyNoGuest()
+  if (reason !== null) skip(reason)
+  guest = await started()
+  await guest.runOk(`
+    systemctl stop 'writer-*' 'highwater*'
+    systemctl reset-failed
+    rm -rf /etc/systemd/system/{,*.wants/}highwater* /var/lib/highwater
+    docker ps -aq | xargs -r docker rm -f
+    docker volume prune -af`)
+})
+
+/** As in "On a server" of `docs/start/install.md`, for a host without a registry. */
+const installPackage = once(() =>
+  guest.runOk(`
+    rm -rf /opt/highwater
+    mkdir /opt/highwater
+    cp ${INPUT}/node /usr/local/bin/
+    cp -a ${INPUT}/installed ${INSTALLED}
+    ln -sfn ${INSTALLED}/node_modules/.bin/highwater /usr/local/bin/highwater
+    id highwater || useradd --system --user-group --home-dir /var/lib/highwater --shell /usr/sbin/nologin highwater
+    install -d -o root -g highwater -m 750 /etc/highwater
+    runuser -u highwater -- highwater --version`),
+)
+
+async function installService(properties: string, unit = UNIT): Promise<void> {
+  await installPackage()
+  await guest.runOk(`
+    install -d -o highwater -g highwater -m 750 /var/lib/highwater
+    echo '${properties}' > /etc/highwater/server.properties
+    cp ${unit} /etc/systemd/system/highwater.service
+    systemctl daemon-reload
+    sync`)
+}
+
+function show(property: string): Promise<string> {
+  return guest.runOk(`systemctl show --value -p ${property} highwater`)
+}
+
+async function waitForHealth(route: string, ports = [9644]): Promise<void> {
+  await guest.runOk(`for port in ${ports.join(' ')}; do
+    timeout 20m sh -c "until curl -sf 127.0.0.1:$port/health/${route}; do sleep 3; done"
+  done`)
+}
+
+test('guest, systemd: an invalid configuration fails the start, and is not tried again', async () => {
+  await installService(`${SINGLE_NODE}\nnum.partitions=many`)
+  assert.notEqual((await guest.run('systemctl start highwater')).code, 0)
+  assert.equal(await show('ExecMainStatus'), '2')
+  // Before a restart it would be `auto-restart`.
+  assert.equal(await show('SubState'), 'failed')
+  assert.match(
+    await guest.runOk('journalctl --sync; journalctl -b -u highwater'),
+    /num\.partitions/,
+  )
+})
+
+test('guest, systemd: a service that is ordered after the node finds it ready, however long the start takes', async () => {
+  await installService(SINGLE_NODE)
+  await guest.runOk(`systemd-run --wait -p Requires=highwater.service -p After=highwater.service \\
+    sh -c 'nc -z 127.0.0.1 9092 && curl -f 127.0.0.1:9644/health/ready'`)
+  assert.equal(await show('TimeoutStartUSec'), 'infinity')
+})
+
+test('guest, systemd: a killed node is restarted with its records, and a stop is clean', async () => {
+  await installService(SINGLE_NODE)
+  await guest.runOk('systemctl start highwater')
+  const load = await Load.start(guest, SERVICE)
+  const acknowledged = await load.stop()
+  await guest.runOk('systemctl kill --signal KILL highwater')
+  await waitForHealth('ready')
+  assert.equal(await show('NRestarts'), '1')
+  await load.check(acknowledged)
+  await guest.runOk('systemctl stop highwater; test -e /var/lib/highwater/.kafka_cleanshutdown')
+  assert.equal(await show('Result'), 'success')
+})
+
+test('guest, systemd: the first of three nodes starts without its quorum', async () => {
+  await installService(`${SINGLE_NODE}
+process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193,3@127.0.0.1:9293
+http.listener=127.0.0.1:9644`)
+  const health = await guest.runOk(`
+    runuser -u highwater -- highwater format --cluster-id guest --config /etc/highwater/server.properties
+    timeout 20m systemctl start highwater
+    nc -z 127.0.0.1 9092
+    nc -z 127.0.0.1 9093
+    curl -s 127.0.0.1:9644/health/ready`)
+  assert.match(health, /needs 2 of its 3 voters/)
+})
+
+test('guest, systemd: the unit of version 0.4 still runs a node', async () => {
+  await installService(SINGLE_NODE, `${INPUT}/old.service`)
+  await guest.runOk('systemctl start highwater')
+  assert.equal(await show('Type'), 'exec')
+  await waitForHealth('ready')
+  const load = await Load.start(guest, SERVICE)
+  await load.check(await load.stop())
+  await guest.runOk('systemctl stop highwater')
+  assert.equal(await show('Result'), 'success')
+})
+
+test('guest, systemd: after a power cut under load the node comes back with every acknowledged record', async ({
+  annotate,
+}) => {
+  await installService(SINGLE_NODE)
+  await guest.runOk('systemctl enable --now highwater; sync')
+  const load = await Load.start(guest, SERVICE)
+  const acknowledged = await load.cutPower()
+  await guest.boot()
+  await waitForHealth('ready')
+  await annotate(await load.check(acknowledged))
+})
