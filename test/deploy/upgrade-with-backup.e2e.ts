@@ -5,9 +5,9 @@
  * empty disks, where the load's checks must pass once more.
  *
  * With 0.1, each side of `protocol/extensions/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
- * the schema registry are under load too, and with 0.3 a state machine and a queue with shared state.
+ * the schema registry are under load too, and from 0.3 on a state machine and a queue with shared state.
  *
- * Below the depth `long` only 0.3 runs, without the way back and the restores of topics.
+ * Below the depth `long` only 0.4 runs, without the way back and the restores of topics.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
@@ -65,16 +65,21 @@ const RELEASES: readonly Release[] = [
       new SchemaWorkload(cluster),
     ],
   },
-  {
-    commit: 'b0ed1216',
+  withMachineAndQueue('b0ed1216', ['long']),
+  withMachineAndQueue('31dded0b', []),
+]
+
+function withMachineAndQueue(commit: string, tags: string[]): Release {
+  return {
+    commit,
     what: 'a state machine, a queue and a backup',
-    tags: [],
+    tags,
     workloadsOf: ({ bootstrap }, earlier) => [
       new MachineWorkload(bootstrap, earlier),
       new JobWorkload(bootstrap, earlier, true),
     ],
-  },
-]
+  }
+}
 
 for (const { commit, what, tags, hasRegistry, workloadsOf } of RELEASES) {
   const title = `a rolling upgrade from ${commit} with ${what} loses and repeats nothing`
