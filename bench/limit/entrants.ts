@@ -21,6 +21,8 @@ export interface Entrant extends Contender {
 
 /** A JVM's rate rests between the tiers of its compiler. */
 const JVM_WARM_UP_MS_MIN = 90_000
+/** Three of them compile on the same cores. After two minutes they had a quarter of their later rate. */
+const JVM_CLUSTER_WARM_UP_MS_MIN = 270_000
 /** In a shorter warm-up, one slow moment of the machine passes for the end of the rise. */
 const NODE_WARM_UP_MS_MIN = 60_000
 
@@ -47,7 +49,8 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
   }
   if (options.apache) {
     const server = nodes === 1 ? startApache(theirs) : startApacheCluster(theirs)
-    entrants.push(entrantOf(await server, nodes, APACHE_FLUSHING, JVM_WARM_UP_MS_MIN))
+    const warmUpMsMin = nodes === 1 ? JVM_WARM_UP_MS_MIN : JVM_CLUSTER_WARM_UP_MS_MIN
+    entrants.push(entrantOf(await server, nodes, APACHE_FLUSHING, warmUpMsMin))
   }
   if (nodes === 1 && !options.brief) entrants.push(await startFloor())
   return entrants

@@ -33,7 +33,7 @@ export class FloorFlush {
 
   constructor(path: string, writeLog: (file: number, batches: Buffer[]) => void) {
     writeFileSync(path, Buffer.alloc(RING_BYTES), { flush: true })
-    this.#ring = openSync(path, constants.O_WRONLY | constants.O_DIRECT | constants.O_DSYNC)
+    this.#ring = openRing(path)
     this.#writeLog = writeLog
   }
 
@@ -73,6 +73,16 @@ export class FloorFlush {
     this.#usedBytes = 0
     for (const [file, batches] of this.#unwritten)
       if (batches.length > 0) this.#writeLog(file, batches.splice(0))
+  }
+}
+
+/** Some file systems have no direct writes. */
+function openRing(path: string): number {
+  const flags = constants.O_WRONLY | constants.O_DSYNC
+  try {
+    return openSync(path, flags | constants.O_DIRECT)
+  } catch {
+    return openSync(path, flags)
   }
 }
 

@@ -1,5 +1,5 @@
-/** The README's figures. Each comes from three runs of its case, with newly started servers. */
-import { table } from '../../tools/reference/markdown.ts'
+/** The README's figures, and those of three nodes. Each comes from three runs of its case, with newly started servers. */
+import { code, table } from '../../tools/reference/markdown.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
 import type { Results } from './results.ts'
 import { both, idleMemory, KAFKA, start } from './selection.ts'
@@ -48,23 +48,41 @@ const WITH_DEFAULTS: readonly Headline[] = [
 
 const ALL = [...AT_EQUAL_DURABILITY, ...WITH_DEFAULTS]
 
+/** Three JVMs on two cores need minutes for each load until they are warm, so there are few. */
+export const THREE_NODE_LOADS = ['plain', 'single', 'backlog']
+const THREE_NODES = THREE_NODE_LOADS.map((load) => limit(code(load), load, 'limit-3'))
+
 /** The names under which the runs of a case keep their results. */
 export function runsOf(name: string): string[] {
-  return ALL.some((it) => it.case === name) ? [name, `${name}.2`, `${name}.3`] : [name]
+  const isRepeated = [...ALL, ...THREE_NODES].some((it) => it.case === name)
+  return isRepeated ? [name, `${name}.2`, `${name}.3`] : [name]
 }
 
 /** Empty unless all runs have a result. Throws if one of them lacks a figure. */
 export function headlines(results: Results): string[] {
-  if (!ALL.flatMap((it) => runsOf(it.case)).every((run) => results.has(run))) return []
-  const tableOf = (title: string, rows: readonly Headline[]): string =>
+  return paragraphsOf(results, {
+    'both flush before they confirm': AT_EQUAL_DURABILITY,
+    'one broker with default settings': WITH_DEFAULTS,
+  })
+}
+
+/** Like {@link headlines}. */
+export function threeNodes(results: Results): string[] {
+  return paragraphsOf(results, { load: THREE_NODES })
+}
+
+function paragraphsOf(
+  results: Results,
+  rowsByTitle: Readonly<Record<string, readonly Headline[]>>,
+): string[] {
+  const runs = Object.values(rowsByTitle).flatMap((rows) => rows.flatMap((it) => runsOf(it.case)))
+  if (!runs.every((run) => results.has(run))) return []
+  const tables = Object.entries(rowsByTitle).map(([title, rows]) =>
     table(
       [title, 'Highwater', 'peer', 'ratio (range)'],
       rows.map((row) => rowOf(results, row)),
-    )
-  const tables = [
-    tableOf('both flush before they confirm', AT_EQUAL_DURABILITY),
-    tableOf('one broker with default settings', WITH_DEFAULTS),
-  ]
+    ),
+  )
   results.check()
   return [
     'Each row is the median of three runs, by its ratio.',
@@ -112,7 +130,7 @@ function replicated(callers: string, count: number): Headline {
   return { case: 'replicated', label, peer: 'etcd', unit: 'commits/s', pairOf }
 }
 
-function limit(label: string, load: string): Headline {
+function limit(label: string, load: string, name = 'limit'): Headline {
   const pairOf: Headline['pairOf'] = (results, run) => both(results, run, { load }, 'records/s')
-  return { case: 'limit', label, peer: KAFKA, unit: 'records/s', pairOf }
+  return { case: name, label, peer: KAFKA, unit: 'records/s', pairOf }
 }

@@ -13,7 +13,7 @@ import { kafkaJars } from '../../test/harness/apache.ts'
 import { onEnd, projectRoot, runOk } from '../../test/harness/processes.ts'
 import { installPeers } from '../lib/peers.ts'
 import { installQueuePeers } from '../queue/systems.ts'
-import { runsOf } from './headlines.ts'
+import { runsOf, THREE_NODE_LOADS } from './headlines.ts'
 import { pagesOf } from './pages.ts'
 import { beginCase, forgetResults, Results } from './results.ts'
 
@@ -37,8 +37,8 @@ const PLAN: Readonly<Record<string, Planned>> = {
   },
   'limit-3': {
     case: 'limit',
-    args: '--nodes 3 --apache --seconds 1.5 --rounds 3 --warm-seconds 240',
-    budgetSeconds: 520,
+    args: `--nodes 3 --apache --loads ${THREE_NODE_LOADS.join('|')} --seconds 1.5 --rounds 3 --warm-seconds 300`,
+    budgetSeconds: 460,
   },
   start: { args: '--apache', budgetSeconds: 35 },
   memory: { args: '--apache --seconds 0.5', budgetSeconds: 55 },

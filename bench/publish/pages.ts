@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { code, table } from '../../tools/reference/markdown.ts'
 import { chart, CHART_TITLE } from './chart.ts'
-import { headlines } from './headlines.ts'
+import { headlines, threeNodes } from './headlines.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
 import type { CaseRun, Results } from './results.ts'
 import { KAFKA, QUEUES, select } from './selection.ts'
@@ -24,7 +24,8 @@ const TRIAL = '**These figures are from a trial run. They mean nothing, and must
  */
 export function pagesOf(results: Results, read = readPage): Record<string, string | null> {
   const selection = select(results)
-  const { day, byDefault, oneNode, threeNodes } = selection
+  const { day, byDefault, oneNode } = selection
+  const cluster = threeNodes(results)
   const warning = results.runs.some(({ trial }) => trial) ? [TRIAL] : []
   const picture = `![${CHART_TITLE}](benchmarks.svg)`
   const hardware = [...new Set(results.runs.map((run) => run.hardware))].join('; ')
@@ -53,18 +54,9 @@ export function pagesOf(results: Results, read = readPage): Record<string, strin
     ...section(
       'One node without a flush',
       ['limit'],
-      oneNode &&
-        limitParagraphs(oneNode, ({ name, title }) => `${code(name)}: ${title}`).toSpliced(
-          1,
-          0,
-          picture,
-        ),
+      oneNode && limitParagraphs(oneNode).toSpliced(1, 0, picture),
     ),
-    ...section(
-      'Three nodes',
-      ['limit-3'],
-      threeNodes && limitParagraphs(threeNodes, ({ name }) => code(name)),
-    ),
+    ...section('Three nodes', cluster.length > 0 ? ['limit-3'] : [], cluster),
     ...section('Start and memory', ['start', 'memory'], pairTable(costs(selection))),
     ...section('The job queue', ['queue'], queueParagraphs(selection)),
     ...section('The schema registry', ['registry'], registryParagraphs(selection)),
@@ -107,11 +99,11 @@ function measuredOn(runs: readonly CaseRun[]): string {
   return `${[...times].join('; ')}: ${options.join(', ')}.`
 }
 
-function limitParagraphs(limit: Limit, labelOf: (load: LimitLoad) => string): string[] {
+function limitParagraphs(limit: Limit): string[] {
   const { loads, warmUpSeconds, stillRising } = limit
   const slashed = ({ ours, theirs }: Pair): string => `${numberText(ours)}/${numberText(theirs)}`
   const rows = loads.map((load) => [
-    labelOf(load),
+    `${code(load.name)}: ${load.title}`,
     numberText(load.rate.ours),
     numberText(load.rate.theirs),
     ratioText(ratioOf(load.rate)),

@@ -33,7 +33,6 @@ export function select(results: Results) {
     day: part('day', day),
     byDefault: part('limit', byDefault),
     oneNode: part('limit', limit),
-    threeNodes: part('limit-3', limit),
     start: part('start', start),
     idleMemory: part('memory', idleMemory),
     embedded: part('embedded', embedded),

@@ -68,7 +68,7 @@ const ROWS: Record<string, Row[]> = {
     ['day', 'day-flush'].map((load) => ({ load, server, 'CPU µs': 300 })),
   ),
   limit: SERVERS.flatMap(limitRows),
-  'limit-3': SERVERS.flatMap(limitRows),
+  ...Object.fromEntries(runsOf('limit-3').map((run) => [run, SERVERS.flatMap(limitRows)])),
   start: [
     { case: 'exec to first acknowledged produce', 'Highwater, ms': 1, 'Apache Kafka, ms': 2 },
   ],
@@ -166,6 +166,16 @@ test('the whole page says where Apache Kafka is faster or was not warm', () => {
 test('the page names the cases that have no result', () => {
   const page = pageOf({ limit: SERVERS.flatMap(limitRows) })
   expect(page).toContain('## Three nodes\n\nNot measured.')
+})
+
+test("three nodes count against Apache Kafka's best of three runs, and never by one run", () => {
+  const warm = SERVERS.flatMap(limitRows).map((row) =>
+    row['server'] === 'Highwater' ? row : { ...row, 'records/s': 400_000 },
+  )
+  expect(pageOf({ ...ROWS, 'limit-3.2': warm })).toContain(
+    '| `plain` | 200,000 records/s | Apache Kafka: 400,000 † | 0.50 (0.50 to 0.50) |',
+  )
+  expect(pageOf({ 'limit-3': warm })).toContain('## Three nodes\n\nNot measured.')
 })
 
 test('a section without a new result stays, unless its figures are from another machine', () => {
