@@ -28,6 +28,7 @@ export class LogOffsets {
   readonly #name: string
   readonly #health: Pick<DirHealth, 'failAssertion'>
   #logStart: number
+  #durableLogStart: number
   #checkpointLogStart: number | null
   #recoveryPoint = 0
   #durableEnd = 0
@@ -43,12 +44,17 @@ export class LogOffsets {
   ) {
     this.#name = name
     this.#health = health
-    this.#logStart = this.#highWatermark = this.#logEnd = logStart
+    this.#logStart = this.#durableLogStart = this.#highWatermark = this.#logEnd = logStart
     this.#checkpointLogStart = checkpointLogStart
   }
 
   get logStart(): number {
     return this.#logStart
+  }
+
+  /** No power loss brings back the records below this offset. It follows {@link logStart}. */
+  get durableLogStart(): number {
+    return this.#durableLogStart
   }
 
   /** The log start offset to write to the checkpoint; null (no entry) while that offset is 0. */
@@ -147,6 +153,13 @@ export class LogOffsets {
     this.#logStart = offset
   }
 
+  /** Returns false if that changes nothing. */
+  advanceDurableLogStart(offset: number): boolean {
+    const before = this.#durableLogStart
+    this.#durableLogStart = Math.max(before, Math.min(offset, this.#logStart))
+    return this.#durableLogStart > before
+  }
+
   /**
    * Sets the log start offset that the next checkpoint write records. Call it only when the new
    * first segment is durable.
@@ -174,7 +187,7 @@ export class LogOffsets {
    * or below its old offset range.
    */
   truncateFullyAndStartAt(offset: number): void {
-    this.#logStart = this.#highWatermark = offset
+    this.#logStart = this.#durableLogStart = this.#highWatermark = offset
     this.truncateTo(offset)
   }
 

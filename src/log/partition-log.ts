@@ -132,9 +132,14 @@ export class PartitionLog {
     return this.#usableState.offsets.logStart
   }
 
+  /** No power cut of this node brings back the records below this offset. */
+  get durableLogStart(): number {
+    return this.#usableState.offsets.durableLogStart
+  }
+
   /**
-   * The listener is called when the log start moves, for example by retention. The listener must
-   * not use the log.
+   * The listener is called when the log start moves, for example by retention, and again when that
+   * is durable. The listener must not use the log.
    */
   set onLogStartChange(listener: () => void) {
     this.#state.onLogStartChange = listener

@@ -23,6 +23,7 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
   rollIfAllDeleted(log)
   // If the disk was full, try once more, and let NO_SPACE reach the caller.
   if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')
+  markDurable(log, logStart)
   return logStart
 }
 
@@ -112,6 +113,10 @@ function incrementLogStart(log: LogState, offset: number): void {
   log.flushState.needsFlushOnClose = true
 }
 
+function markDurable(log: LogState, logStart: number): void {
+  if (log.offsets.advanceDurableLogStart(logStart)) log.onLogStartChange?.()
+}
+
 /**
  * Makes the log start durable and deletes the segments below it. Returns false if the disk has no
  * room for the checkpoint.
@@ -145,7 +150,9 @@ function persistLogStart(log: LogState): Promise<boolean> {
     // Any flush may write `leader-epoch-checkpoint`, so remove epochs only when no power loss can
     // bring their records back. The file need not be written now: opening the log removes the
     // epochs below the log start offset.
-    log.epochs.truncateFromStart(isCheckpointed ? logStart : firstOffset)
+    const durableLogStart = isCheckpointed ? logStart : firstOffset
+    log.epochs.truncateFromStart(durableLogStart)
+    markDurable(log, durableLogStart)
     log.flushState.needsFlushOnClose ||= log.epochFile.isStale
     return isCheckpointed
   }

@@ -24,6 +24,7 @@ export interface FetchPosition {
   readonly fetchOffset: number
   /** The leader epoch of the last record; -1 if the log is empty. */
   readonly lastFetchedEpoch: number
+  /** The durable one, because the leader confirms a DeleteRecords request on the strength of it. */
   readonly logStart: number
 }
 
@@ -157,7 +158,7 @@ export class Follower {
     const { log } = this.replica
     const { logStart, logEnd } = log
     const lastFetchedEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
-    return { fetchOffset: logEnd, lastFetchedEpoch, logStart }
+    return { fetchOffset: logEnd, lastFetchedEpoch, logStart: log.durableLogStart }
   }
 
   /**

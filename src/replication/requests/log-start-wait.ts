@@ -1,10 +1,14 @@
-import type { Clock } from '../../io/index.ts'
+import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../partition.ts'
 
+/** A follower needs about this long to make a new log start durable. */
+const FIRST_PAUSE_MS = 2
+const PAUSE_GROWTH = 1.5
+
 /**
- * Waits until every live replica has deleted the records before `offset`, so that a new leader
+ * Waits until every live replica has durably deleted the records before `offset`, so that a new leader
  * cannot serve them again (KIP-107; DelayedDeleteRecords in Apache Kafka). This node must be the
  * leader.
  *
@@ -18,8 +22,10 @@ export function awaitLowWatermark(
 ): Promise<number> {
   const { logStartWaiters, followerFetchWaiters } = partition.replica
   return new Promise((resolve) => {
+    let nextWake: Timer | null = null
     const finish = (errorCode: number): void => {
       timer.cancel()
+      nextWake?.cancel()
       logStartWaiters.remove(listener)
       resolve(errorCode)
     }
@@ -30,8 +36,13 @@ export function awaitLowWatermark(
     const timer = clock.after(timeoutMs, () => finish(errorCodes.REQUEST_TIMED_OUT))
     const listener = { notify: check }
     logStartWaiters.add(listener)
-    // Wake the waiting fetches, so that the followers learn the new log start at once.
-    followerFetchWaiters.notify(Infinity)
+    // The followers learn the new log start from a response, and report it in a later fetch, once it
+    // is durable. So their waiting fetches are answered now, and again after growing pauses.
+    const wake = (pauseMs: number): void => {
+      nextWake = clock.after(pauseMs, () => wake(pauseMs * PAUSE_GROWTH))
+      followerFetchWaiters.notify(Infinity)
+    }
+    wake(FIRST_PAUSE_MS)
     check()
   })
 }

@@ -203,6 +203,28 @@ describe('a single replica after kill -9, while a slow disk flushes what it has 
   })
 })
 
+test.each([0, 30, 700])(
+  'confirmed DeleteRecords survives a power cut of each replica, if followers sync in %i ms',
+  async (delayMs) => {
+    const bench = await new Bench().start()
+    const { cluster } = bench
+    const { world, brokers } = cluster
+    await bench.produce(3)
+    await world.run({ forMs: 1_000 })
+    const effect = { kind: 'delay', delayMs } as const
+    for (const { machine } of brokers.slice(1))
+      machine.volume.faults.inject({ operations: ['sync'], path: /log-start-offset/u, effect })
+    const startMs = world.nowMs
+    expect(await bench.deleteRecords(1, 2)).toMatchObject({ errorCode: 0, lowWatermark: 2 })
+    // It does not wait for the end of the followers' long polls.
+    expect(world.nowMs - startMs).toBeLessThan(1.5 * delayMs + 200)
+    for (const broker of brokers) cluster.crash(broker, true)
+    for (const broker of brokers) await world.settle(broker.start())
+    await world.run({ forMs: 100 })
+    expect(brokers.map((broker) => broker.partition().log.logStart)).toEqual([2, 2, 2])
+  },
+)
+
 test('an out-of-sync follower serves its records, but sends a consumer at its end to the leader', async () => {
   const bench = await new Bench().start()
   const { world, controller, brokers } = bench.cluster
