@@ -93,6 +93,8 @@ export class Follower {
   #isStopped = false
   #isFailed = false
   #loggedErrorCode = 0
+  /** The running moves of the log start. */
+  #deletionCount = 0
 
   constructor(replica: LocalReplica, options: FollowerOptions) {
     this.replica = replica
@@ -337,9 +339,13 @@ export class Follower {
     const newHighWatermark = Math.min(highWatermark, log.logEnd)
     if (newHighWatermark > replica.highWatermark)
       replica.raiseHighWatermark(newHighWatermark, sizeBytes)
-    if (logStartOffset > log.logStart) {
-      this.#deleteBefore(logStartOffset).catch((error: unknown) => this.#handleLogError(error))
-    }
+    // Unless a deletion is under way, a log start that is not durable is left from a failed one.
+    if (logStartOffset <= (this.#deletionCount > 0 ? log.logStart : log.durableLogStart)) return
+    const deletion = this.#deleteBefore(logStartOffset)
+    this.#deletionCount += 1
+    void deletion
+      .catch((error: unknown) => this.#handleLogError(error))
+      .finally(() => (this.#deletionCount -= 1))
   }
 
   /**

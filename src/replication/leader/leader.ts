@@ -172,7 +172,10 @@ export class Leader {
       )
     }
     replica.logStartWaiters.notify(0)
-    this.proposeIsrChange(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
+    // A replica that was away during a DeleteRecords request would, as the leader, serve those
+    // records again. A negative log start is unknown.
+    if (fetch.logStart < 0 || fetch.logStart >= replica.log.logStart)
+      this.proposeIsrChange(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
     this.advanceHighWatermark()
     return 0
   }

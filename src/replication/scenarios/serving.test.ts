@@ -225,6 +225,23 @@ test.each([0, 30, 700])(
   },
 )
 
+test('a replica that has missed DeleteRecords rejoins the ISR only with the new log start', async () => {
+  const bench = await new Bench().start()
+  const { cluster } = bench
+  const { world, controller } = cluster
+  const away = cluster.broker(3)
+  await bench.produce(3)
+  await world.run({ forMs: 1_000 })
+  cluster.crash(away, false)
+  await world.run({ forMs: 100 })
+  expect(await bench.deleteRecords(1, 2)).toMatchObject({ errorCode: 0 })
+  await world.settle(away.start())
+  for (let ms = 0; ms < 3_000 && !controller.partition().isr.includes(3); ms++)
+    await world.run({ forMs: 1 })
+  expect(controller.partition().isr).toContain(3)
+  expect(away.partition().log.durableLogStart).toBe(2)
+})
+
 test('an out-of-sync follower serves its records, but sends a consumer at its end to the leader', async () => {
   const bench = await new Bench().start()
   const { world, controller, brokers } = bench.cluster
