@@ -109,7 +109,7 @@ const DEFAULT_CASES = Object.keys(CASES).filter(
 const SHORT_TURNS: Readonly<Record<string, object>> = {
   day: { seconds: 2, rounds: 6 },
   embedded: { seconds: 0.2, rounds: 12 },
-  layers: { seconds: 2 },
+  layers: { seconds: 1.5, rounds: 8 },
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
   replicated: { seconds: 1 },

@@ -23,7 +23,7 @@ import type { Drive, Load } from '../limit/loads.ts'
 import { stageAt } from '../limit/stage.ts'
 
 /** The length of the warm-up, in turns. */
-const WARM_UP_TURNS = 6
+const WARM_UP_TURNS = 16
 
 /** For one request. */
 type Costs = Map<Layer, number>
@@ -34,12 +34,13 @@ export async function layersCase(table: Table, options: BenchOptions): Promise<v
     const nodes: ProfiledNode[] = []
     for (const checkout of [undefined, ...options.against])
       nodes.push(await ProfiledNode.start(checkout, load, options.durationMs))
-    for (const node of nodes) await node.run(WARM_UP_TURNS)
+    // All that depends on warm code happens in turns, because an idle node drops it.
+    await inTurns(nodes, WARM_UP_TURNS, (node) => node.run())
     await inTurns(nodes, options.rounds, (node) => node.measureCpu())
-    for (const node of nodes) {
+    const profiles = await inTurns(nodes, 1, (node) => node.cpuMicros())
+    for (const [node, [micros = new Map<Layer, number>()]] of profiles) {
       const calls = await node.systemCalls()
       const bytes = await node.allocatedBytes()
-      const micros = await node.cpuMicros()
       await node.stop()
       for (const layer of [...LAYERS, 'all'] as const) {
         const of = (costs: Costs): number =>
