@@ -1,13 +1,22 @@
 /** The guest's two disks. It has no network, so they hold everything that it needs. */
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 
 import { INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
-import { runOk, temporaryFolder } from '../../harness/processes.ts'
+import { projectRoot, runOk, temporaryFolder } from '../../harness/processes.ts'
 import { cache, cachedFolder, exclusively } from '../../harness/shared-folders.ts'
 import { pack } from '../../package/project.ts'
 import { copyWorkingTree } from '../../package/working-tree.ts'
+import { addNpm, npmSetting } from '../image/build.ts'
 
 /** Where the guest mounts its second disk. */
 export const INPUT = '/mnt/input'
@@ -51,7 +60,30 @@ export function debianSystem(): Promise<string> {
   })
 }
 
-/** A disk with the checkout, the installed package, Node and the old unit. */
+/**
+ * What stands in for `node:24-bookworm-slim`: a cached folder with `base.tar`. Beside Debian 12, Node
+ * and npm, it has what the build would download: nc, and the project's packages in npm's cache.
+ */
+function baseImage(): Promise<string> {
+  const lock = readFileSync(join(projectRoot, 'package-lock.json'), 'utf8')
+  return cachedFolder(`guest-base-${hashOf(process.version + lock)}`, async (folder) => {
+    const root = await bootstrap('bookworm', 'netcat-openbsd')
+    cpSync(process.execPath, join(root, 'usr/local/bin/node'))
+    await addNpm(root)
+    const project = temporaryFolder('project')
+    for (const name of ['package.json', 'package-lock.json', 'toolchain']) {
+      cpSync(join(projectRoot, name), join(project, name), { recursive: true })
+    }
+    const flags = ['--ignore-scripts', '--workspaces=false', '--no-audit']
+    await runLong('npm', ['ci', ...flags, '--cache', join(root, 'root/.npm')], project)
+    write(join(root, 'root/.npmrc'), `registry=${await npmSetting('registry')}\noffline=true\n`)
+    mkdirSync(folder)
+    const unneeded = ['doc', 'locale', 'man'].map((name) => `--exclude=./usr/share/${name}`)
+    await runLong('tar', ['-cf', join(folder, 'base.tar'), ...unneeded, '.'], root)
+  })
+}
+
+/** A disk with the checkout, the installed package, Node, the old unit and the image's base. */
 export async function inputDisk(): Promise<string> {
   const folder = temporaryFolder('input')
   await copyWorkingTree(join(folder, 'checkout'))
@@ -59,6 +91,7 @@ export async function inputDisk(): Promise<string> {
   await runLong('npm', [...install, '--prefer-offline', await pack()])
   cpSync(process.execPath, join(folder, 'node'))
   write(join(folder, 'old.service'), await runLong('git', ['show', OLD_UNIT]))
+  cpSync(join(await baseImage(), 'base.tar'), join(folder, 'base.tar'))
   const disk = join(temporaryFolder('disk'), 'input.img')
   await makeDisk(folder, disk)
   return disk

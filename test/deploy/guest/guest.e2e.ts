@@ -1,5 +1,5 @@
 /**
- * Follows `docs/operations/deploy.md` under real systemd, in a virtual machine.
+ * Follows `docs/operations/deploy.md` under real systemd and real Docker, in a virtual machine.
  * Emulation is slow, so nothing here judges a time.
  *
  * @module-tag long
@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'vitest'
 
+import { stepsOfPage } from '../../docs/pages.ts'
 import { once } from '../../harness/once.ts'
 import { INPUT, whyNoGuest } from './disks.ts'
 import { Guest } from './guest.ts'
@@ -64,10 +65,10 @@ function show(property: string): Promise<string> {
   return guest.runOk(`systemctl show --value -p ${property} highwater`)
 }
 
-async function waitForHealth(route: string, ports = [9644]): Promise<void> {
-  await guest.runOk(`for port in ${ports.join(' ')}; do
-    timeout 20m sh -c "until curl -sf 127.0.0.1:$port/health/${route}; do sleep 3; done"
-  done`)
+async function waitUntilReady(): Promise<void> {
+  await guest.runOk(
+    `timeout 20m sh -c 'until curl -sf 127.0.0.1:9644/health/ready; do sleep 3; done'`,
+  )
 }
 
 test('guest, systemd: an invalid configuration fails the start, and is not tried again', async () => {
@@ -95,7 +96,7 @@ test('guest, systemd: a killed node is restarted with its records, and a stop is
   const load = await Load.start(guest, SERVICE)
   const acknowledged = await load.stop()
   await guest.runOk('systemctl kill --signal KILL highwater')
-  await waitForHealth('ready')
+  await waitUntilReady()
   assert.equal(await show('NRestarts'), '1')
   await load.check(acknowledged)
   await guest.runOk('systemctl stop highwater; test -e /var/lib/highwater/.kafka_cleanshutdown')
@@ -123,7 +124,7 @@ test('guest, systemd: the unit of version 0.4 still runs a node', async () => {
   await installService(SINGLE_NODE, `${INPUT}/old.service`)
   await guest.runOk('systemctl start highwater')
   assert.equal(await show('Type'), 'exec')
-  await waitForHealth('ready')
+  await waitUntilReady()
   const load = await Load.start(guest, SERVICE)
   await load.check(await load.stop())
   await guest.runOk('systemctl stop highwater')
@@ -138,6 +139,91 @@ test('guest, systemd: after a power cut under load the node comes back with ever
   const load = await Load.start(guest, SERVICE)
   const acknowledged = await load.cutPower()
   await guest.boot()
-  await waitForHealth('ready')
+  await waitUntilReady()
+  await annotate(await load.check(acknowledged))
+})
+
+/** The first block of the page that has these words. */
+function manualBlock(words: string): string {
+  const step = stepsOfPage('docs/operations/deploy.md').find(({ code }) => code.includes(words))
+  return step?.code ?? assert.fail(`The manual has no command with ${words}`)
+}
+
+function manualLine(words: string): string {
+  const lines = manualBlock(words).split('\n')
+  return lines.filter((line) => line.includes(words)).join('\n')
+}
+
+/** The console gets the output too, because a build takes many minutes. */
+function inCheckout(script: string): Promise<string> {
+  return guest.runOk(`cd ${INPUT}/checkout; {\n${script}\n} 2>&1 | tee /dev/ttyS0`)
+}
+
+/** The local base has the name of the Dockerfile's, so the manual's commands need no change. */
+const buildImage = once(() =>
+  inCheckout(`
+    base=$(sed -n 's/^ARG BASE=//p' deploy/image/Dockerfile)
+    docker image inspect $base > /dev/null || docker import ${INPUT}/base.tar $base
+    ${manualLine('docker build')}
+    sync`),
+)
+
+function inContainer(name: string, bootstrap: string, brokers = '127.0.0.1:9092'): Target {
+  return { highwater: `docker exec ${name} highwater`, bootstrap, brokers }
+}
+
+/** By Docker's own verdict, so with the health checks as they are shipped. */
+async function waitForHealthy(count: number): Promise<void> {
+  await guest.runOk(`timeout 20m sh -c '
+    until [ $(docker ps -q -f health=healthy | wc -l) = ${count} ]; do sleep 5; done'`)
+}
+
+test('guest, Docker: the image builds, stops cleanly, and a new container finds the records in its volume', async () => {
+  await buildImage()
+  const run = manualLine('docker run').replace('docker run', '$& -d --name node --stop-timeout 120')
+  await guest.runOk(run)
+  await waitForHealthy(1)
+  const load = await Load.start(guest, inContainer('node', 'localhost:9092'))
+  const acknowledged = await load.stop()
+  await guest.runOk('docker stop node')
+  assert.equal(await guest.runOk('docker wait node'), '0')
+  await guest.runOk(`docker rm -v node; ${run}`)
+  await waitUntilReady()
+  assert.match(await guest.runOk('curl -sf --compressed 127.0.0.1:9644/'), /<title>Highwater/)
+  await load.check(acknowledged)
+})
+
+test('guest, Docker: one node of Compose comes back from a power cut under load with every acknowledged record', async ({
+  annotate,
+}) => {
+  await buildImage()
+  await inCheckout(`${manualLine('one-node.yaml up')}; sync`)
+  assert.equal(await guest.runOk('curl -sf 127.0.0.1:8081/subjects'), '[]')
+  const load = await Load.start(guest, inContainer('highwater-highwater-1', 'highwater:19092'))
+  const acknowledged = await load.cutPower()
+  await guest.boot()
+  await waitForHealthy(1)
+  await annotate(await load.check(acknowledged))
+})
+
+test('guest, Docker: three nodes of Compose fail no write in a rolling update, and lose none in a power cut', async ({
+  annotate,
+}) => {
+  await buildImage()
+  // No registry is there to give Prometheus and Grafana.
+  await inCheckout(`${manualLine('three-nodes.yaml up --wait')} highwater-{1,2,3}`)
+  const brokers = '127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094'
+  const target = inContainer('highwater-cluster-highwater-1-1', 'highwater-1:19092', brokers)
+  const load = await Load.start(guest, target)
+
+  const old = await guest.runOk('docker ps -q')
+  const output = await inCheckout(`${manualBlock('--force-recreate')}sync`)
+  // The manual's loop exits with 0 even if it breaks off.
+  const healthy = (await guest.runOk('docker ps -q -f health=healthy')).split('\n')
+  assert.equal(healthy.filter((id) => !old.includes(id)).length, 3, output.slice(-4000))
+
+  const acknowledged = await load.cutPower()
+  await guest.boot()
+  await waitForHealthy(3)
   await annotate(await load.check(acknowledged))
 })

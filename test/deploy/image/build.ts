@@ -67,6 +67,13 @@ export async function replaceNode(root: string, node: string): Promise<void> {
   for (const library of await librariesOf([node])) copyInto(root, library, library)
 }
 
+/** Puts this machine's npm beside the Node of an image. */
+export async function addNpm(root: string): Promise<void> {
+  const [npm = ''] = await pathsOf(['npm'])
+  copyInto(root, join(realpathSync(npm), '..', '..'), 'usr/local/lib/npm')
+  symlinkSync('../lib/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
+}
+
 function imageIn(folder: string): Image {
   const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Image['config']
   return { root: join(folder, 'root'), config }
@@ -116,7 +123,7 @@ async function npmAccess(): Promise<string[]> {
   ]
 }
 
-async function npmSetting(name: string): Promise<string> {
+export async function npmSetting(name: string): Promise<string> {
   return (await runOk('npm', ['config', 'get', name])).stdout.trim()
 }
 
@@ -132,11 +139,10 @@ async function fillBase(root: string): Promise<void> {
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\n')
   writeFileSync(join(root, 'etc/hosts'), '')
 
-  const [npm = '', ...programs] = await pathsOf(['npm', ...PROGRAMS])
+  const programs = await pathsOf(PROGRAMS)
   for (const program of programs) copy(program, program.replace(/.*\//, 'usr/bin/'))
   await replaceNode(root, process.execPath)
-  copy(join(realpathSync(npm), '..', '..'), 'usr/local/lib/npm')
-  symlinkSync('../lib/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
+  await addNpm(root)
   const libraries = await librariesOf(programs)
   const libc = [...libraries].find((path) => path.endsWith('/libc.so.6')) ?? ''
   for (const name of LIBRARIES) libraries.add(join(dirname(libc), name))
