@@ -1,10 +1,11 @@
-import { globSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** The links of the built site that lead to no page, or to no heading. VitePress checks only pages. */
 export function deadLinksOfSite(folder) {
+  const files = readdirSync(folder, { recursive: true }).filter((file) => file.endsWith('.html'))
   const pages = new Map(
-    globSync('**/*.html', { cwd: folder }).map((file) => {
+    files.map((file) => {
       const html = readFileSync(join(folder, file), 'utf8')
       const ids = new Set(html.match(/(?<= id=")[^"]+/g))
       const links = new Set(html.match(/(?<=<a [^>]*href=")(?!\w+:)[^"]+/g))

@@ -1,11 +1,12 @@
 /** `npm run site` in a clone, and its reader in Chromium. */
-import { existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { launchBrowser, soon, Tab } from '../console/browser.ts'
 import { INSTALL_TIMEOUT_MS } from '../harness/install.ts'
+import { NODES, pathWithNode } from '../harness/nodes.ts'
 import { Child, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
 import { copyWorkingTree } from '../package/working-tree.ts'
 import { QUESTIONS } from './site-questions.ts'
@@ -29,7 +30,10 @@ describe('the site', { tags: 'long' }, () => {
   beforeAll(async () => {
     cwd = temporaryFolder('site')
     await copyWorkingTree(cwd)
-    const server = new Child('npm', ['run', 'site', '--', '--port', '0'], { cwd })
+    // The one command must do, so neither the root's packages nor its Node are there.
+    unlinkSync(join(cwd, 'node_modules'))
+    const env = { PATH: await pathWithNode(NODES.oldest) }
+    const server = new Child('npm', ['run', 'site', '--', '--port', '0'], { cwd, env })
     await server.waitForOutput(ADDRESS, INSTALL_TIMEOUT_MS)
     origin = ADDRESS.exec(server.stdout)?.[1] ?? ''
     browser = await launchBrowser()
