@@ -40,6 +40,7 @@ export const QUESTIONS: ReadonlyArray<{ readonly answers: RegExp; readonly typed
       'how do I prevent a payment from being applied twice',
     ],
   },
+  { answers: /job-queue.html#a-job-can-run-twice/, typed: ['job ran twice'] },
   {
     answers: /roles.html#a-job-queue/,
     typed: [
