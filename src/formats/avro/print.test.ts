@@ -89,12 +89,22 @@ test('a normalized schema that uses an inner type of its reference can be read a
   expect(avroFormat.fieldNames(parse(text, references, true))).toEqual(['b'])
 })
 
+/** A print drops the dot, as Java's does. Read again, the alias has a namespace, which such a name spells out. */
+const KEYWORD_WITHOUT_NAMESPACE = /"\.(record|enum|array|map|union|fixed)"/
+
+test('an alias such as ".map" is spelled in two ways, which the registry takes for one schema', () => {
+  const first = print({ type: 'record', name: 'b.R', fields: [], aliases: ['.map'] })
+  const second = print(first)
+  expect([first, second].map((text) => JSON.parse(text).aliases)).toEqual([['map'], ['b.map']])
+  expect([print(second), identity(second)]).toEqual([second, identity(first)])
+})
+
 test('a printed schema is printed the same again, and keeps its identity', () => {
   const prng = new Prng(firstSeed)
   for (let count = byDepth(100, 1_000, 5_000); count > 0; count--) {
     const { next, dependencies } = randomPair(prng)
     const schema = parseOrNull(next, dependencies)
-    if (schema === null) continue
+    if (schema === null || KEYWORD_WITHOUT_NAMESPACE.test(next)) continue
     const references = dependencies.map((text) => ({ name: '', text }))
     for (const normalize of [false, true]) {
       const text = avroFormat.print(schema, normalize)
