@@ -11,6 +11,8 @@ export const GUEST_WAIT_MS = 20 * 60_000
 
 const KERNEL_OPTIONS = [
   'root=/dev/vda rw console=ttyS0 panic=-1 mitigations=off',
+  // QEMU reuses translated code only at the same address, and any other clock is an emulated device.
+  'norandmaps tsc=reliable',
   // On a busy host, the boot and Docker's start take longer than these allow by default.
   'nowatchdog systemd.default_device_timeout_sec=20min systemd.default_timeout_start_sec=20min',
 ].join(' ')
@@ -61,7 +63,7 @@ export class Guest {
       'qemu-system-x86_64',
       [
         // Newer processors have vector instructions that are slow to emulate.
-        ['-accel', 'tcg,thread=multi', '-cpu', 'Westmere', '-smp', '2', '-m', '6G'],
+        ['-accel', 'tcg,thread=multi,tb-size=2000', '-cpu', 'Westmere', '-smp', '2', '-m', '6G'],
         ['-nodefaults', '-nic', 'none', '-display', 'none', '-no-reboot'],
         ['-kernel', join(system, 'vmlinuz'), '-initrd', join(system, 'initrd.img')],
         ['-append', KERNEL_OPTIONS],
