@@ -1,5 +1,9 @@
-/** State machines: snapshots, and from format 6 on versions, readers, fingerprints and stops. */
+/**
+ * State machines: snapshots, and from format 6 on versions, readers, fingerprints and stops.
+ * Format 7 adds readers of results, ids of changes, and the fingerprint of a running instance.
+ */
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { MachineStop } from '../../../src/base/index.ts'
 import type { LogEvent, StateMachine } from '../../../src/log/embedded/index.ts'
@@ -27,6 +31,11 @@ const V2 = {
   migrate,
   apply: paysUpTo(500),
 }
+const COUNTS = { ...V1, apply: (state: Shop, cents: number) => state.paid.push(cents) }
+const keepsLastUpTo = (limit: number) => ({
+  ...V1,
+  apply: (state: Shop, cents: number) => void (state.paid = [Math.min(cents, limit)]),
+})
 
 interface Place {
   readonly format: number
@@ -61,6 +70,37 @@ async function write({ format, open }: Place): Promise<void> {
   const stopped = await open('stopped', { ...V1, onEvent: () => {} })
   await refusalOf(stopped.commit(-1))
   await refusalOf(stopped.close())
+  if (format < 7) return
+
+  await run(await open('counts', COUNTS), 1, 'snapshot', 2, 'snapshot', 3)
+  const counts = await open('counts', COUNTS)
+  await counts.openReader('ledger', { from: 3, results: true })
+  await run(counts, 4, 'snapshot', 5)
+
+  // An instance on a cluster leaves its fingerprint after five seconds.
+  const running = await open('running', keepsLastUpTo(100))
+  await running.commit(300)
+  await sleep(8_000)
+  await run(running, 5)
+}
+
+async function askResults(open: Place['open']): Promise<object> {
+  // Only the stored reader keeps the snapshot from which its results are replayed.
+  await run(await open('counts', COUNTS), 6, 'snapshot', 7, 'snapshot')
+  const counts = await open('counts', COUNTS)
+  const ledger = await counts.openReader('ledger', { results: true })
+  const read = await listOf(ledger.changes(), (it) => it)
+  await counts.close()
+  // The ids of the two new changes have the time of this run.
+  return { results: read.map((it) => it.result), ids: read.slice(0, -2).map((it) => it.id) }
+}
+
+/** These rules agree with the clean close, and differ only where the instance had rested. */
+async function eventsOfEditedRules(open: Place['open']): Promise<string[]> {
+  const events: string[] = []
+  const onEvent = ({ level, event }: LogEvent) => level === 'info' || events.push(event)
+  await run(await open('running', { ...keepsLastUpTo(500), onEvent }))
+  return events
 }
 
 async function ask({ format, open, describe }: Place): Promise<object> {
@@ -95,6 +135,10 @@ async function ask({ format, open, describe }: Place): Promise<object> {
     state,
     stop: { code: stop.code, offset: stop.offset, atMs: stop.atMs },
     warnings,
+    ...(format >= 7 && {
+      ledger: await askResults(open),
+      editedWhileRunning: await eventsOfEditedRules(open),
+    }),
   }
 }
 
