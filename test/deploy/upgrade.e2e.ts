@@ -95,7 +95,7 @@ async function swapLogDirs(client: TestClient, id: number): Promise<void> {
   const namesIn = (some: typeof swapped): string[][] =>
     some.map(({ replicas }) => replicas.map((it) => `${it.topic}-${it.partition}`).toSorted())
   const countIn = (some: typeof swapped): number => namesIn(some).flat().length
-  // A replica is listed in both log dirs until its move ends. Each move copies hundreds of segments,
+  // A replica is listed in both log dirs until its move ends. Each move copies dozens of segments,
   // and they wait for each other, so each has its own deadline.
   for (let movesLeft = countIn(swapped) - 1; movesLeft >= 0; movesLeft--) {
     const look = async (): Promise<true> => {
@@ -158,7 +158,9 @@ class Trips implements Scene {
     )
     if (!this.#isUpgrading) return
     await this.#checkNewLevel()
-    if (this.#waiting.length === 0) await this.#useAndUndo(node)
+    if (this.#waiting.length > 0) return
+    await this.#rollLessOften()
+    await this.#useAndUndo(node)
   }
 
   async stop(): Promise<void> {
@@ -199,6 +201,16 @@ class Trips implements Scene {
       return true
     }
     await eventually('a healthy cluster', look, PATIENCE_MS)
+  }
+
+  /**
+   * A move's time grows with the segments, and the segments grow with the time. If the load's topics
+   * kept rolling every two seconds, each trip on a busy machine would take a multiple of the last.
+   */
+  async #rollLessOften(): Promise<void> {
+    const changes = [{ name: 'segment.ms', value: '20000' }]
+    for (const name of ['input', 'output'])
+      await alterConfigs(this.#client, { kind: 'topic', name }, changes, false)
   }
 
   /** Leaves the traces of what only this version can do. The earlier one must cope with them. */
