@@ -64,7 +64,7 @@ if (!testsApache) {
     const client = new TestClient(bootstrap)
     const load = new GroupLoad(bootstrap, await kafkaJars('newest'))
     try {
-      await annotate(await new Tour(client, load).run(new Tools(bootstrap)))
+      await annotate(await new Tour(client, load).run(new Tools(bootstrap), nodes[1]))
     } catch (cause) {
       throw new Error(`Highwater: ${nodes[0].child.lastWords()}`, { cause })
     } finally {
@@ -112,6 +112,15 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
   return [highwater, apache]
 }
 
+/**
+ * If Apache Kafka cannot read a dead record, as when it has just lost the partition, it writes a dead
+ * letter with only headers (ShareGroupDLQRecordFetcher). Its log tells how often that has happened.
+ */
+function unreadCount({ child }: ApacheNode): number {
+  const reads = child.stderr.matchAll(/Total offsets requested: (\d+), Records found: (\d+)/g)
+  return reads.reduce((sum, [, wanted, found]) => sum + Number(wanted) - Number(found), 0)
+}
+
 class Tour {
   readonly #client: TestClient
   readonly #load: GroupLoad
@@ -123,7 +132,7 @@ class Tour {
   }
 
   /** Returns a note on the work that was done. */
-  async run(tools: Tools): Promise<string> {
+  async run(tools: Tools, apache: ApacheNode): Promise<string> {
     const load = this.#load
     await this.#prepare(tools)
     load.start('producer', 'classic', 'worker-1')
@@ -143,8 +152,13 @@ class Tour {
     const written = await load.drain()
     const rejected = written.filter((value) => value.endsWith('00')).toSorted()
     await eventually('a dead letter for each rejected record', async () => {
-      const letters = new Set((await deadLetters(this.#client)).map(({ value }) => value))
-      expectEqual('dead letters', [...letters].toSorted(), rejected)
+      const values = (await deadLetters(this.#client)).map(({ value }) => value)
+      const copies = values.filter((value) => value !== 'null')
+      expectEqual('dead letters', [...new Set(copies)].toSorted(), rejected)
+      expect(
+        'only Apache Kafka writes dead letters without a value',
+        values.length - copies.length <= unreadCount(apache),
+      )
       return true
     })
     return `${ROUNDS * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`
