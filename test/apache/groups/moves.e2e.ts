@@ -118,7 +118,7 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
  */
 function unreadCount({ child }: ApacheNode): number {
   const reads = child.stderr.matchAll(/Total offsets requested: (\d+), Records found: (\d+)/g)
-  return reads.reduce((sum, [, wanted, found]) => sum + Number(wanted) - Number(found), 0)
+  return [...reads].reduce((sum, [, wanted, found]) => sum + Number(wanted) - Number(found), 0)
 }
 
 class Tour {
