@@ -374,3 +374,28 @@ test('added replicas count for min.insync.replicas only while one may be eligibl
   leader.applyAssignment({ ...shrunk, elr: [2], partitionEpoch: shrunk.partitionEpoch + 1 }, 100)
   expect(leader.isUnderMinIsr).toBe(true)
 })
+
+describe('a replica outside the ISR may be elected', () => {
+  test('while it joins', () => {
+    const leader = leaderOf({ isr: [1, 2] })
+    leader.recordFollowerFetch(fetchOf(3, 0), 0, 0)
+    expect(leader.mayBeElected(3)).toBe(false)
+    leader.maybeExpandIsr(3, 0)
+    expect(leader.mayBeElected(3)).toBe(true)
+  })
+
+  test.each([
+    [1, [], []],
+    [2, [2, 3], []],
+    [2, [2, 3], [2]],
+  ])('with min.insync.replicas %i: %j before the metadata names %j', (minIsr, meanwhile, elr) => {
+    const leader = leaderOf({ isr: [1, 2] }, 0, allActive, minIsr)
+    const electable = () => [2, 3].filter((id) => leader.mayBeElected(id))
+    const shrunk = { ...assignment, isr: [1], elr, partitionEpoch: 11 }
+    const proposal = leader.maybeShrinkIsr(1, 100, 1) as IsrProposal
+    leader.handleIsrResponse(proposal, { ...shrunk, errorCode: 0 })
+    expect(electable()).toEqual(meanwhile)
+    leader.applyAssignment(shrunk, 100)
+    expect(electable()).toEqual(elr)
+  })
+})

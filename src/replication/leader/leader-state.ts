@@ -178,6 +178,17 @@ export class LeaderState {
     return this.isr.maximalIsrSize >= this.minIsr
   }
 
+  /**
+   * True if the controller may elect the replica without an unclean election: it is in the maximal
+   * ISR, or an eligible leader replica (KIP-966). The response to an ISR change does not list those,
+   * so any replica may be one until the metadata has that change.
+   */
+  mayBeElected(nodeId: number): boolean {
+    const { elr = NO_ITEMS, partitionEpoch } = this.#assignment
+    if (this.isr.isMaximalMember(nodeId)) return true
+    return partitionEpoch < this.isr.partitionEpoch ? this.isUnderMinIsr : elr.includes(nodeId)
+  }
+
   /** Applies newer metadata of the same leader epoch. */
   applyAssignment(assignment: LeaderAssignment, nowMs: number): void {
     if (assignment.partitionEpoch > this.#assignment.partitionEpoch) this.#assignment = assignment

@@ -122,10 +122,10 @@ export class Leader {
    */
   updateAssignment(assignment: LeaderAssignment, policy: EffectiveTopicConfig): void {
     this.state.applyAssignment(assignment, this.env.clock.monotonicMs())
-    // DeleteRecords must stop waiting for replicas that were removed.
-    this.replica.logStartWaiters.notify(0)
     this.#policy = policy
     this.state.minInsyncReplicas = policy.minInsyncReplicas
+    // DeleteRecords must stop waiting for replicas that were removed.
+    this.replica.logStartWaiters.notify(0)
     this.advanceHighWatermark()
   }
 
@@ -185,11 +185,16 @@ export class Leader {
     this.state.recordDelayedFetchRead(fetch, this.env.clock.monotonicMs())
   }
 
-  /** The smallest log start among live replicas, as far as the leader knows. Throws LogError. */
+  /**
+   * The smallest log start among the replicas that are alive or may be elected, as far as the leader
+   * knows. Throws LogError.
+   */
   get lowWatermark(): number {
-    const { brokers } = this.env
-    const alive = this.state.followers.filter(({ nodeId }) => brokers.isActive(nodeId))
-    return Math.min(this.replica.log.logStart, ...alive.map(({ logStart }) => logStart))
+    const { env, state } = this
+    const awaited = state.followers.filter(
+      ({ nodeId }) => env.brokers.isActive(nodeId) || state.mayBeElected(nodeId),
+    )
+    return Math.min(this.replica.log.logStart, ...awaited.map(({ logStart }) => logStart))
   }
 
   /**
@@ -280,6 +285,7 @@ export class Leader {
     const outcome = this.state.handleIsrResponse(proposal, response)
     // A joining replica held back the high watermark, so a rejected expansion can advance it too.
     if (outcome === 'committed' || outcome === 'reverted') this.advanceHighWatermark()
+    if (outcome === 'reverted') this.replica.logStartWaiters.notify(0)
     return outcome
   }
 

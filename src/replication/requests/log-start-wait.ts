@@ -8,9 +8,9 @@ const FIRST_PAUSE_MS = 2
 const PAUSE_GROWTH = 1.5
 
 /**
- * Waits until every live replica has durably deleted the records before `offset`, so that a new leader
- * cannot serve them again (KIP-107; DelayedDeleteRecords in Apache Kafka). This node must be the
- * leader.
+ * Waits until every replica that is alive or may be elected has durably deleted the records before
+ * `offset`, so that a new leader cannot serve them again (KIP-107; DelayedDeleteRecords in Apache
+ * Kafka). This node must be the leader.
  *
  * @returns 0 or the error code
  */
@@ -47,7 +47,7 @@ export function awaitLowWatermark(
   })
 }
 
-/** Returns 0 if all live replicas have deleted the records, null if not yet, or an error code. */
+/** Returns 0 if all those replicas have deleted the records, null if not yet, or an error code. */
 function checkLowWatermark({ leader }: Partition, offset: number): number | null {
   if (leader === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
   try {

@@ -1,5 +1,5 @@
 /**
- * DeleteRecords (21): advances the log start offset on the leader, and waits until all live
+ * DeleteRecords (21): advances the log start offset on the leader, and waits until the other
  * replicas have done the same (KIP-107). Disk space is reclaimed when whole segments lie below that
  * offset, and the rest by `log/erasure/`.
  */
