@@ -19,7 +19,7 @@ export {
 } from './errors.ts'
 export { DELAYED_SUFFIX, JOB_QUEUE_CLIENT_ID } from './job-queue-names.ts'
 export { nullOnError } from './partial.ts'
-export { askLeaders, findLeaders } from './partitions.ts'
+export { askLeaders, findLeaders, findLeaderships } from './partitions.ts'
 export type { PartitionAnswer, TopicSelection } from './partitions.ts'
 export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'
 export { lookUpTopic } from './topic-lookup.ts'

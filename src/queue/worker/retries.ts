@@ -78,6 +78,11 @@ export class RetryTracker {
     if (!isTransient) return NON_RETRIABLE_BACKOFF_MS
     return backoffMs(store.client, this.#failureCount - 1, nowMs - this.#outageStartMs)
   }
+
+  /** Forgets the failures so far, because their cause is gone. */
+  reset(): void {
+    this.#lastFailureMs = -Infinity
+  }
 }
 
 /** Restarts `run` after each failure, until the queue closes. Never rejects. */

@@ -6,7 +6,7 @@
 import { partitionName } from '../../base/index.ts'
 import { Membership } from '../../client/consumer/index.ts'
 import type { AssignedPartition, Assignment } from '../../client/consumer/index.ts'
-import { findLeaders, KafkaError } from '../../client/index.ts'
+import { findLeaderships, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
@@ -48,6 +48,8 @@ export class Subscription {
   #failure: unknown = null
   /** The topic's partition count at the last metadata lookup. */
   #partitionCount = Infinity
+  /** The highest sum of the topic's leader epochs so far. Each election raises it. */
+  #leaderEpochSum = 0
 
   /** Starts joining the group. The caller must call {@link run}. */
   constructor(context: WorkerContext, topic: string, callbacks: SubscriptionCallbacks) {
@@ -119,13 +121,22 @@ export class Subscription {
 
   async #routeToLeaders(partitions: readonly AssignedPartition[]): Promise<void> {
     const { store, stopping } = this.#context
-    const leaders = partitions.length > 0 ? await findLeaders(store.client, [this.#topic]) : null
+    const leaders =
+      partitions.length > 0 ? await findLeaderships(store.client, [this.#topic]) : null
     if (stopping.aborted) return
     this.#partitionCount = leaders?.size ?? Infinity
-    const byLeader = Map.groupBy(partitions, (it) => leaders?.get(partitionName(it)) ?? -1)
+    const byLeader = Map.groupBy(
+      partitions,
+      (it) => leaders?.get(partitionName(it))?.leaderId ?? -1,
+    )
     const lacksLeader = byLeader.delete(-1)
     this.#assign(byLeader)
     if (lacksLeader) throw new KafkaError(errorCodes.LEADER_NOT_AVAILABLE, 'fetch')
+    // An election ends an outage. Otherwise those of a rolling restart would add up to a long one.
+    const epochSum = [...(leaders?.values() ?? [])].reduce((sum, it) => sum + it.leaderEpoch, 0)
+    if (epochSum <= this.#leaderEpochSum) return
+    this.#leaderEpochSum = epochSum
+    this.#retries.reset()
   }
 
   #assign(byLeader: ReadonlyMap<number, readonly AssignedPartition[]>): void {
