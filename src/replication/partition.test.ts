@@ -108,6 +108,8 @@ describe('a partition', () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
     const { log } = partition
     vi.spyOn(log.state.env.writer.writeAdmission, 'isCoveredByReserve').mockReturnValue(true)
+    // A write that a loaded machine delays would send the later ones to the thread pool.
+    vi.spyOn(log.state.env.writer.device, 'isBusy').mockReturnValue(false)
     partition.append(batchOf('a'), 1)
     await log.advanceAckableOffset()
     partition.append(batchOf('b'), 1)
