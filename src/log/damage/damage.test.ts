@@ -2,7 +2,7 @@
  * Bit rot in flushed data: a read finds it, no wrong bytes are served, and no other batch is lost.
  */
 import { basename } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { readBatchHeader, wholeBatches } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -20,8 +20,13 @@ import {
   temporaryDirectory,
 } from '../logs.fixture.ts'
 import { scrub } from '../maintenance.ts'
+import { activeSegment } from '../log-state.ts'
+import type { ReadBatches } from '../results.ts'
+import { scrubLog } from './check-segment.ts'
 
 const CONFIG = { ...SMALL, segmentBytes: 1000, indexIntervalBytes: 300 }
+/** Appends add no segment and no index entry. */
+const ROOMY = { ...CONFIG, segmentBytes: 100_000, indexIntervalBytes: 4096 }
 const BATCHES = 15
 
 let path = ''
@@ -221,3 +226,46 @@ async function opened(): Promise<PartitionLog> {
   if (log === null) throw new Error('no log')
   return log
 }
+
+/** Raises the offsets of the last batch but one. A lookup of a later offset then stops at that batch. */
+async function reopenWithRaisedOffsets(at: number, bit: number): Promise<PartitionLog> {
+  const log = (await reopen()) as PartitionLog
+  log.configure(ROOMY)
+  for (let i = 0; i < 3; i++) log.append(batch({ records: 1, mark: i }), { leaderEpoch: 4 })
+  batches = await readAll(log, 1)
+  await manager.close()
+  const reopened = (await reopen()) as PartitionLog
+  reopened.configure(ROOMY)
+  const { log: file, sizeBytes } = activeSegment(reopened.state)
+  flip(file.path, sizeBytes - Buffer.concat(batches.slice(-2)).length + at, bit)
+  return reopened
+}
+
+function readOneBatch(log: PartitionLog, offset: number) {
+  return log.read(offset, { maxBytes: 1, offsetEndMax: log.logEnd, minOneBatch: true })
+}
+
+describe.each([
+  ['its base offset, by much', 5, 2],
+  ['its base offset, by little', 7, 5],
+  ['its last offset', 26, 5],
+])('a batch with a flipped bit in %s', (_where, at, bit) => {
+  test('hides no batch that was just appended', async () => {
+    const log = await reopenWithRaisedOffsets(at, bit)
+    const appended = batch({ records: 40, valueBytes: 1 })
+    log.append(appended, { leaderEpoch: 4 })
+    const { buffer } = (await readOneBatch(log, 63)) as ReadBatches
+    expect([...wholeBatches(buffer)]).toMatchObject([{ baseOffset: 33, recordCount: 40 }])
+  })
+
+  test('hides no later batch from a read during which a scan finds it', async () => {
+    const log = await reopenWithRaisedOffsets(at, bit)
+    const file = activeSegment(log.state).log
+    const readAsync = file.readAsync.bind(file)
+    vi.spyOn(file, 'readAsync').mockImplementationOnce(async (...args) => {
+      await scrubLog(log.state, AT_ONCE)
+      return readAsync(...args)
+    })
+    expect(await readOneBatch(log, 32)).toMatchObject({ buffer: batches.at(-1) })
+  })
+})

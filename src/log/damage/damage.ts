@@ -22,6 +22,11 @@ export function nextCorruptRange(segment: Segment, position: number): CorruptRan
   return null
 }
 
+/** True if a known corrupt range contains the file position `position`. */
+export function isCorruptAt(segment: Segment, position: number): boolean {
+  return (nextCorruptRange(segment, position)?.position ?? Infinity) <= position
+}
+
 /**
  * Replaces the segment's known corrupt ranges with those that a scan of the segment has found, and
  * reports the new ones.

@@ -8,7 +8,7 @@
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { corruptRangeAt, nextCorruptRange } from '../damage/damage.ts'
+import { corruptRangeAt, isCorruptAt, nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
@@ -73,12 +73,11 @@ function* lookUpFromIndex(
   const corruptRange = corruptRangeAt(segment, offset)
   if (corruptRange !== null)
     throw new CorruptLogError(offset, corruptRange.position, corruptRange.problem)
-  return yield* scanToOffset(
-    segment,
-    yield* findScanStartInIndex(segment, offset, inPageCache),
-    offset,
-    inPageCache,
-  )
+  const from = yield* findScanStartInIndex(segment, offset, inPageCache)
+  const lookup = yield* scanToOffset(segment, from, offset, inPageCache)
+  // Another reader may have found meanwhile that this batch is corrupt, and so are its offsets.
+  const isOutdated = lookup.found !== null && isCorruptAt(segment, lookup.found.position)
+  return isOutdated ? yield* lookUpFromIndex(segment, offset, inPageCache) : lookup
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   BatchWalker,
   wholeBatches,
 } from '../../records/index.ts'
-import { nextCorruptRange } from '../damage/damage.ts'
+import { isCorruptAt, nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { locateBatch } from './locate.ts'
@@ -136,6 +136,14 @@ function isRecentlyWritten(log: LogState, offset: number): boolean {
   )
 }
 
+/** True if this process wrote the bytes from this position on a short while ago. */
+function isRecentPosition(log: LogState, { segment, position }: ReadStart): boolean {
+  let sizeBytes = segment.sizeBytes - position
+  for (let later = segmentAfter(log, segment); later !== null; later = segmentAfter(log, later))
+    sizeBytes += later.sizeBytes
+  return sizeBytes <= (log.recentlyWrittenRange?.sizeBytes ?? 0)
+}
+
 /**
  * Compaction can leave empty batches, and some clients (kafkajs) never advance past a response
  * without a record. So the read continues past empty batches while they fit into `maxBytes`. They
@@ -188,6 +196,9 @@ function* readFromOneSegment(
     if (start === null) return batchesResult(NO_BYTES, offset)
     const { segment, position } = start
     if (segment.isRemoved) return null
+    // An older batch may claim a recent offset because its header is damaged, so it must be verified.
+    if (inPageCache && !isRecentPosition(log, start))
+      return yield* readFromOneSegment(log, offset, options, false)
     const result = yield* readAt(log, start, offset, options, inPageCache)
     if (segment.isRemoved) return null
     if (result.problem === undefined || (isRetry && result.buffer.length > 0)) return result
@@ -215,8 +226,7 @@ function startFromHint(log: LogState, offset: number, inPageCache: boolean): Rea
   if (hint === null && !inPageCache) log.readHints?.growCapacity()
   if (hint === null || hint.position >= hint.segment.sizeBytes) return null
   const { segment, position } = hint
-  const corruptRange = nextCorruptRange(segment, position)
-  if (corruptRange !== null && corruptRange.position <= position) return null
+  if (isCorruptAt(segment, position)) return null
   return { segment, position, previousEnd: offset, sizeBytes: 0 }
 }
 

@@ -16,11 +16,17 @@ export class RecentlyWrittenRange {
   #windowStartOffset: number
   #windowStartMs = 0
   #windowBytes = 0
+  #previousWindowBytes = 0
   #appendedAtMs = 0
 
   constructor(start: number) {
     this.#startOffset = start
     this.#windowStartOffset = start
+  }
+
+  /** The size of the batches in the range. */
+  get sizeBytes(): number {
+    return this.#previousWindowBytes + this.#windowBytes
   }
 
   includes(offset: number, nowMs: number): boolean {
@@ -32,7 +38,9 @@ export class RecentlyWrittenRange {
     this.#windowBytes += sizeBytes
     const ageMs = nowMs - this.#windowStartMs
     if (this.#windowBytes < WINDOW_BYTES && ageMs < WINDOW_MS) return
-    this.#startOffset = ageMs < 2 * WINDOW_MS ? this.#windowStartOffset : baseOffset
+    const isWindowRecent = ageMs < 2 * WINDOW_MS
+    this.#startOffset = isWindowRecent ? this.#windowStartOffset : baseOffset
+    this.#previousWindowBytes = isWindowRecent ? this.#windowBytes : sizeBytes
     this.#windowStartOffset = offsetEnd
     this.#windowStartMs = nowMs
     this.#windowBytes = 0
