@@ -5,7 +5,8 @@ const url = (path: string): string => JSON.stringify(new URL(path, import.meta.u
 
 /**
  * Prints the live bytes that each further log adds, on the heap and in buffers. The first round
- * pays for the code and for all that a log dir has only once.
+ * pays for the code and for all that a log dir has only once. The median of the others leaves out
+ * an allocation that happens only once.
  */
 const PROGRAM = `
   import { applyRetention } from ${url('maintenance.ts')}
@@ -52,7 +53,9 @@ const PROGRAM = `
   }
 
   await round('first')
-  console.log(JSON.stringify(await round('second')))
+  const rounds = [await round('second'), await round('third'), await round('fourth')]
+  const median = (key) => rounds.map((it) => it[key]).sort((a, b) => a - b)[1]
+  console.log(JSON.stringify({ empty: median('empty'), rested: median('rested') }))
   await manager.close()
   support.realDisk.removeTree(dir)
   clearInterval(alive)
