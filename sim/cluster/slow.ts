@@ -89,9 +89,7 @@ function runSlow(profile: ClusterProfile, { trace }: { trace: Trace }): Promise<
 async function runStory(profile: SlowProfile, { trace }: { trace: Trace }): Promise<Outcome> {
   const { seed, story, faults } = profile
   const scene = new Scene({ nodes: 3, hasDefaultTimeouts: true, seed, trace })
-  const script = async () => {
-    await (story === 'pauses' ? playPauses(scene, faults) : playSlowTurns(scene))
-  }
+  const script = () => (story === 'pauses' ? playPauses(scene, faults) : playSlowTurns(scene))
   const failure = await failureOf(() => scene.play(script))
   return outcomeOf({ world: scene.world, starts: scene.cluster.starts }, failure)
 }

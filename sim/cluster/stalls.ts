@@ -10,11 +10,7 @@ import type { Scene } from './transactions/scene.ts'
 
 const PAUSE_MS = 4_000
 const TURN_MS = 300
-/**
- * An election takes about 12 s. With 1 seed in 100, the candidate's random timeout ends just before
- * the vote arrives, and the second round takes at least 6 s.
- */
-const ELECTED_MS_MAX = 25_000
+const ELECTED_MS_MAX = 15_000
 /** The nodes are slow for this long before the controller dies, and after its successor is active. */
 const SLOW_MS = 10_000
 
@@ -68,11 +64,9 @@ async function write(router: Router, pausing: { readonly isOver: boolean }): Pro
 
 /**
  * Each turn of every node's event loop takes 300 ms. Then the controller is killed. Another one
- * must be active within 25 s, and stay. It may fence nobody who lives.
- *
- * @returns how many milliseconds there was no controller
+ * must be active within 15 s, and stay. It may fence nobody who lives.
  */
-export async function playSlowTurns(scene: Scene): Promise<number> {
+export async function playSlowTurns(scene: Scene): Promise<void> {
   const { world, cluster } = scene
   const prng = world.prng('slow turns')
   const slowness = { isOver: false }
@@ -91,14 +85,12 @@ export async function playSlowTurns(scene: Scene): Promise<number> {
     }
     await scene.sleep(100)
   }
-  const electionMs = Math.round(world.nowMs - killedMs)
-  world.note(`a controller is active after ${electionMs} ms`)
+  world.note(`a controller is active after ${Math.round(world.nowMs - killedMs)} ms`)
   const successor = controllerOf(scene)
   await scene.sleep(SLOW_MS)
   if (controllerOf(scene) !== successor) throw new Violation('no controller', 'it has not stayed')
   checkNobodyIsFenced(scene, old)
   slowness.isOver = true
-  return electionMs
 }
 
 /** The node runs the events that are due, and whatever they start waits for its next turn. */
