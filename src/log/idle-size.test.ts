@@ -5,8 +5,7 @@ const url = (path: string): string => JSON.stringify(new URL(path, import.meta.u
 
 /**
  * Prints the live bytes that each further log adds, on the heap and in buffers. The first round
- * pays for the code and for all that a log dir has only once. The median of the others leaves out
- * an allocation that happens only once.
+ * pays for the code and for all that a log dir has only once.
  */
 const PROGRAM = `
   import { applyRetention } from ${url('maintenance.ts')}
@@ -53,9 +52,7 @@ const PROGRAM = `
   }
 
   await round('first')
-  const rounds = [await round('second'), await round('third'), await round('fourth')]
-  const median = (key) => rounds.map((it) => it[key]).sort((a, b) => a - b)[1]
-  console.log(JSON.stringify({ empty: median('empty'), rested: median('rested') }))
+  console.log(JSON.stringify(await round('second')))
   await manager.close()
   support.realDisk.removeTree(dir)
   clearInterval(alive)
