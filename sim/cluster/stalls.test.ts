@@ -9,6 +9,10 @@ test.for(seeds(1, 1, 10))('pauses of 4 s repeat no record: seed %i', (seed) =>
   play({ ...THREE, seed }, (scene) => playPauses(scene, byDepth(3, 20, 20))),
 )
 
-test.for(seeds(1, 3, 30))('nodes with turns of 300 ms elect a controller: seed %i', (seed) =>
-  play({ ...THREE, seed }, playSlowTurns),
+/** In these, a voter hears of the new epoch just before it is asked for its vote. */
+const EPOCH_BEFORE_VOTE = byDepth([], [5, 681455392], [5, 681455392, 727832294])
+
+test.for([...seeds(1, 3, 30), ...EPOCH_BEFORE_VOTE])(
+  'nodes with turns of 300 ms elect a controller: seed %i',
+  (seed) => play({ ...THREE, seed }, playSlowTurns),
 )

@@ -58,6 +58,7 @@ export function onVoteAsked(context: StepContext, token: number, request: VoteRe
     context.persist()
   }
   context.answer(token, { kind: 'vote', errorCode, isGranted })
+  if (isGranted && request.preVote) context.set({ preVotedFor: request.candidate.id })
   // Slow voters ask for pre-votes at the same time. If all went on, each would vote for itself.
   const givesWay = isGranted && request.preVote && request.candidate.id < context.state.self.id
   if (givesWay) endPreVote(context, electionTimeoutMs(context.state))
@@ -121,6 +122,8 @@ export function onVoteAnswered(
   },
 ): void {
   const { from, preVote, leaderInfo, isGranted } = answer
+  if (precedesVoteRequest(context.state, from, leaderInfo))
+    return context.set({ preVotedFor: null })
   observe(context, leaderInfo)
   const { role, epoch, voters } = context.state
   if (leaderInfo.epoch !== epoch || !voters.some(({ id }) => id === from)) return
@@ -139,6 +142,15 @@ export function onVoteAnswered(
     return
   } else if (preVote) losePreVote(context)
   else waitAfterLoss(context)
+}
+
+/**
+ * True for an answer which shows that the node with this one's pre-vote has become candidate. Its
+ * vote request brings the same epoch, so one write stores epoch and vote. If the epoch came first,
+ * the candidate would wait for two writes. Only one answer is ignored, as if the network had lost it.
+ */
+function precedesVoteRequest(state: QuorumState, from: number, answer: LeaderAndEpoch): boolean {
+  return from === state.preVotedFor && answer.epoch === state.epoch + 1 && answer.leaderId === null
 }
 
 /** A voter does not support pre-votes (KIP-996), so the real election starts at once. */

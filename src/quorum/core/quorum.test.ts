@@ -258,6 +258,38 @@ describe('an election', () => {
     expect(kindsOf(run(voter, asked).effects)).toEqual(['persistElection', 'answer'])
   })
 
+  describe('in which this node has asked for pre-votes, and has granted one', () => {
+    const request = { candidate: second, voter: self, lastEpoch: 0, lastOffset: 0 }
+    const asked = (epoch: number, preVote: boolean) =>
+      ({ kind: 'voteAsked', token: 1, request: { ...request, epoch, preVote } }) as const
+    const refused = (from: number, epoch: number, leaderId: number | null = null): QuorumEvent => {
+      const leaderInfo = { ...NO_LEADER, epoch, leaderId }
+      return { kind: 'voteAnswered', from, preVote: true, isGranted: false, leaderInfo }
+    }
+    const after = (...events: QuorumEvent[]): Step => {
+      const started = run(replica({ voters: [own, second, third] }), fresh).state
+      return runAt(1000, started, { kind: 'tick' }, asked(0, true), ...events)
+    }
+
+    it("takes one write, also if the candidate's answer comes before its request", () => {
+      expect(after(refused(2, 1)).effects).toEqual([])
+      expect(after(refused(2, 1), asked(1, false)).effects).toMatchObject([
+        { kind: 'persistElection', election: { epoch: 1, votedFor: { id: 2 } } },
+        { kind: 'answer', reply: { isGranted: true } },
+      ])
+    })
+
+    it.for([
+      ['of another voter', [refused(3, 1)], 1],
+      ['that skips an epoch', [refused(2, 2)], 2],
+      ['that names a leader', [refused(2, 1, 2)], 1],
+      ['that is repeated', [refused(2, 1), refused(2, 1)], 1],
+      ['about a later election', [refused(3, 1), refused(2, 2)], 2],
+    ] as const)('still takes the epoch from an answer %s', ([, events, epoch]) => {
+      expect(after(...events).state.epoch).toBe(epoch)
+    })
+  })
+
   it('grants one vote per epoch, stored before the response, and only to an up-to-date log', () => {
     const log = withBatch(emptyLog, 1, 5)
     const voter = run(replica({ voters: [own, second, third], log }), fresh).state

@@ -97,6 +97,7 @@ export function initialState(
     ...init,
     epoch: 0,
     votedFor: null,
+    preVotedFor: null,
     leader: null,
     silentLeader: null,
     role: { name: 'unattached', electionAtMs: Infinity },

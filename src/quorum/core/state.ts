@@ -189,6 +189,8 @@ export interface QuorumState {
   readonly epoch: number
   /** The vote cast in this epoch. */
   readonly votedFor: ReplicaKey | null
+  /** The node that got this one's last pre-vote in this epoch. It binds nobody, and is not stored. */
+  readonly preVotedFor: number | null
   /** The leader of this epoch. Once known, it never changes. */
   readonly leader: Leader | null
   /** Set from a fetch timeout until a leader answers. It outlasts the epoch. */

@@ -48,6 +48,7 @@ function enterEpoch(context: StepContext, epoch: number): void {
   context.set({
     epoch,
     votedFor: null,
+    preVotedFor: null,
     leader: null,
     leaderlessEpochs: context.state.leaderlessEpochs + 1,
   })
