@@ -11,6 +11,7 @@ import { errorCodes } from '../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../records/index.ts'
 import { PendingAcks } from './requests/acks.ts'
 import type { PendingAck } from './requests/acks.ts'
+import { awaitLowWatermark } from './requests/log-start-wait.ts'
 import { policyWith } from './cluster.fixture.ts'
 import { appendAsLeader } from './leader/append.ts'
 import type { LeaderEnv } from './leader/leader.ts'
@@ -118,6 +119,24 @@ describe('a partition', () => {
     const follower = { nodeId: 2, brokerEpoch: 7, fetchOffset: 0, logStart: 0, connection: {} }
     const { records } = await partition.fetchForFollower(fromStart, follower, false)
     expect([records.length, log.ackableOffset]).toEqual([log.sizeBytes, 3])
+  })
+
+  test('ends the wait of DeleteRecords for a dead replica when the ISR has refused it', async () => {
+    const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
+    const submit = vi.spyOn(env, 'submitIsrProposal')
+    const isActive = vi.spyOn(env.brokers, 'isActive')
+    cleanups.push(async () => void vi.restoreAllMocks())
+    partition.append(batchOf('a'), 1)
+    await partition.log.advanceAckableOffset()
+    const follower = { nodeId: 2, brokerEpoch: 7, fetchOffset: 1, logStart: 0, connection: {} }
+    await partition.fetchForFollower({ ...fromStart, offset: 1 }, follower, false)
+    const [leader, proposal] = present(submit.mock.calls[0], 'a proposal')
+    isActive.mockImplementation((nodeId) => nodeId === 1)
+    await partition.log.deleteRecordsBefore(1)
+    expect(await awaitLowWatermark(partition, 1, io.clock, 1)).toBe(errorCodes.REQUEST_TIMED_OUT)
+    const waiting = awaitLowWatermark(partition, 1, io.clock, 1)
+    leader.handleIsrResponse(proposal, { errorCode: errorCodes.INELIGIBLE_REPLICA })
+    expect(await waiting).toBe(0)
   })
 
   test('asserts against an invalid high watermark, an early ack and an append in an old epoch', async () => {
