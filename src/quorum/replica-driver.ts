@@ -293,6 +293,7 @@ export class Replica {
   #perform(effect: QuorumEffect): Promise<void> | null {
     switch (effect.kind) {
       case 'persistElection':
+        this.#connectToCandidate(effect.election)
         return this.#persist(effect.election)
       case 'appendEpochStart':
         return this.#fullDisk.run(() => this.#appendEpochStart(effect))
@@ -330,6 +331,13 @@ export class Replica {
       default:
         return unreachable(effect)
     }
+  }
+
+  /** A new leader commits nothing before a voter has fetched, so the voter connects while it votes. */
+  #connectToCandidate({ votedFor, leaderId }: Election): void {
+    if (votedFor === null || votedFor.id === this.#state.self.id || leaderId !== null) return
+    const endpoint = knownEndpoint(this.#state, votedFor.id)
+    if (endpoint !== null) this.peers.prepareFetch(endpoint)
   }
 
   /**

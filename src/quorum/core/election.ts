@@ -58,10 +58,23 @@ export function onVoteAsked(context: StepContext, token: number, request: VoteRe
     context.persist()
   }
   context.answer(token, { kind: 'vote', errorCode, isGranted })
-  if (isGranted && request.preVote) context.set({ preVotedFor: request.candidate.id })
-  // Slow voters ask for pre-votes at the same time. If all went on, each would vote for itself.
-  const givesWay = isGranted && request.preVote && request.candidate.id < context.state.self.id
-  if (givesWay) endPreVote(context, electionTimeoutMs(context.state))
+  if (!isGranted || !request.preVote) return
+  if (request.candidate.id < context.state.self.id) giveWay(context)
+  context.set({ preVotedFor: request.candidate.id })
+}
+
+/**
+ * Slow voters ask for pre-votes at the same time. If all went on, each would vote for itself. So this
+ * one ends its pre-vote, or puts off the one that it was about to begin. It puts it off only once,
+ * because the other voter may never win.
+ */
+function giveWay(context: StepContext): void {
+  const { role, preVotedFor } = context.state
+  const waitMs = electionTimeoutMs(context.state)
+  if (role.name === 'prospective') return endPreVote(context, waitMs)
+  if (role.name !== 'follower' || !role.isLost || preVotedFor !== null) return
+  const fetchTimeoutAtMs = Math.max(role.fetchTimeoutAtMs, context.nowMs + waitMs)
+  context.setRole('follower', { fetchTimeoutAtMs })
 }
 
 function voteErrorCode(state: QuorumState, request: VoteRequestCore): number {

@@ -251,6 +251,19 @@ describe('an election', () => {
     expect([own, third].map(roleAfter)).toEqual(['unattached', 'prospective'])
   })
 
+  it('is left to the lower id, but only once, by a follower that was about to ask', () => {
+    const ended = { epoch: 1, leaderId: 3, candidates: [own, second], endpoints: [endpoint] }
+    const started = run(replica({ voters: [own, second, third], self: second }), fresh).state
+    const lost = run(started, { kind: 'endEpochAsked', token: 1, request: ended }).state
+    const request = { epoch: 1, candidate: own, voter: null, lastEpoch: 0, lastOffset: 0 }
+    const asked = { kind: 'voteAsked', token: 2, request: { ...request, preVote: true } } as const
+    const tick = { kind: 'tick' } as const
+    expect(runAt(100, lost, tick).state.role.name).toBe('prospective')
+    const waiting = runAt(100, lost, asked, tick).state
+    expect(waiting.role.name).toBe('follower')
+    expect(runAt(1100, waiting, asked, tick).state.role.name).toBe('prospective')
+  })
+
   it('stores a vote and its new epoch in one write', () => {
     const voter = run(replica({ voters: [own, second, third] }), fresh).state
     const request = { epoch: 2, candidate: second, voter: self, lastEpoch: 1, lastOffset: 5 }

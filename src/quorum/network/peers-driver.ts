@@ -111,6 +111,11 @@ export class Peers {
     )
   }
 
+  /** Opens the connection for a later fetch. If that fails, the fetch tries again. */
+  prepareFetch(to: HostPort): void {
+    this.connect(to, 'fetch').catch(reasonOf)
+  }
+
   /**
    * Which levels of kraft.version the node supports; 0 and 0 when it says nothing. Rejects as
    * {@link connect}.
