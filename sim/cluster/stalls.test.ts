@@ -11,7 +11,7 @@ test.for(seeds(1, 1, 10))('pauses of 4 s repeat no record: seed %i', (seed) =>
 
 const HARD_SEEDS = [
   // A voter hears of the new epoch just before it is asked for its vote.
-  5, 681455392,
+  49,
   // A follower grants a pre-vote just before it would ask for its own.
   188,
   // The voters' turns begin together, so that connecting takes three seconds.
