@@ -77,6 +77,21 @@ describe('damage in the archive is found and mended', () => {
     expect(rig.point.gaps).toEqual([])
   })
 
+  describe.each(['flip', 'drop'] as const)(
+    'a %s has hit archive.json and another object',
+    (harm) => {
+      it.each(objects.slice(0, -1))('%s', async (_, keyOf) => {
+        for (const isRestarted of [false, true]) {
+          const { rig } = await filled()
+          for (const key of [keyOf(rig), 'a/archive.json']) rig.store[harm](key, 20)
+          if (isRestarted) await rig.restart()
+          await rig.run(2 * MINUTE_MS)
+          await expectWell(rig)
+        }
+      })
+    },
+  )
+
   it('a pack that the store fails to read for good counts as damaged', async () => {
     const { rig } = await filled()
     const [key] = placeOfBatch(rig, 'plain', 2)

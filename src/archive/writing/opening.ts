@@ -26,7 +26,7 @@ import { readIdentity, unlock } from '../reading/find.ts'
 import { Replay } from '../reading/replay.ts'
 import { clean, ifPossible } from './cleaning.ts'
 
-const BASES_TRIED_MAX = 3
+const POINTS_TRIED_MAX = 3
 
 export interface WriterOptions {
   /** Letters, digits, `.`, `_` and `-`. */
@@ -97,19 +97,19 @@ export async function findOwnArchive(
   return unlock({ folder, file }, key)
 }
 
-/** Null unless a base proves that the folder is mounted, is this archive's, and has this key. */
+/** Null unless a point proves that the folder is mounted, is this archive's, and has this key. */
 async function rewrite(
   folder: Folder,
   options: WriterOptions,
   known: ArchiveIdentity | undefined,
 ): Promise<Archive | null> {
-  const { bases } = await Catalog.read(folder)
-  const createdMs = known?.createdMs ?? bases[0]?.timeMs ?? 0
-  const file = identityFileOf(folder, { ...options, forkCause: known?.forkCause }, createdMs)
-  const archive = unlock({ folder, file }, options.key)
-  for (const base of bases.slice(-BASES_TRIED_MAX).toReversed()) {
+  const catalog = await Catalog.read(folder)
+  for await (const point of pointsToTry(catalog)) {
+    const createdMs = known?.createdMs ?? (catalog.bases[0] ?? point).timeMs
+    const file = identityFileOf(folder, { ...options, forkCause: known?.forkCause }, createdMs)
+    const archive = unlock({ folder, file }, options.key)
     try {
-      await getPoint(archive, base)
+      await getPoint(archive, point)
     } catch (error) {
       if (isDamage(error)) continue
       throw error
@@ -119,6 +119,14 @@ async function rewrite(
     return archive
   }
   return null
+}
+
+/** The newest bases, and then the newest changes: a young archive has only one base. */
+async function* pointsToTry(catalog: Catalog): AsyncGenerator<PointName> {
+  const { bases } = catalog
+  yield* bases.slice(-POINTS_TRIED_MAX).toReversed()
+  const changes = (await catalog.chainAt(bases.length - 1)).filter((it) => it !== bases.at(-1))
+  yield* changes.slice(-POINTS_TRIED_MAX).toReversed()
 }
 
 function identityFileOf(
