@@ -56,6 +56,11 @@ export class FlushState {
    */
   needsFlushOnClose = false
   /**
+   * True if the log was opened after a crash. The previous process may have died between a
+   * truncation and its fsync, which leaves no trace. Closing the log makes up for that fsync.
+   */
+  followsCrash = false
+  /**
    * Set by the append that leaves the log's first offset gap, as when a follower copies a compacted
    * log. While the flag is set, the log bypasses the commit journal. The next flush writes the
    * log's entry in `cleaner-offset-checkpoint`, which tells recovery to accept gaps, and clears the

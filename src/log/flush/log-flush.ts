@@ -73,6 +73,9 @@ export async function flushForClose(log: LogState): Promise<void> {
       flushState.bytesSinceFullFlush === 0 && log.offsets.durableEnd === log.offsets.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable) await runFullFlush(log)
     const active = activeSegment(log)
+    // Otherwise a power cut could bring truncated batches back into a log that counts as clean.
+    if (flushState.followsCrash && active.onDisk && !active.durability.isLengthSynced)
+      await env.health.awaitOrTakeOffline(active.sync())
     // Trimming the active segment and writing the last snapshot need no fsync: the next startup
     // truncates excess bytes and skips a corrupt snapshot. `LogDir.close` checkpoints the new
     // recovery point.

@@ -63,6 +63,23 @@ describe.each([
     }))
 })
 
+test.for([0, 1])('a clean stop makes a killed truncation to offset %i durable', (offset) =>
+  expectOfEachSeed({}, offset, async (lives, first) => {
+    await lives.commit(first, 3)
+    await lives.rest()
+    first.truncateTo(offset).catch(() => {})
+    const { disk } = lives.machine.process('other').io
+    const sizeBytes = offset * batch().buffer.length
+    await lives.world.run({
+      until: () => disk.stat(`${FIRST_SEGMENT}.log`)?.sizeBytes === sizeBytes,
+    })
+    expect((await lives.reopenAfter('kill')).logEnd).toBe(offset)
+    if (lives.world.seed % 2 === 0) await lives.rest()
+    await lives.stop()
+    return (await lives.reopenAfter('powerCut')).logEnd
+  }),
+)
+
 test('deleted segments of the metadata log do not come back with a gap after them', () =>
   expectOfEachSeed({ isUnlisted: true, fileDeleteDelayMs: 60_000 }, 5, async (lives, log) => {
     for (let i = 0; i < 3; i++) {

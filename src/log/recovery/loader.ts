@@ -309,6 +309,7 @@ async function reconcileDerivedState(
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
+    flushState.followsCrash = true
     // The previous process may have created or removed files without fsyncing the directory.
     log.directorySync.markDirty()
     // Write the epoch file again. If the previous process failed to fsync it, another fsync of the
