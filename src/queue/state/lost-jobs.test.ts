@@ -137,6 +137,27 @@ it(
   }),
 )
 
+it.each([0, 3_600_000])(
+  "a lost retry's replacement waits for its backoff, if its worker's clock was %i ms ahead",
+  (aheadMs) =>
+    inWorld(async (world) => {
+      const adder = await world.open('q', {}, world.program(60_000).client)
+      const worker = await world.open('q', {}, world.program(aheadMs).client)
+      await adder.add('lost', { id: 'a' })
+      worker.work(() => Promise.reject(new Error('planted')), { pauseMs: 30_000 })
+      await world.sleep(5_000)
+      await worker.close()
+      await deleteAllRecords(world.client(), 'q')
+      const [queue, ran] = [await world.open('q'), [] as unknown[]]
+      await queue.add('again', { id: 'a' })
+      queue.work(({ value }) => ran.push(value))
+      await world.sleep(15_000)
+      expect(ran).toEqual([])
+      await world.sleep(25_000)
+      expect(ran).toEqual(['again'])
+    })(),
+)
+
 it(
   'a copy does not start if its job is cancelled while its permission is on the way',
   inWorld(async (world) => {

@@ -126,13 +126,14 @@ export class LostJobs {
     const holder = this.#holderOf(candidate)
     if (holder === null) return
     const { job, claim } = candidate
-    const { delivery, dueMs = 0 } = holder.row ?? {}
+    const { delivery, place, dueMs = 0, changedMs = 0 } = holder.row ?? {}
     assert(job.claim?.token !== claim.token, 'A job does not replace itself')
     // A duplicate of an earlier job with this id must not make the present one run early.
     const isEarlier = (job.claim?.fromMs ?? Infinity) < claim.fromMs
     const nowMs = this.#store.client.io.clock.wallMs()
-    // The adder's clock may be ahead of ours. The job waits at most its whole delay again.
-    const waitMs = isEarlier ? dueMs - Math.max(nowMs, claim.fromMs) : 0
+    // Both times are from the program that delayed the job, whose clock may be ahead of ours. So the
+    // job waits at most that whole delay again.
+    const waitMs = isEarlier && place === 'delayed' ? dueMs - Math.max(nowMs, changedMs) : 0
     const copy = { ...job, claim, dueMs: Math.max(job.dueMs, nowMs + waitMs) }
     if (copy.dueMs <= nowMs) copy.dueMs = 0
     await this.#shared.record(copy, 'released', delivery)
