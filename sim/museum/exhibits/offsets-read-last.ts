@@ -5,7 +5,8 @@ export const offsetsReadLast: Exhibit = {
   title: "The end of the groups' offsets is read after the ends of their records",
   source: 'the design of the backup',
   profile: 'backup',
-  needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
+  needs: ({ nodes, lateChance, operations }) =>
+    nodes.length === 1 && lateChance > 0.2 && operations > 120,
   complaint: /^offset ahead:/,
   seeds: 10,
   patches: [
