@@ -140,6 +140,7 @@ describe('the routes', () => {
         isCordoned: false,
         failure: null,
         flushTimes,
+        waits: { oldestWaitMs: () => 0, recentFlushMs: () => null },
         journalStats: null,
         strays: [],
       },

@@ -19,6 +19,8 @@ export interface Clock {
   soon(callback: () => void): void
   /** How long the event loop has waited for events so far. It stays 0 where that is not measured. */
   idleMs?(): number
+  /** Set on a test cluster's `Io.storageClock`, whose monotonic time jumps: it measures real waits. */
+  readonly withoutJumps?: Clock
 }
 
 export interface Timer {

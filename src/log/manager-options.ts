@@ -2,6 +2,7 @@
 import type { BufferPool, TopicPartition, Uuid } from '../base/index.ts'
 import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
+import type { DiskWaits } from './disk/waits.ts'
 import type { LogError } from './errors.ts'
 import type { FlushStats } from './flush/flush-times.ts'
 
@@ -175,6 +176,8 @@ export interface LogDirStatus {
   readonly failure: LogError | null
   /** How long flushes of records took since startup. */
   readonly flushTimes: FlushStats
+  /** How long its operations wait for the device now. */
+  readonly waits: DiskWaits
   /** Null when the commit journal is disabled. */
   readonly journalStats: JournalStats | null
   /** Names of directories that look like partitions but are not replicas of this node. */

@@ -11,6 +11,7 @@ import { DirWriter } from '../disk/dir-writer.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { DiskReserve } from '../disk/reserve.ts'
 import { withDeviceLimits } from '../disk/device.ts'
+import type { DiskWaits } from '../disk/waits.ts'
 import { LogError } from '../errors.ts'
 import { GroupCommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
@@ -200,6 +201,10 @@ export class LogDir implements LogDirContext, LogDirStatus {
   /** True on Windows, where a rename has to wait while any process holds the file open. */
   get openFilesBlockRenames(): boolean {
     return this.#rawDisk.holdsFiles === true
+  }
+
+  get waits(): DiskWaits {
+    return this.writer.device.waits
   }
 
   get journalStats(): JournalStats | null {

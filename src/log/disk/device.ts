@@ -12,6 +12,7 @@
  */
 import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
+import { WaitTracker } from './waits.ts'
 
 /** An `inPlace` fsync ({@link SyncKind}) marks the device busy only after running this long. */
 const IN_PLACE_SYNC_GRACE_MS = 8
@@ -50,6 +51,7 @@ export class StorageDevice {
    * their bytes one event loop iteration has to validate and send.
    */
   readonly bulkReadPermits = new Semaphore(3)
+  readonly waits: WaitTracker
   readonly #syncPermits = new Semaphore(4)
   readonly #clock: Clock
   /** Oldest first. */
@@ -58,6 +60,7 @@ export class StorageDevice {
 
   constructor(clock: Clock) {
     this.#clock = clock
+    this.waits = new WaitTracker(clock)
   }
 
   /** True when a write on the event loop might block. `nowMs` is monotonic. */
@@ -106,7 +109,11 @@ export class StorageDevice {
       busyFromMs: kind === 'full' ? startedMs : startedMs + IN_PLACE_SYNC_GRACE_MS,
     }
     this.#runningSyncs.push(sync)
-    return () => void this.#runningSyncs.splice(this.#runningSyncs.indexOf(sync), 1)
+    const waitingSinceMs = this.waits.begin()
+    return () => {
+      this.#runningSyncs.splice(this.#runningSyncs.indexOf(sync), 1)
+      this.waits.endFlush(waitingSinceMs)
+    }
   }
 }
 
@@ -114,16 +121,17 @@ export class StorageDevice {
  * Wraps `disk` so that `device` sees every fsync and limits the concurrency of asynchronous calls.
  */
 export function withDeviceLimits(disk: Disk, device: StorageDevice): AsyncDisk {
-  const { writePermits } = device
+  const write = <T>(call: () => Promise<T>): Promise<T> =>
+    device.writePermits.run(() => device.waits.track(call()))
   // `holdsFiles` is true on Windows, where a rename or removal blocks while another program has the
   // file open. Such a call takes no permit, or it would block all other writes.
   const renameOrRemove = (change: () => Promise<void>): Promise<void> =>
-    disk.holdsFiles === true ? change() : writePermits.run(change)
+    disk.holdsFiles === true ? change() : write(change)
   const wrapFile = (file: DiskFile): AsyncFile => ({
     size: () => file.size(),
     read: (target, position) => file.read(target, position),
-    writeAsync: (buffers, position) => writePermits.run(() => file.writeAsync(buffers, position)),
-    truncateAsync: (sizeBytes) => writePermits.run(() => file.truncateAsync(sizeBytes)),
+    writeAsync: (buffers, position) => write(() => file.writeAsync(buffers, position)),
+    truncateAsync: (sizeBytes) => write(() => file.truncateAsync(sizeBytes)),
     sync: () => device.sync(() => file.sync()),
     close: () => file.close(),
   })
@@ -134,9 +142,8 @@ export function withDeviceLimits(disk: Disk, device: StorageDevice): AsyncDisk {
     readFile: (path) => disk.readFile(path),
     space: (path) => disk.space(path),
     open: (path, mode) => wrapFile(disk.open(path, mode)),
-    openAsync: async (path, mode) =>
-      wrapFile(await writePermits.run(() => disk.openAsync(path, mode))),
-    makeDirectoryAsync: (path) => writePermits.run(() => disk.makeDirectoryAsync(path)),
+    openAsync: async (path, mode) => wrapFile(await write(() => disk.openAsync(path, mode))),
+    makeDirectoryAsync: (path) => write(() => disk.makeDirectoryAsync(path)),
     renameAsync: (from, to, kind) => renameOrRemove(() => disk.renameAsync(from, to, kind)),
     removeAsync: (path) => renameOrRemove(() => disk.removeAsync(path)),
     syncDirectory: (path) => device.sync(() => disk.syncDirectory(path)),

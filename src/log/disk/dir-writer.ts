@@ -161,7 +161,8 @@ export class DirWriter {
       this.writeAdmission.checkSpaceForNewFile(createsPath, queue.addedCount - queue.doneCount)
     // Return to synchronous writes as soon as the device is no longer busy: under load, the slower
     // thread pool would never drain the queue.
-    const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? runAsync() : runSync())
+    const run = (): unknown =>
+      device.isBusy(clock.monotonicMs()) ? device.waits.track(runAsync()) : runSync()
     queue.add(run, () => {
       if (isCoalesced) this.#coalescedCount -= 1
       onDone?.()

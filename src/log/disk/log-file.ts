@@ -164,22 +164,29 @@ export class LogFile {
     const { filePart = target, sizeBytes = target.length } =
       this.#tail?.read(target, position) ?? {}
     if (filePart.length === 0) return Promise.resolve(sizeBytes)
-    const { readPermits } = this.#writer.device
+    const { readPermits, waits } = this.#writer.device
     const file = this.#file
     this.#cached.pins += 1
     // Not an async function: every Fetch of old records comes through here, and would allocate six
     // promises.
+    let startedMs = 0
     const succeed = (count: number): number => {
+      waits.end(startedMs)
       readPermits.release()
       this.#unpin()
       return count < filePart.length ? count : sizeBytes
     }
     const fail = (error: unknown): never => {
+      waits.end(startedMs)
       readPermits.release()
       this.#unpin()
       throw error
     }
-    const read = (): Promise<number> => file.readAsync(filePart, position).then(succeed, fail)
+    const read = (): Promise<number> => {
+      const reading = file.readAsync(filePart, position)
+      startedMs = waits.begin()
+      return reading.then(succeed, fail)
+    }
     return readPermits.acquire()?.then(read) ?? read()
   }
 

@@ -58,6 +58,10 @@ class StorageClock implements Clock {
     this.#clock = clock
   }
 
+  get withoutJumps(): Clock {
+    return this.#clock
+  }
+
   jump(deltaMs: number): void {
     this.#aheadMs += deltaMs
     for (const rearm of this.#rearms) rearm()
