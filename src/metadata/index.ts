@@ -133,7 +133,13 @@ export type {
 } from './image/credentials.ts'
 export type { FeaturesImage, MetadataDelta, MetadataImage, Provenance } from './image/image.ts'
 export { applyRecords, emptyImage, ImageEditor } from './image/image.ts'
-export { directoryIds, onlyRemovesReplicas, replicationFactorOf } from './image/partition.ts'
+export type { AsideCause } from './image/partition.ts'
+export {
+  asideCauseOf,
+  directoryIds,
+  onlyRemovesReplicas,
+  replicationFactorOf,
+} from './image/partition.ts'
 export type { PartitionImage } from './image/partition.ts'
 export type { PartitionDelta, TopicImage, TopicsDelta, TopicsImage } from './image/topics.ts'
 export { MetadataLoader } from './loader.ts'

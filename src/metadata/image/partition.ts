@@ -60,7 +60,28 @@ export const directoryIds = {
   MISSING_RECORDS: 'highwater-short-log-AA',
   /** Our own, and offline too: the replica's disk has no room for more records. */
   FULL: 'highwater-full-disk-AA',
+  /** The same for a disk that hangs. */
+  HANGING: 'highwater-hung-disk-AA',
+  /** The same for a disk that is much slower than those of the other replicas. */
+  SLOW: 'highwater-slow-disk-AA',
 } as const
+
+/** Why a replica has stepped aside: it has left the ISR because its disk held up the others. */
+export type AsideCause = 'full' | 'hanging' | 'slow'
+
+const ASIDE_CAUSES = new Map<Uuid | undefined, AsideCause>([
+  [directoryIds.FULL, 'full'],
+  [directoryIds.HANGING, 'hanging'],
+  [directoryIds.SLOW, 'slow'],
+])
+
+/** Null unless the broker's replica has stepped aside. `full` shows only while it leaves the ISR. */
+export function asideCauseOf(
+  { replicas, directories }: Pick<PartitionImage, 'replicas' | 'directories'>,
+  brokerId: number,
+): AsideCause | null {
+  return ASIDE_CAUSES.get(directories[replicas.indexOf(brokerId)]) ?? null
+}
 
 const NO_LEADER_CHANGE = -2
 
