@@ -18,6 +18,7 @@ export type {
 export type { Entropy } from './entropy.ts'
 export type { FetchJson, WebRequest } from './fetch.ts'
 export { folderStore } from './folder-store.ts'
+export { ForwardingDisk, ForwardingFile } from './forwarding-disk.ts'
 export { waitingForHeldFiles } from './held-files.ts'
 export { Histogram, LATENCY_BUCKETS_MS } from './histogram.ts'
 export type { HistogramStats } from './histogram.ts'

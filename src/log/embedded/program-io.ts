@@ -5,13 +5,25 @@
 import { isAbsolute } from 'node:path'
 import {
   diskRelativeTo,
+  ForwardingDisk,
+  ForwardingFile,
   nodeClock,
   nodeDisk,
   NodeDiskFile,
   nodeEntropy,
   workingDirectory,
 } from '../../io/index.ts'
-import type { Clock, Disk, DiskFile, Entropy, OpenMode } from '../../io/index.ts'
+import type {
+  Clock,
+  DirectFile,
+  DirectoryEntry,
+  Disk,
+  DiskFile,
+  DiskSpace,
+  Entropy,
+  FileStat,
+  OpenMode,
+} from '../../io/index.ts'
 
 type WithFormerNames<T> = T & {
   [Name in keyof T as Name extends `${infer Verb}Async` ? `${Verb}Later` : never]: T[Name]
@@ -48,13 +60,6 @@ export interface ProgramIo {
 
 /** Our methods have themselves under this key. It is registered: each entry point has its own copy. */
 const BUILT_IN = Symbol.for('highwater.disk.method')
-
-/** The engine prefers these optional methods to the listed ones, which a program may have overridden. */
-const SHORTCUTS: Readonly<Record<string, readonly string[]>> = {
-  statAsync: ['stat'],
-  listAsync: ['list'],
-  openDirect: ['write', 'writeAsync', 'sync', 'syncNow'],
-}
 
 /** The default for the `io` option: the real file system, clock and random source of the host. */
 export const machineIo: ProgramIo = {
@@ -110,10 +115,8 @@ export function anchorDisk(disk: Disk, path: string, isMachineDisk: boolean): Di
 export function adaptDisk(disk: ProgramDisk, warn: (message: string) => void): Disk {
   if (disk.openLater === undefined) return disk as Disk
   let hasWarned = false
-
-  function keyOf(target: object, name: string): string {
+  return new AdaptedDisk(disk as Disk, (target, name) => {
     const former = formerNameOf(name)
-    if (former === name) return name
     const [origin, formerOrigin] = [originOf(target, name, name), originOf(target, former, name)]
     if (origin === PROGRAMS && formerOrigin === PROGRAMS && !hasWarned) {
       hasWarned = true
@@ -121,27 +124,95 @@ export function adaptDisk(disk: ProgramDisk, warn: (message: string) => void): D
         `The option io overrides both ${name} and its former name ${former}. Of such a pair, only the first is called`,
       )
     }
-    return formerOrigin > origin ? former : name
+    return formerOrigin > origin ? (former as typeof name) : name
+  })
+}
+
+/** Which of its two names to call a method by. The type is the same for both. */
+type ChooseName = <Name extends `${string}Async`>(target: object, name: Name) => Name
+
+/** True if our optional method `name` would bypass one of `others` that the program has overridden. */
+function bypasses(target: object, name: string, ...others: string[]): boolean {
+  return others.some((other) => isOverridden(target, other)) && !isOverridden(target, name)
+}
+
+class AdaptedDisk extends ForwardingDisk {
+  readonly #disk: Disk
+  readonly #choose: ChooseName
+
+  constructor(disk: Disk, choose: ChooseName) {
+    super(disk)
+    this.#disk = disk
+    this.#choose = choose
   }
 
-  function memberOf(target: object, name: string): unknown {
-    const bypassed = Object.hasOwn(SHORTCUTS, name) ? SHORTCUTS[name] : undefined
-    if (bypassed?.some((it) => isOverridden(target, it)) && !isOverridden(target, name))
-      return undefined
-    const member: unknown = Reflect.get(target, keyOf(target, name))
-    if (typeof member !== 'function') return member
-    const call = member.bind(target) as (...all: unknown[]) => object | Promise<object>
+  override open(path: string, mode: OpenMode): DiskFile {
+    const file = super.open(path, mode)
     // A file that the program never sees needs no adapter, so appends pay nothing.
-    const isOpening = (name === 'open' || name === 'openAsync') && isOverridden(target, name)
-    if (!isOpening) return call
-    if (name === 'open') return (...all: unknown[]) => adapt(call(...all))
-    return async (...all: unknown[]) => adapt(await call(...all))
+    return isOverridden(this.#disk, 'open') ? new AdaptedFile(file, this.#choose) : file
   }
 
-  const adapt = (target: object): object =>
-    new Proxy(
-      {},
-      { get: (_, name) => (typeof name === 'string' ? memberOf(target, name) : undefined) },
-    )
-  return adapt(disk) as Disk
+  override async openAsync(path: string, mode: OpenMode): Promise<DiskFile> {
+    const isPrograms = isOverridden(this.#disk, 'openAsync')
+    const file = await this.#disk[this.#choose(this.#disk, 'openAsync')](path, mode)
+    return isPrograms ? new AdaptedFile(file, this.#choose) : file
+  }
+
+  override async statAsync(path: string): Promise<FileStat | null> {
+    if (bypasses(this.#disk, 'statAsync', 'stat')) return this.stat(path)
+    return this.#disk[this.#choose(this.#disk, 'statAsync')]?.(path) ?? this.stat(path)
+  }
+
+  override async listAsync(path: string): Promise<DirectoryEntry[]> {
+    if (bypasses(this.#disk, 'listAsync', 'list')) return this.list(path)
+    return this.#disk[this.#choose(this.#disk, 'listAsync')]?.(path) ?? this.list(path)
+  }
+
+  override makeDirectoryAsync(path: string): Promise<void> {
+    return this.#disk[this.#choose(this.#disk, 'makeDirectoryAsync')](path)
+  }
+
+  override renameAsync(from: string, to: string, kind?: 'file'): Promise<void> {
+    return this.#disk[this.#choose(this.#disk, 'renameAsync')](from, to, kind)
+  }
+
+  override removeAsync(path: string): Promise<void> {
+    return this.#disk[this.#choose(this.#disk, 'removeAsync')](path)
+  }
+
+  override spaceAsync(path: string): Promise<DiskSpace> {
+    return this.#disk[this.#choose(this.#disk, 'spaceAsync')](path)
+  }
+}
+
+class AdaptedFile extends ForwardingFile {
+  readonly #file: DiskFile
+  readonly #choose: ChooseName
+
+  constructor(file: DiskFile, choose: ChooseName) {
+    super(file)
+    this.#file = file
+    this.#choose = choose
+  }
+
+  override writeAsync(buffers: readonly Uint8Array[], position: number): Promise<number> {
+    return this.#file[this.#choose(this.#file, 'writeAsync')](buffers, position)
+  }
+
+  override readAsync(target: Uint8Array, position: number): Promise<number> {
+    return this.#file[this.#choose(this.#file, 'readAsync')](target, position)
+  }
+
+  override truncateAsync(sizeBytes: number): Promise<void> {
+    return this.#file[this.#choose(this.#file, 'truncateAsync')](sizeBytes)
+  }
+
+  override async closeAsync(): Promise<void> {
+    return this.#file[this.#choose(this.#file, 'closeAsync')]?.() ?? this.close()
+  }
+
+  override async openDirect(): Promise<DirectFile | null> {
+    if (bypasses(this.#file, 'openDirect', 'write', 'writeAsync', 'sync', 'syncNow')) return null
+    return super.openDirect()
+  }
 }

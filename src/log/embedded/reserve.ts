@@ -5,8 +5,8 @@
  *
  * Unlike a broker's reserve (`disk/reserve.ts`), it has no timer, and no append waits for statfs.
  */
-import { DiskError } from '../../io/index.ts'
-import type { Disk, DiskSpace } from '../../io/index.ts'
+import { DiskError, ForwardingDisk } from '../../io/index.ts'
+import type { Disk, DiskFile, DiskSpace, OpenMode } from '../../io/index.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { removeDeletedFiles, rollPast } from '../erasure/first-segment.ts'
 import { LogError } from '../errors.ts'
@@ -42,24 +42,9 @@ export class Reserve {
       releaseSpace: (sizeBytes) => this.#release(sizeBytes),
       releaseSpaceAsync: async (sizeBytes) => this.#release(sizeBytes),
     })
-    const diskOf = (file: string): Disk =>
-      file.endsWith('.log') || file.includes(JOURNAL_FILE) ? io.disk : drawing
-    const overrides: Partial<Disk> = {
-      open: (file, mode) => diskOf(file).open(file, mode),
-      openAsync: (file, mode) => diskOf(file).openAsync(file, mode),
-      writeFile: (file, data) => drawing.writeFile(file, data),
-      rename: (from, to) => drawing.rename(from, to),
-      renameAsync: async (from, to, kind) => {
-        await drawing.renameAsync(from, to, kind)
-        // Take what the replaced file has freed, before another program does.
-        if (this.#isShort) this.#refill()
-      },
-    }
-    this.disk = new Proxy(overrides as Disk, {
-      get(_, name) {
-        const member: unknown = Reflect.get(overrides, name) ?? Reflect.get(io.disk, name)
-        return typeof member === 'function' ? member.bind(io.disk) : member
-      },
+    this.disk = new DrawingDisk(io.disk, drawing, () => {
+      // Take what the replaced file has freed, before another program does.
+      if (this.#isShort) this.#refill()
     })
   }
 
@@ -168,4 +153,41 @@ export class Reserve {
       this.#isShort = error.code === 'NO_SPACE'
     }
   }
+}
+
+/** Sends the writes of all files but segments and the journal to `drawing`. */
+class DrawingDisk extends ForwardingDisk {
+  readonly #drawing: Disk
+  readonly #onRenamed: () => void
+
+  constructor(disk: Disk, drawing: Disk, onRenamed: () => void) {
+    super(disk)
+    this.#drawing = drawing
+    this.#onRenamed = onRenamed
+  }
+
+  override open(path: string, mode: OpenMode): DiskFile {
+    return holdsRecords(path) ? super.open(path, mode) : this.#drawing.open(path, mode)
+  }
+
+  override openAsync(path: string, mode: OpenMode): Promise<DiskFile> {
+    return holdsRecords(path) ? super.openAsync(path, mode) : this.#drawing.openAsync(path, mode)
+  }
+
+  override writeFile(path: string, data: Uint8Array): void {
+    this.#drawing.writeFile(path, data)
+  }
+
+  override rename(from: string, to: string): void {
+    this.#drawing.rename(from, to)
+  }
+
+  override async renameAsync(from: string, to: string, kind?: 'file'): Promise<void> {
+    await this.#drawing.renameAsync(from, to, kind)
+    this.#onRenamed()
+  }
+}
+
+function holdsRecords(path: string): boolean {
+  return path.endsWith('.log') || path.includes(JOURNAL_FILE)
 }
