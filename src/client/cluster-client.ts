@@ -170,8 +170,13 @@ export class ClusterClient {
   async metadata(
     topics: readonly string[] | null,
     allowAutoTopicCreation = false,
+    { withRights = false } = {},
   ): Promise<ClusterMetadata> {
-    const request = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation }
+    const request = {
+      topics: topics?.map((name) => ({ name })) ?? null,
+      allowAutoTopicCreation,
+      includeTopicAuthorizedOperations: withRights,
+    }
     const ask = () => this.send(MetadataRequest, MetadataResponse, request)
     const answer = await (this.#isPatient ? retry(this, ask) : ask())
     checkError(answer.errorCode, 'read the metadata of the cluster')

@@ -2,8 +2,10 @@
 import { expect, test, vi } from 'vitest'
 import type { LogEvent } from '../log/embedded/index.ts'
 import { checkMachine } from './check.ts'
-import { ReplicatedMachine } from './index.ts'
-import { RightsWorld } from './rights-world.fixture.ts'
+import { ReplicatedLog, ReplicatedMachine } from './index.ts'
+import { indexedAccounts } from './mistakes-suite.fixture.ts'
+import { Writer } from './partition/writer.ts'
+import { onTopics, programRights, RightsWorld } from './rights-world.fixture.ts'
 import { Snapshotter } from './snapshotter.ts'
 import { Fingerprints } from './storage/fingerprints.ts'
 import { expectRefusal, payUpTo, run, UNNAMED, V1 } from './versions-suite.fixture.ts'
@@ -159,4 +161,65 @@ it('a slow checksum holds the state still, and takes a hundredth of the time', a
   await place.check(large)
   await world.sleep(TEN_SECONDS)
   expect(write.mock.calls).toMatchObject([[{ offset: 1 }], [{ offset: 2 }]])
+})
+
+it('a running fingerprint leaves an index attached, for its writer and for who compares with it', async (place) => {
+  for (const cents of [301, 602]) {
+    const machine = await place.running({ ...indexedAccounts().options, version: 1 })
+    await machine.commit(1)
+    expect([machine.state, place.events]).toEqual([[{ cents }], []])
+  }
+})
+
+const withFormat = (rules: object, indent = 0) => ({
+  ...rules,
+  stateFormat: {
+    encode: ({ paid }: { paid: number[] }) => JSON.stringify({ paid }, null, indent),
+    decode: (bytes: Buffer): unknown => JSON.parse(String(bytes)),
+  },
+})
+
+it("with a program's own decode, edited rules differ, and a cache or other bytes do not", async (place) => {
+  await place.running(withFormat(V1))
+  await expectRefusal(place.check(withFormat(EDITED)), 'DIVERGED', /a running instance/)
+  await place.check(withFormat(V1, 2))
+  const apply: typeof V1.apply = (state, cents) => V1.apply(Object.assign(state, { cents }), cents)
+  await place.check(withFormat({ ...V1, apply }))
+})
+
+const FOLLOW = [...onTopics('READ DESCRIBE_CONFIGS', 'log', 'log.meta'), 'WRITE TOPIC log.meta']
+
+it('who may not commit stores nothing about the state, until the right is granted', async (place, world) => {
+  const owner = await place.open(UNNAMED, world.client())
+  await world.allowOnly(FOLLOW)
+  const follower = await place.open({ ...EDITED, snapshotBytes: 1 })
+  const message = expect.stringContaining('readOnly: true')
+  expect(place.events).toEqual([{ level: 'warn', event: 'log.not.writable', message }])
+  const promoted = await place.open(V1)
+  await place.open({ ...V1, apply: () => expect.unreachable('a bug') })
+  await owner.commit(300)
+  const commit = vi.spyOn(Writer.prototype, 'commit')
+  await world.sleep(2 * TEN_SECONDS)
+  await expectRefusal(follower.snapshot(), 'NOT_ALLOWED', /readOnly/)
+  const log = await ReplicatedLog.open(world.client('alice'), 'log')
+  await expectRefusal(log.saveSnapshot({ offset: 1, data: Buffer.of() }), 'NOT_ALLOWED', /readOnly/)
+  await follower.close()
+  expect(commit).not.toHaveBeenCalled()
+  expect((await place.open(V1, world.client())).state).toEqual({ paid: [] })
+  await world.allowOnly(programRights())
+  await promoted.snapshot()
+  expect(await log.loadSnapshot()).toMatchObject({ offset: 1 })
+})
+
+it('an opening tries its format while another instance commits', async (place) => {
+  const apply = (state: { paid: number[] }, cents: number) =>
+    Object.assign(state, { last: cents }).paid.push(cents)
+  const options = withFormat({ ...UNNAMED, apply })
+  const first = await place.open(options)
+  await first.commit(0)
+  const opening = place.open(options)
+  for (let cents = 1; cents < 100; cents++) await first.commit(cents)
+  const second = await opening
+  await second.sync()
+  expect(second.state).toEqual(first.state)
 })

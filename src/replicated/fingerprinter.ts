@@ -2,7 +2,7 @@
  * Leaves fingerprints of a running instance, so that edited rules are noticed before it has closed.
  * Each follows a change, so an idle log sends no request.
  */
-import { randomUuid } from '../base/index.ts'
+import { crc32c, randomUuid } from '../base/index.ts'
 import type { Timer } from '../io/index.ts'
 import { checksumInSteps, LogError, RUNNING } from '../log/embedded/machine/index.ts'
 import type { AppliedState, SnapshotEncoder } from '../log/embedded/machine/index.ts'
@@ -32,10 +32,10 @@ export class Fingerprinter {
 
   /** Keeps the evidence of a difference that the replay has found. Rejects with LogError DIVERGED. */
   async afterReplay(): Promise<void> {
-    const { fingerprints, retention, report } = this.#store
+    const { fingerprints, retention, report, commitRight } = this.#store
     const difference = this.#applied.check?.afterReplay('opening')
     if (difference) fingerprints.keepEarlier()
-    if (difference !== 'closed') return
+    if (difference !== 'closed' || commitRight.refusal !== null) return
     await retention.holdForDispute().catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       const message = `Instances may still trim the log, despite their dispute: ${error.message}`
@@ -82,7 +82,8 @@ export class Fingerprinter {
     const { clock, entropy } = this.#store.records.client.io
     const { rules, state, version, end: offset, lastRecord } = this.#applied
     const startMs = clock.monotonicMs()
-    const stored = rules.storedPartOf(state)
+    const bytesCrc = rules.hasOwnDecode ? crc32c(rules.encodeState(state)) : null
+    const stored = bytesCrc === null ? rules.storedPartOf(state) : state
     const checksum = stored && (await this.#encoder.readState(checksumInSteps(stored)))
     this.#restEndMs = startMs + REST_FACTOR * (clock.monotonicMs() - startMs)
     if (checksum === null || this.#isStopped) return
@@ -93,7 +94,7 @@ export class Fingerprinter {
       fields: [],
       offset,
       lastRecord,
-      checksum,
+      ...(bytesCrc === null ? { checksum } : { checksum: null, undecoded: { checksum, bytesCrc } }),
       beganWithVersions: false,
     })
   }

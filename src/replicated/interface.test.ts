@@ -57,6 +57,15 @@ describe.each([
   ['a replicated state machine', replicated],
 ])('%s', (_, run) => {
   test(
+    'lets map call commit',
+    run(async (place) => {
+      const list = await place.open()
+      // oxlint-disable-next-line unbound-method -- map binds it
+      expect(await Promise.all(['a', 'b'].map(list.commit, list))).toEqual([1, 2])
+    }),
+  )
+
+  test(
     'stores a conditional commit only at its offset, also behind commits in flight',
     run(async (place) => {
       const list = await place.open()

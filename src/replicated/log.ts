@@ -215,7 +215,8 @@ export class ReplicatedLog implements Log {
   }
 
   async #save(offset: number, data: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
-    const { records, snapshots } = this.#store
+    const { records, snapshots, commitRight } = this.#store
+    await commitRight.check()
     await sync(records)
     this.#checkOffset(offset)
     const reader = this.#reader(offset - 1, { maxBytes: 1 })

@@ -172,6 +172,7 @@ export const MISTAKE_STORIES: Stories = {
     }
     // This leaves a checksum, as Highwater 0.4 does for all programs.
     await run(place, { ...options, version: 1 }, 1)
-    expect([await run(place, options, 1), place.events]).toEqual([[{ cents: 8 }], []])
+    expect(await run(place, options, 1)).toEqual([{ cents: 8 }])
+    expect(place.events.filter((it) => it.event !== 'log.snapshot.untried')).toEqual([])
   },
 }

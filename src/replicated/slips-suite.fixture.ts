@@ -42,6 +42,39 @@ export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<voi
     expect(await run(place, { ...v7, migrate: doubling() })).toMatchObject({ paid: [20, 24] })
   },
 
+  async 'repeats a migrate that steps by a number in the state'(place) {
+    const factors = [100, 2]
+    const migrate = ({ paid, step = 0 }: Shop & { step?: number }) => {
+      const factor = factors[step] ?? expect.unreachable('no such step')
+      return { paid: paid.map((it) => it * factor), step: step + 1 }
+    }
+    const v2 = { ...V1, version: 2, previous: V1, migrate }
+    await run(place, V1, 5)
+    expect(await run(place, { ...v2, version: 3, previous: v2 })).toEqual({ paid: [1000], step: 2 })
+    expect(place.events).toMatchObject([{ event: 'log.migrate.shared' }])
+  },
+
+  async 'allows that migrate for several versions at once'(place) {
+    const migrate = ({ paid }: Shop) => ({ paid: [...paid, [7, 8, 9][paid.length - 1] ?? NaN] })
+    const v2 = { ...V1, version: 2, previous: V1, migrate }
+    const v4 = { ...v2, version: 4, previous: { ...v2, version: 3, previous: v2 } }
+    await run(place, V1, 5)
+    expect(await run(place, v4)).toEqual({ paid: [5, 7, 8, 9] })
+  },
+
+  async 'warns of an inherited migrate that resets a value'(place) {
+    await run(place, V2, 5)
+    const v3 = { ...V2, version: 3, previous: V2 }
+    expect((await place.check({ ...v3, migrate: undefined })).state).toMatchObject({ points: 1 })
+    const message = expect.stringMatching(/^Version 3.*migrate: undefined/)
+    const warning = { level: 'warn', event: 'log.migrate.shared', message }
+    await place.check(v3)
+    expect(place.events.splice(0)).toEqual([warning])
+    await run(place, v3)
+    await run(place, v3)
+    expect(place.events).toEqual([warning])
+  },
+
   async 'refuses an upgrade that a misspelled option was to prevent'(place) {
     await run(place, { ...V1, readonly: true }, 5)
     for (const slip of [{ readonly: true }, { read_only: true }, { autoupgrade: false }])

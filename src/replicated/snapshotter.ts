@@ -117,7 +117,8 @@ export class Snapshotter {
     if (next === null) return
     const { snapshot, isOwn } = next
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
-    const { snapshots, records } = this.#store
+    const { snapshots, records, commitRight } = this.#store
+    await commitRight.check()
     // A program that names no version does not expect a second replay while it runs.
     const { namesVersion, acceptDifference } = this.#definition
     if (namesVersion && !acceptDifference) await checkClosedCopies(this.#store, this.#definition)

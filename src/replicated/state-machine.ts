@@ -41,6 +41,7 @@ import type {
   StateMachine,
   UpgradeOptions,
 } from './api.ts'
+import { replayInto } from './check.ts'
 import { eraseMachine } from './erasure.ts'
 import { abortable, ofCommit } from './errors.ts'
 import { Follower } from './follower.ts'
@@ -93,8 +94,8 @@ export class ReplicatedMachine<
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
-  /** Set while trusted rules replay the log. */
-  #deferred: { isSnapshotDue: boolean } | null = null
+  /** Set while the log is replayed by trusted rules, or by rules whose format has yet to be tried. */
+  #deferred: { isSnapshotDue: boolean; hasSkipped: boolean } | null = null
 
   private constructor(store: Store, definition: MachineDefinition) {
     this.log = new ReplicatedLog(store, async (offset) => {
@@ -329,20 +330,27 @@ export class ReplicatedMachine<
 
   async #replay(areRulesTrusted: boolean): Promise<void> {
     const applied = this.#applied
-    const { fingerprints, report, stops, records } = this.#store
+    const { fingerprints, report, stops, records, commitRight } = this.#store
     this.#encoder.checksFormat = !areRulesTrusted
     if (!areRulesTrusted) {
+      const message = commitRight.refusal
+      if (message !== null) report({ level: 'warn', event: 'log.not.writable', message })
       this.#stops = new StopReporter(stops, records.client.io.clock, () => this.sync())
       applied.check = await fingerprints.checkNew(
         (all) => new RuleCheck(applied.definition, all, report),
       )
     }
     await this.#loadSnapshot()
-    if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
+    if (areRulesTrusted || applied.needsFormatTrial)
+      this.#deferred = { isSnapshotDue: false, hasSkipped: false }
     await this.#follower.start()
+    await this.#encoder.afterReplay((scratch) =>
+      replayInto(scratch, this.#store, applied.end - 1, () => scratch.end === applied.end),
+    )
     if (!areRulesTrusted) await this.#fingerprinter.afterReplay()
     this.#hasReplayed = true
-    if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
+    if (this.#deferred?.hasSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
+    else if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
     this.#deferred = null
   }
 
@@ -426,7 +434,8 @@ export class ReplicatedMachine<
     const beginsPeriod = this.#metaLimit.beginsPeriod(record.timestampMs) && this.#hasReplayed
     if (isSkipped) {
       this.#applied.check?.afterSkip()
-      this.#awaitedSnapshot = this.#snapshotOrReport(true)
+      if (this.#deferred === null) this.#awaitedSnapshot = this.#snapshotOrReport(true)
+      else this.#deferred.hasSkipped = true
     } else if (
       this.#snapshotter.isDue(bytesBefore, this.#appliedBytes) &&
       !this.#applied.check?.isUndecided

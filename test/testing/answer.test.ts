@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { openQueue } from '../../src/queue/package/index.ts'
-import { openLog } from '../../src/replicated/package/index.ts'
+import { openLog, openStateMachine } from '../../src/replicated/package/index.ts'
 import { client, cluster, connected, PATIENT, reader, seller } from './clusters.fixture.ts'
 
 test('the next two Produce requests get the error, and write nothing', async () => {
@@ -80,6 +80,22 @@ test(
     await expect(mails.pause()).rejects.toThrow('mails')
   },
 )
+
+test("a state machine's fingerprints and snapshots take an answer for Produce only if that names their topic", async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const rules = { version: 1, initial: (): number[] => [], apply: (all: number[]) => all.push(1) }
+  const open = () => openStateMachine('shop', { ...kafka.settingsFor('log'), ...rules })
+  const [shop, other] = [await open(), await open()]
+  onTestFinished(() => shop.close())
+  await other.commit(1)
+  kafka.answer('Produce', {}, 'TOPIC_AUTHORIZATION_FAILED')
+  await other.close()
+  await shop.snapshot()
+  await expect(shop.commit(2)).rejects.toThrow('shop')
+  await shop.commit(3)
+  kafka.answer('Produce', { topic: 'shop.meta' }, 'TOPIC_AUTHORIZATION_FAILED')
+  await expect(shop.snapshot()).rejects.toThrow('shop.meta')
+})
 
 test('a late response holds up those behind it, until the fault ends', async () => {
   const kafka = await cluster()

@@ -80,6 +80,7 @@ export {
   checkClusterRights,
   checkMayCreateTopics,
   checkTopicRights,
+  isMissingRight,
 } from './rights.ts'
 export {
   clearThrottles,

@@ -53,7 +53,9 @@ export async function checkTopicRights(
   const { TOPIC_AUTHORIZATION_FAILED } = errorCodes
   const lacks = topics.flatMap(({ name, errorCode, topicAuthorizedOperations: bits }) => {
     const missing =
-      errorCode === TOPIC_AUTHORIZATION_FAILED ? rights : rights.filter((it) => isMissing(it, bits))
+      errorCode === TOPIC_AUTHORIZATION_FAILED
+        ? rights
+        : rights.filter((it) => isMissingRight(it, bits))
     return missing.length === 0 ? [] : [`${missing.join(', ')} on topic '${name}'`]
   })
   if (lacks.length > 0) throw refusal(TOPIC_AUTHORIZATION_FAILED, action, lacks.join(', and '))
@@ -89,7 +91,7 @@ export async function checkGroupRight(
   )
   const { GROUP_AUTHORIZATION_FAILED } = errorCodes
   for (const { errorCode, authorizedOperations } of groups) {
-    if (errorCode === GROUP_AUTHORIZATION_FAILED || isMissing(right, authorizedOperations))
+    if (errorCode === GROUP_AUTHORIZATION_FAILED || isMissingRight(right, authorizedOperations))
       throw refusal(GROUP_AUTHORIZATION_FAILED, action, `${right} on group '${group}'`)
   }
 }
@@ -106,7 +108,7 @@ export async function checkClusterRights(
     }),
   )
   // ALTER implies DESCRIBE, without which a caller is shown no operations.
-  const missing = rights.filter((it) => (bits === 0 && it === 'ALTER') || isMissing(it, bits))
+  const missing = rights.filter((it) => (bits === 0 && it === 'ALTER') || isMissingRight(it, bits))
   if (missing.length > 0)
     throw refusal(
       errorCodes.CLUSTER_AUTHORIZATION_FAILED,
@@ -116,7 +118,7 @@ export async function checkClusterRights(
 }
 
 /** Whoever gets a description may describe, so bits without DESCRIBE say nothing. */
-function isMissing(right: Right, bits: number): boolean {
+export function isMissingRight(right: Right, bits: number): boolean {
   const has = (it: Right): boolean => (bits & (1 << BITS[it])) !== 0
   return has('DESCRIBE') && !has(right)
 }

@@ -23,6 +23,8 @@ import { checkOptions, HISTORY_OPTIONS, LOG_OPTIONS, MACHINE_OPTIONS } from './o
 /** A call outlasts several requests that get no answer. */
 const REQUEST_TIMEOUT_MS = 10_000
 
+/** As the last signature. TypeScript takes the first for options of type `any`. */
+export function openLog(name: string, options: OpenLogOptions): Promise<Log>
 /** Opens a log that exists, and writes nothing. Also rejects with LogError NOT_FOUND. */
 export function openLog(name: string, options: ReadOnlyOptions): Promise<ReadOnlyLog>
 /**
@@ -44,6 +46,20 @@ export async function openLog(
   return options.readOnly ? log : instrumentCommits(log, 'commitAll', name, 'client')
 }
 
+/** As the last signature. TypeScript takes the first for options of type `any`. */
+export function openStateMachine<
+  State extends object,
+  Change,
+  Result = void,
+  Previous extends object = State,
+  Input = Change,
+  AutoUpgrade extends boolean = true,
+>(
+  name: string,
+  options: StateMachineOptions<State, Change, Result, Previous, Input> & {
+    readonly autoUpgrade?: AutoUpgrade | undefined
+  },
+): Promise<StateMachine<StateOf<State, Previous, AutoUpgrade>, Input, Result, Change>>
 /**
  * Follows the state of a log that exists. It never upgrades the log, and stores nothing but the positions
  * of its named readers. Also rejects with LogError NOT_FOUND.

@@ -10,6 +10,7 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
+import type { CommitRight } from './commit-right.ts'
 
 /** Each costs a pass over the state. */
 const CLOSED_MAX = 8
@@ -19,12 +20,14 @@ type Listed = Required<Pick<ListedFingerprint, 'listed'>> & Fingerprint
 
 export class Fingerprints {
   readonly #partition: Partition
+  readonly #right: CommitRight
   readonly #writer: Writer
   #checkedEnd = 0
   #keepsEarlier = false
   #wasFound = false
 
-  constructor(manifests: Partition) {
+  constructor(manifests: Partition, right: CommitRight) {
+    this.#right = right
     this.#partition = manifests
     this.#writer = new Writer(manifests)
   }
@@ -69,6 +72,7 @@ export class Fingerprints {
 
   /** Rejects with LogError. */
   async write(fingerprint: Fingerprint): Promise<void> {
+    await this.#right.check()
     await this.#writer.commit([
       {
         key: String(this.#keepsEarlier ? 0 : this.#checkedEnd),

@@ -6,13 +6,17 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
+import type { CommitRight } from './commit-right.ts'
 
 /** Its calls reject with LogError. */
 export class StoredStops {
   readonly #partition: Partition
+  readonly #right: CommitRight | undefined
   readonly #stops = new MachineStops()
 
-  constructor(manifests: Partition) {
+  /** @param right of an instance; whoever only reads has none */
+  constructor(manifests: Partition, right?: CommitRight) {
+    this.#right = right
     this.#partition = manifests
   }
 
@@ -56,7 +60,8 @@ export class StoredStops {
     await this.#write(clearing)
   }
 
-  #write(value: string): Promise<number> {
+  async #write(value: string): Promise<number> {
+    await this.#right?.check()
     return new Writer(this.#partition).commit([value])
   }
 }

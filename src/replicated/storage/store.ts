@@ -11,6 +11,7 @@ import { Partition } from '../partition/partition.ts'
 import type { Topic } from '../partition/partition.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
+import { CommitRight } from './commit-right.ts'
 import { Fingerprints } from './fingerprints.ts'
 import { FORMAT } from './format.ts'
 import type { Header } from './format.ts'
@@ -40,6 +41,7 @@ export interface Store {
   readonly records: Partition
   readonly manifests: Partition
   readonly writer: Writer
+  readonly commitRight: CommitRight
   readonly snapshots: Snapshots
   readonly fingerprints: Fingerprints
   readonly stops: StoredStops
@@ -135,16 +137,18 @@ async function open(
   await storage.readHeader()
   if (retention.hasReaders && !keepsReaders) await retention.rewindToEnd()
   const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
-  const fingerprints = new Fingerprints(partitions.manifests)
+  const commitRight = new CommitRight(records)
+  const fingerprints = new Fingerprints(partitions.manifests, commitRight)
   return {
     header,
     records,
     manifests: partitions.manifests,
     writer,
+    commitRight,
     snapshots,
     fingerprints,
-    stops: new StoredStops(partitions.manifests),
-    uploaders: new Uploaders(partitions.manifests),
+    stops: new StoredStops(partitions.manifests, commitRight),
+    uploaders: new Uploaders(partitions.manifests, commitRight),
     retention,
     report,
     checkOptions,

@@ -71,7 +71,7 @@ async function setUpOnce(
   { batchBytesMax, mustExist, wasOpened }: TopicOptions,
 ): Promise<Topics> {
   const metaName = `${name}.meta`
-  const { topics, brokers } = await client.metadata([name, metaName])
+  const { topics, brokers } = await client.metadata([name, metaName], false, { withRights: true })
   const [records, meta] = [name, metaName].map((wanted) => {
     const topic = topics.find((it) => it.name === wanted)
     if (topic?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return undefined

@@ -4,18 +4,22 @@ import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
+import type { CommitRight } from './commit-right.ts'
 
 export class Uploaders {
   readonly #manifests: Partition
+  readonly #right: CommitRight
   readonly #writer: Writer
 
-  constructor(manifests: Partition) {
+  constructor(manifests: Partition, right: CommitRight) {
+    this.#right = right
     this.#manifests = manifests
     this.#writer = new Writer(manifests)
   }
 
   /** Resolves with the number of earlier offers for the snapshot at this offset. Rejects with LogError. */
   async offer(offset: number): Promise<number> {
+    await this.#right.check()
     const text = JSON.stringify({ uploads: offset })
     const end = await this.#writer.commit([text])
     await sync(this.#manifests)

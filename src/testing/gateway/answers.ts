@@ -91,12 +91,15 @@ export class Answers {
 }
 
 /**
- * A replicated log commits with AppendAtEnd where it would send Produce to Apache Kafka. A job queue
- * also commits in the background, and that must not use up a rule which is meant for its jobs.
+ * A replicated log commits with AppendAtEnd where it would send Produce to Apache Kafka. It also writes
+ * `NAME.meta` in the background, as a job queue does its shared state. That must not use up a rule
+ * which is meant for the program's own writes.
  */
 function asSeenBy({ topic }: RequestFilter, request: ClientRequest): ClientRequest {
   const isCommit = request.api === 'AppendAtEnd' && request.body['batch'] !== null
-  const isMeant = topic !== undefined || request.clientId !== JOB_QUEUE_CLIENT_ID
+  const isBackground =
+    request.clientId === JOB_QUEUE_CLIENT_ID || request.topics.some((it) => it.endsWith('.meta'))
+  const isMeant = topic !== undefined || !isBackground
   return isCommit && isMeant ? { ...request, api: 'Produce' } : request
 }
 

@@ -56,7 +56,7 @@ For the [log or state machine](../guides/replicated-log.md) \`orders\`. Every ro
 
 ${renderPresets(logPresets('orders'))}
 
-- **\`follow\` would let a program without \`readOnly\` store snapshots**, so give it only to those you trust.
+- **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, from 0.6 on, and the brokers cannot. So give the role only to those you trust.
 - **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
 - [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further rights.
 

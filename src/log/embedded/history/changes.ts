@@ -229,7 +229,7 @@ function obstacleToReplay(applied: ChangeSource['applied']): string | null {
   if (!(applied instanceof AppliedState))
     return `it was opened without initial and apply. Pass the writer's rules`
   // An index that `decode` keeps would point into the replay's state, and new changes would be lost there.
-  return applied.definition.versions.every((rules) => rules.mayDecodeCopies)
+  return applied.definition.mayDecodeCopies
     ? null
     : 'they need a second state from your stateFormat. Make sure that its decode only returns the state, and keeps no index beside it. Then write version: 1'
 }

@@ -10,6 +10,7 @@ import { LogError } from '../../errors.ts'
 import type { StateAt } from '../options.ts'
 import type { LogRecord } from '../reading.ts'
 import type { MachineDefinition } from './definition.ts'
+import { tryFormat } from './encoding/format-trial.ts'
 import { missingFields } from './fingerprint.ts'
 import {
   encodeUpgrade,
@@ -136,6 +137,29 @@ export class AppliedState implements CheckedState {
     }
   }
 
+  /** True if no snapshot can be tried, and none has shown by being loaded that the format works. */
+  get needsFormatTrial(): boolean {
+    return !this.definition.mayDecodeCopies && this.lastSnapshot.offset === 0
+  }
+
+  /**
+   * Makes the state another object. Nothing may be applied meanwhile. Resolves with the reason why no
+   * snapshot may be stored, or with null.
+   *
+   * @param replay feeds a new state the records below {@link end}
+   */
+  async tryFormat(replay: (scratch: AppliedState) => Promise<void>): Promise<LogError | null> {
+    const { end } = this
+    const { state, failure } = await tryFormat(this.rules, this.state, async () => {
+      const scratch = new AppliedState(this.definition)
+      await replay(scratch)
+      return scratch.state
+    })
+    assert(this.end === end, 'The state does not change while its format is tried')
+    this.#state = state
+    return failure
+  }
+
   /** Call it when a snapshot is stored. */
   noteSnapshot({ offset, data }: StateAt): void {
     if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes: data.length }
@@ -197,13 +221,19 @@ export class AppliedState implements CheckedState {
       const message = `Cannot upgrade ${definition.path} to version ${version}: the unknown option '${found}' seems to forbid that. Write ${meant}, or remove it`
       throw new LogError('INVALID', message)
     }
-    const state = this.#stepsTo(version).reduce(
-      (old, next) => next.tryMigrate(old),
+    const steps = this.#stepsTo(version)
+    // Only after the last version that shares a migrate is a further run one too many.
+    const state = steps.reduce(
+      (old, next, index) =>
+        steps[index + 1]?.sharesMigrate ? next.migrate(old) : next.tryMigrate(old),
       rules.copyState(this.state),
     )
     const removed = missingFields(this.state, rules.fields)
     const missing = missingFields(state, target.fields).filter((it) => !removed.includes(it))
-    if (missing.length === 0 || definition.acceptDifference) return state
+    if (missing.length === 0 || definition.acceptDifference) {
+      for (const step of steps) this.check?.afterTrial(step)
+      return state
+    }
     const message = `Cannot upgrade ${definition.path} to version ${version}: initial has ${quoted(missing)}, which the migrated state lacks. Correct migrate. Or pass acceptDifference: true, which adds no field`
     throw new LogError('INVALID', message)
   }

@@ -112,7 +112,7 @@ export interface MachineVersion<
   /**
    * For snapshots. Default: JSON, as for changes. It also rejects a state with two references to
    * the same object. If you name a `version`, copies are decoded too, so `decode` must have no side
-   * effect.
+   * effect. Without one, your own `decode` gets a warning, because no snapshot can be tried.
    */
   readonly stateFormat?: Serializer<NoInfer<State>>
 }

@@ -20,6 +20,8 @@ export class MachineDefinition {
   /** The oldest first. */
   readonly versions: readonly Rules[]
   readonly namesVersion: boolean
+  /** See {@link Rules.mayDecodeCopies}. */
+  readonly mayDecodeCopies: boolean
   readonly autoUpgrade: boolean
   readonly acceptDifference: boolean
   readonly copyResults: boolean | undefined
@@ -38,6 +40,7 @@ export class MachineDefinition {
     this.version = options.version ?? 1
     this.namesVersion = options.version !== undefined
     this.versions = versionsOf(options).map((it) => new Rules(path, it, this.namesVersion))
+    this.mayDecodeCopies = this.versions.every((rules) => rules.mayDecodeCopies)
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }
@@ -66,7 +69,7 @@ export class MachineDefinition {
 
   /** Throws LogError if the snapshot cannot be loaded, as far as the rules allow a trial. */
   trySnapshot(data: Uint8Array): void {
-    if (this.versions.every((rules) => rules.mayDecodeCopies)) this.decodeSnapshot(data)
+    if (this.mayDecodeCopies) this.decodeSnapshot(data)
   }
 
   /** The state in a snapshot of any version. Mind {@link Rules.mayDecodeCopies}. Throws LogError. */

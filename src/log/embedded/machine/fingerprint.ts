@@ -28,6 +28,11 @@ export interface Fingerprint {
   readonly lastRecord: string
   /** Of the state at `offset`; null if none was computed. */
   readonly checksum: number | null
+  /**
+   * In place of `checksum`, where a running instance would need the program's `decode` for that: of the
+   * live state, and of its encoding. Equal states may differ in one, by a cache or by the order of keys.
+   */
+  readonly undecoded?: { readonly checksum: number; readonly bytesCrc: number }
   /** A Highwater that knows versions has found the log empty, so no older one is to be expected. */
   readonly beganWithVersions: boolean
 }

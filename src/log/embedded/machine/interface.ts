@@ -66,8 +66,10 @@ export interface AnyStateMachine<State extends object, Change, Result = void, St
    * Rejects with LogError, as `Log.commit` does: see the error's `mayBeStored`. After FAILED, close the
    * machine and open it again. On a cluster, OUT_OF_RANGE means that the change is stored, but its result
    * is unknown, because this instance had to load a later snapshot.
+   *
+   * `toFixed` is no option. It lets `list.map(shop.commit, shop)` compile, whose index is ignored.
    */
-  commit(change: Change, options?: CommitOptions): Promise<Result>
+  commit(change: Change, options?: CommitOptions & { readonly toFixed?: unknown }): Promise<Result>
   /**
    * Stores the state, with at least the changes that were applied before the call. Then removes the
    * records that the previous snapshot covers, unless `keepChangesMs` or a reader keeps them. Commits go

@@ -6,7 +6,7 @@
  * beside that one, at the same offset or later. Nobody can tell then which of the two is right, and
  * refusing both would prevent a rollback. A running instance's fingerprint refuses no opening.
  */
-import { manualPage } from '../../../base/index.ts'
+import { crc32c, manualPage } from '../../../base/index.ts'
 import { LogError } from '../../errors.ts'
 import { DISPUTE } from '../history/retention.ts'
 import type { LogEvent } from '../options.ts'
@@ -53,6 +53,8 @@ export class RuleCheck {
   readonly #report: (event: LogEvent) => void
   /** New fields that nobody has accepted. No fingerprint lists them, so each opening warns. */
   #newFields: readonly string[] = []
+  /** The newest version whose shared `migrate` was reported. An upgrade may be tried many times. */
+  #sharedMigrateLast = 0
   #replayStart = 0
   #hasDiffered = false
   #lastWarning = ''
@@ -64,7 +66,7 @@ export class RuleCheck {
     report: (event: LogEvent) => void,
   ) {
     this.#definition = definition
-    this.#ahead = fingerprints.filter((it) => it.checksum !== null)
+    this.#ahead = fingerprints.filter((it) => it.checksum !== null || it.undecoded)
     this.stored = fingerprints.findLast(isClosed) ?? null
     this.beganWithVersions = fingerprints.some((it) => it.beganWithVersions)
     this.#report = report
@@ -125,10 +127,15 @@ export class RuleCheck {
     const { end, lastRecord } = applied
     const here = this.#ahead.filter((it) => it.offset === end && it.lastRecord === lastRecord)
     this.#ahead = this.#ahead.filter((it) => it.offset > end)
-    const checksum = here.length === 0 ? null : checksumOrNull(applied)
+    const checksum = here.every((it) => it.undecoded) ? null : checksumOrNull(applied)
     for (const stored of here) {
-      if (stored.checksum === checksum) this.#matched.push(stored)
-      else if (checksum !== null) this.#replayDiffers(stored, applied)
+      const isSame = stored.undecoded
+        ? matchesUndecoded(stored.undecoded, applied)
+        : checksum === null
+          ? null
+          : stored.checksum === checksum
+      if (isSame) this.#matched.push(stored)
+      else if (isSame !== null) this.#replayDiffers(stored, applied)
     }
     this.#refuseUncontested()
   }
@@ -169,6 +176,14 @@ export class RuleCheck {
     if (end > upgrades.length || rules.version === version) return
     const message = `The new log ${path} begins at version ${rules.version}, because autoUpgrade is false. So that version's schema and apply get the changes, and may drop the fields of version ${version}. Call upgrade(), unless older programs must use this log`
     this.#report({ level: 'warn', event: 'log.machine.behind', message })
+  }
+
+  /** Call it for each version of an upgrade that has passed its trial. */
+  afterTrial({ version, sharesMigrate }: Rules): void {
+    if (!sharesMigrate || version <= this.#sharedMigrateLast) return
+    this.#sharedMigrateLast = version
+    const message = `Version ${version} of ${this.#definition.path} has the same migrate as the version before it, so the upgrade runs that again, and may reset values. If a spread has copied it, write migrate: undefined before you upgrade. If you mean to repeat it, give version ${version} its own function`
+    this.#report({ level: 'warn', event: 'log.migrate.shared', message })
   }
 
   /** What to store at a clean close; null if the stored fingerprint is still right. */
@@ -245,6 +260,19 @@ export function differsFrom(stored: Fingerprint, applied: CheckedState): boolean
 
 export function quoted(fields: readonly string[]): string {
   return `the field${fields.length > 1 ? 's' : ''} '${fields.join(`', '`)}'`
+}
+
+/** Null if that is unknown. */
+function matchesUndecoded(
+  { checksum, bytesCrc }: NonNullable<Fingerprint['undecoded']>,
+  { rules, state }: CheckedState,
+): boolean | null {
+  try {
+    return crc32c(rules.encodeState(state)) === bytesCrc || checksumOf(state) === checksum
+  } catch (error) {
+    if (error instanceof LogError) return null
+    throw error
+  }
 }
 
 function checksumOrNull({ rules, state }: CheckedState): number | null {

@@ -67,6 +67,10 @@ export class Rules {
    * the `decode` of a program without a version may keep references into its result, such as an index.
    */
   readonly mayDecodeCopies: boolean
+  /** True if `decode` is the program's, and so may have side effects. */
+  readonly hasOwnDecode: boolean
+  /** True if the version before has the same `migrate`. */
+  readonly sharesMigrate: boolean
   readonly #path: string
   readonly #options: AnyVersion
   readonly #changeFormat: Serializer<unknown>
@@ -77,7 +81,10 @@ export class Rules {
   /** Throws LogError INVALID. An unsuitable `stateFormat` fails now, and not at the first snapshot. */
   constructor(path: string, options: AnyVersion, namesVersion: boolean) {
     this.version = options.version ?? 1
-    this.mayDecodeCopies = namesVersion || hasBuiltInDecode(options)
+    this.hasOwnDecode = !hasBuiltInDecode(options)
+    this.mayDecodeCopies = namesVersion || !this.hasOwnDecode
+    this.sharesMigrate =
+      options.migrate !== undefined && options.migrate === options.previous?.migrate
     this.#path = path
     this.#options = options
     this.#changeFormat = options.changeFormat ?? jsonChanges()
@@ -128,6 +135,15 @@ export class Rules {
     }
   }
 
+  /** For bytes that are not stored. Throws LogError INVALID. */
+  decodeOnTrial(bytes: Buffer): object {
+    try {
+      return this.#decodeState('INVALID', 'the encoded state', Buffer.from(bytes))
+    } catch (error) {
+      throw withStep(error, 'Nothing is lost. Correct stateFormat, and open the log again')
+    }
+  }
+
   /** The state as a snapshot would restore it, or as it is if none can. It shares no data with `state`. */
   copyState(state: object): object {
     try {
@@ -174,13 +190,10 @@ export class Rules {
    * as to recompute a total, so only one whose every run changes a value is refused.
    */
   tryMigrate(state: object): object {
-    const previous = this.#options.previous as AnyVersion | undefined
-    if (previous?.migrate === undefined || previous.migrate !== this.#options.migrate)
-      return this.migrate(state)
     const migrated = this.migrate(state)
-    const changed = allSteps(findLoss(migrated, this.migrate(this.copyState(migrated))))
+    const changed = this.sharesMigrate ? this.#changedBySecondRun(migrated) : null
     if (changed === null) return migrated
-    const message = `Cannot upgrade ${this.#path}: version ${this.version} has the same migrate as version ${previous.version}, which would change ${changed} again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
+    const message = `Cannot upgrade ${this.#path}: version ${this.version} has the same migrate as version ${this.#options.previous?.version}, which would change ${changed} again. Give version ${this.version} migrate: undefined. If you mean to repeat it, give it its own function`
     throw new LogError('INVALID', message)
   }
 
@@ -244,6 +257,16 @@ export class Rules {
     const parts = writer.finish()
     this.#checkSize(writer.sizeBytes)
     return { parts, loss: writer.loss }
+  }
+
+  #changedBySecondRun(migrated: object): string | null {
+    try {
+      return allSteps(findLoss(migrated, this.migrate(this.copyState(migrated))))
+    } catch (error) {
+      // It tells the versions apart, as by a number in the state, and knows no further step.
+      if (error instanceof LogError) return null
+      throw error
+    }
   }
 
   #restoredCopy(state: object): object {
@@ -325,7 +348,7 @@ function hasBuiltInDecode(options: {
   return name === 'deserialize' && decode === process.getBuiltinModule('node:v8').deserialize
 }
 
-function allSteps<T>(steps: Iterator<void, T>): T {
+export function allSteps<T>(steps: Iterator<void, T>): T {
   for (;;) {
     const step = steps.next()
     if (step.done === true) return step.value

@@ -1,0 +1,40 @@
+/**
+ * Who may not commit must not tell others what the state is. Brokers cannot enforce that: named readers
+ * need WRITE on `NAME.meta`, which also holds the snapshots, fingerprints and stops.
+ */
+import { isMissingRight } from '../../client/admin/index.ts'
+import type { TopicMetadata } from '../../client/index.ts'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import { asLogError } from '../errors.ts'
+import type { Partition } from '../partition/partition.ts'
+
+export class CommitRight {
+  readonly #records: Partition
+  #isMissing: boolean
+
+  constructor(records: Partition) {
+    this.#records = records
+    this.#isMissing = lacksWrite(records.topic.metadata)
+  }
+
+  /** As of the opening, or the last {@link check}. Null too if the broker does not tell the rights. */
+  get refusal(): string | null {
+    if (!this.#isMissing) return null
+    return `This user may not commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
+  }
+
+  /** Asks again while the right is missing. Rejects with LogError, such as NOT_ALLOWED. */
+  async check(): Promise<void> {
+    if (!this.#isMissing) return
+    const { client, topic } = this.#records
+    const { topics } = await client.patient
+      .metadata([topic.name], false, { withRights: true })
+      .catch((error: unknown) => Promise.reject(asLogError(error, `describe '${topic.name}'`)))
+    this.#isMissing = topics.some((it) => it.errorCode !== 0 || lacksWrite(it))
+    if (this.refusal !== null) throw new LogError('NOT_ALLOWED', this.refusal)
+  }
+}
+
+function lacksWrite({ topicAuthorizedOperations }: TopicMetadata): boolean {
+  return isMissingRight('WRITE', topicAuthorizedOperations)
+}
