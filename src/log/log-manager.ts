@@ -172,7 +172,8 @@ export class LogManager {
 
   /**
    * Opens the log of this topic's partition, or creates it in the log dir with the fewest
-   * partitions. A directory with the same name but another topic id is renamed to `…-stray`.
+   * partitions. A directory with the same name but another topic id is renamed to `…-stray`. So
+   * is a stray of this topic, unless `mayUseStray`.
    * Rejects with LogError CLOSED, NO_SPACE, INVALID, UNREADABLE, or FAILED, which includes the case
    * that a failed log dir may hold the partition.
    */
@@ -181,8 +182,9 @@ export class LogManager {
     partition: number,
     topicId: Uuid,
     config: LogConfig,
+    { mayUseStray = true } = {},
   ): Promise<PartitionLog> {
-    return this.#catalog.openOrCreate({ topic, partition }, topicId, config)
+    return this.#catalog.openOrCreate({ topic, partition }, topicId, config, mayUseStray)
   }
 
   /**

@@ -51,7 +51,12 @@ import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import { RemovalFlushes } from './cluster/removal-flushes.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
-import { declareLostReplicas, removeDeletedTopics, reportStrays } from './storage/reconcile.ts'
+import {
+  declareLostReplicas,
+  removeDeletedTopics,
+  reportStrays,
+  setAsideEarlierCopies,
+} from './storage/reconcile.ts'
 import { refuseUnrestoredBroker } from './storage/restored-cluster.ts'
 
 const CONNECT_MS_MAX = 2_000
@@ -132,6 +137,7 @@ export async function startBroker(
   await lifecycle.register()
   teardown.push(() => leave(core, lifecycle, endpoint))
   await declareLostReplicas(core, broker.partitions)
+  setAsideEarlierCopies(core)
   removeDeletedTopics(core)
   metadata.follow(broker)
   metadata.onChange((delta) => void removals.apply(delta))

@@ -24,3 +24,4 @@ export type { ProduceWaitOutcome, FetchWaiters } from './requests/waiting.ts'
 // A newly elected leader sends these probes to check whether another replica has a better log.
 export { isLogEndProbe } from './vetting/probes.ts'
 export { ProducerOrderGuard } from './leader/refused-batches.ts'
+export { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'

@@ -9,6 +9,7 @@ import type { Telemetry, TimeSliceScheduler } from '../io/index.ts'
 import { isDiskFull, LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
+import { isBeingAdded } from './added-replicas.ts'
 import { LogOpenQueue } from './open-queue.ts'
 import type { Partition } from './partition.ts'
 import type { EffectiveTopicConfig } from './policy.ts'
@@ -86,10 +87,13 @@ export class ReplicaOpener {
     const refusalReason = unsupportedTopics.unsupportedReason(topic.name)
     if (refusalReason !== null) return Promise.reject(new LogError('UNREADABLE', refusalReason))
     const config = this.#env.effectiveConfigOf(topic.name, image).log
+    const options = { mayUseStray: !isBeingAdded(image, nodeId) }
     const removeIfCurrent = (): boolean =>
       this.#opening.get(key) === opening && this.#opening.delete(key)
     const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
-      logTaskQueue.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
+      logTaskQueue.do(() =>
+        resolve(logs.openOrCreate(topic.name, image.index, topic.id, config, options)),
+      )
     }).then(
       (log) => {
         const latestImage = this.#env.image().topics.byId(topic.id)?.partitions[image.index]

@@ -22,6 +22,7 @@ import type {
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
+import { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'
 import { flushDependents } from './flush-dependents.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
 import { FullDiskHandler } from './full-disk-driver.ts'
@@ -375,6 +376,8 @@ export class Partitions {
     this.#refreshCount = 0
     for (const topic of delta.topics.removed) this.#removeTopic(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
+      if (before && wasAddedBetween(before, partition, nodeId))
+        this.#setAside(topic, partition.index)
       const wasMovedAway = before?.replicas.includes(nodeId) && !partition.replicas.includes(nodeId)
       if (wasMovedAway === true) this.#deleteReplica(topic, partition.index)
       else this.#scheduleRefresh(topic.id, partition.index)
@@ -514,11 +517,12 @@ export class Partitions {
     if (this.#unsupportedTopics.has(topic.name)) return this.#stopUnsupportedReplica(topic, image)
     this.#vetting.onMetadata(topic.id, image)
     if (partition === undefined) {
-      const { logs } = this.#options
+      const { logs, nodeId } = this.#options
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
       // If the partition has no leader, report this replica's log dir. It may be the only
       // candidate, and the controller cannot elect it while its directory assignment is stale.
-      const storedLog = image.leader < 0 ? logs.get(topic.name, image.index) : null
+      const isCandidate = image.leader < 0 && !awaitsNewLog(image, nodeId)
+      const storedLog = isCandidate ? logs.get(topic.name, image.index) : null
       if (storedLog !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
         this.#directories.reportIfChanged(topic.id, storedLog.logDir, image, () =>
           storedLog.belongsTo(topic.id),
@@ -618,6 +622,15 @@ export class Partitions {
     const { logs } = this.#options
     this.#closeReplica(topic, index)
     this.#logTaskQueue.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
+  }
+
+  /** Makes a stray of the log of an earlier assignment, if this node has missed its removal. */
+  #setAside(topic: TopicImage, index: number): void {
+    const { logs } = this.#options
+    const log = logs.get(topic.name, index)
+    if (log === null) return
+    this.#closeReplica(topic, index)
+    this.#logTaskQueue.do(() => void logs.markStray(log).catch(ignoreLogError))
   }
 
   /** Ends a replica's role, or cancels its open. Returns the partition if it was open. */

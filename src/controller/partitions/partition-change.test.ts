@@ -132,10 +132,10 @@ describe('a preferred election', () => {
 })
 
 describe('directories', () => {
-  it('of new replicas are their only one, or left to the broker', () => {
+  it('of new replicas are left to the broker, even if it has only one', () => {
     const two = brokerRecord(5, { logDirs: [directoryOf(5), directoryOf(95)] })
     const cluster = applyRecords(without(), [two])
     const outcome = change({}, { replicas: [1, 2, 3, 4, 5] }, { cluster })
-    expect(outcome?.directories.slice(3)).toEqual([directoryOf(4), 'AAAAAAAAAAAAAAAAAAAAAQ'])
+    expect(outcome?.directories.slice(3)).toEqual(Array(2).fill('AAAAAAAAAAAAAAAAAAAAAQ'))
   })
 })

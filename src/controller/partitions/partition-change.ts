@@ -6,6 +6,7 @@
 import { isSameList } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import {
+  directoryIds,
   LOG_DIRECTORIES_SINCE,
   metadataRecord,
   onlyRemovesReplicas,
@@ -228,12 +229,14 @@ function assignmentChanges(
   before: PartitionImage,
   wanted: Wanted,
   { directories }: PartitionTarget,
-  { metadataVersion, defaultDirectory }: PartitionRules,
+  { metadataVersion }: PartitionRules,
 ): Change {
   const { replicas, addingReplicas, removingReplicas } = wanted
   const recorded = new Map(before.replicas.map((id, i) => [id, before.directories[i]]))
+  // An added replica has no directory until its broker reports one. By that the broker tells the
+  // folder of an earlier assignment from the copy that it has begun for this one.
   const after = replicas.map(
-    (id) => directories?.get(id) ?? recorded.get(id) ?? defaultDirectory(id),
+    (id) => directories?.get(id) ?? recorded.get(id) ?? directoryIds.UNASSIGNED,
   )
   const areRecorded = metadataVersion >= LOG_DIRECTORIES_SINCE
   return {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { applyRecords } from '../../metadata/index.ts'
+import { applyRecords, directoryIds } from '../../metadata/index.ts'
 import type { MetadataImage, RecordValue } from '../../metadata/index.ts'
 import { errorName } from '../../protocol/index.ts'
 import {
@@ -66,7 +66,9 @@ describe('beginning a move', () => {
       isr: [1, 2, 3],
       leader: 1,
       leaderEpoch: 5,
-      directories: [1, 4, 5, 2, 3].map(directoryOf),
+      directories: [1, 4, 5, 2, 3].map((id) =>
+        id > 3 ? directoryIds.UNASSIGNED : directoryOf(id),
+      ),
     })
   })
 

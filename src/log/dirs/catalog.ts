@@ -175,12 +175,13 @@ export class LogRegistry {
 
   /**
    * Opens the partition's log, or creates it. A directory with the same name but another topic id
-   * is renamed to `…-stray`.
+   * is renamed to `…-stray`. So is a stray of this topic, unless `mayUseStray`.
    */
   openOrCreate(
     topicPartition: TopicPartition,
     topicId: Uuid,
     config: LogConfig,
+    mayUseStray: boolean,
   ): Promise<PartitionLog> {
     return this.#runSerialized(topicPartition, async (name) => {
       let stored = this.#logs.get(name)
@@ -189,7 +190,7 @@ export class LogRegistry {
         stored = undefined
       }
       stored ??=
-        this.#restoreStrayAsReplica(name, topicId) ??
+        (mayUseStray ? this.#restoreStrayAsReplica(name, topicId) : null) ??
         (await this.#create(topicPartition, name, topicId))
       return stored.openWithTopicId(topicId, config)
     })

@@ -15,6 +15,7 @@ import type {
   CommittedBatch,
   MetadataImage,
   MetadataRecord,
+  PartitionImage,
   Provenance,
 } from '../../metadata/index.ts'
 import { QuorumError, readStoredImage } from '../../quorum/index.ts'
@@ -87,6 +88,11 @@ export class LastRun implements MetadataListener {
     return (
       this.#before.cluster.broker(this.#nodeId) === undefined || this.#wasReplica(which, topicId)
     )
+  }
+
+  /** The partition as this node last knew it, if it did. */
+  partitionBefore(topicId: Uuid, index: number): PartitionImage | undefined {
+    return this.#before.topics.partition(topicId, index)
   }
 
   /** Frees the memory. From now on the running broker sees each deletion itself. */

@@ -13,6 +13,7 @@ import {
   unsupportedTopicReason,
 } from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
+import { awaitsNewLog, wasAddedBetween } from '../../replication/index.ts'
 import type { Partitions } from '../../replication/index.ts'
 import type { NodeCore } from '../node-core.ts'
 import { someOf } from './evidence.ts'
@@ -55,6 +56,19 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   const needed = new Set(lost.map(nameOf))
   for (const which of missing) if (!needed.has(nameOf(which))) void logs.moves.confirm(which, null)
   reportLostReplicas(core)
+}
+
+/** Makes strays of the logs that were here before a reassignment added their replicas. */
+export function setAsideEarlierCopies({ logs, metadata, identity, lastRun }: NodeCore): void {
+  const { nodeId } = identity
+  for (const log of logs.list()) {
+    const topic = metadata.image.topics.byName(log.topic)
+    const now = topic?.partitions[log.partition]
+    if (topic === undefined || now === undefined) continue
+    const before = lastRun.partitionBefore(topic.id, log.partition) ?? now
+    if (awaitsNewLog(now, nodeId) || wasAddedBetween(before, now, nodeId))
+      logs.markStray(log).catch(ignoreDiskTrouble)
+  }
 }
 
 /** Deletes the logs of topics that were deleted while the broker was down. */

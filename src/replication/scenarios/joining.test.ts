@@ -1,8 +1,9 @@
 /** Tests replicas that join, rejoin and leave under difficult conditions. */
 import { expect, test } from 'vitest'
+import { metadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
-import { TestCluster } from '../cluster.fixture.ts'
+import { TestCluster, TOPIC_ID } from '../cluster.fixture.ts'
 import type { ClusterOptions, TestBroker } from '../cluster.fixture.ts'
 
 let cluster: TestCluster
@@ -97,6 +98,19 @@ test('a replica that was reassigned while its broker was down is kept as a stray
   await pass(200)
   expect(three.logs?.get('t', 0)).toBeNull()
   expect(three.logs?.dirs[0]?.strays).toEqual(['t-0'])
+})
+
+test('a running broker that learns of a removal and a new assignment at once starts empty', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  await cluster.world.settle(cluster.produce(one, 'a'))
+  const which = { topicId: TOPIC_ID, partitionId: 0 }
+  cluster.controller.commit(
+    metadataRecord('partitionChange', { ...which, replicas: [1, 2], isr: [1, 2], leader: 1 }),
+    metadataRecord('partitionChange', { ...which, replicas: [1, 2, 3], addingReplicas: [3] }),
+  )
+  await pass(30_000)
+  expect(three.logs?.dirs[0]?.strays).toEqual([expect.stringMatching(/^t-0\..*-stray$/)])
+  expect([three.partition().log.logEnd, cluster.controller.partition().isr]).toEqual([1, [1, 2, 3]])
 })
 
 test('a batch that is retried after a failed flush is acknowledged once it is on disk', async () => {

@@ -1,0 +1,33 @@
+/**
+ * A replica that a reassignment adds starts empty. Its broker may still have the folder of an earlier
+ * assignment, but no leader has kept tombstones and markers for that copy since, so it would bring
+ * deleted keys back. The folder becomes a stray, and a stray does not return as an added replica.
+ */
+import { directoryIds } from '../metadata/index.ts'
+import type { PartitionImage } from '../metadata/index.ts'
+
+/** True if a reassignment is adding the replica, and no election relies on its records yet. */
+export function isBeingAdded(partition: PartitionImage, nodeId: number): boolean {
+  const { addingReplicas, isr, elr, lastKnownElr } = partition
+  return addingReplicas.includes(nodeId) && ![...isr, ...elr, ...lastKnownElr].includes(nodeId)
+}
+
+/**
+ * True if the broker has not reported a log for the added replica. Apache Kafka's controllers and
+ * those of Highwater 0.5 wait for that report only from a broker with several log dirs.
+ */
+export function awaitsNewLog(partition: PartitionImage, nodeId: number): boolean {
+  const directory = partition.directories[partition.replicas.indexOf(nodeId)]
+  return directory === directoryIds.UNASSIGNED && isBeingAdded(partition, nodeId)
+}
+
+/** True if the replica was added between two images, which need not show its earlier removal. */
+export function wasAddedBetween(
+  before: PartitionImage,
+  after: PartitionImage,
+  nodeId: number,
+): boolean {
+  if (!before.addingReplicas.includes(nodeId)) return isBeingAdded(after, nodeId)
+  const directory = before.directories[before.replicas.indexOf(nodeId)]
+  return directory !== directoryIds.UNASSIGNED && awaitsNewLog(after, nodeId)
+}
