@@ -21,7 +21,7 @@ import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import { ReplicationThrottle } from './throttle.ts'
 import { awaitMinBytes, ProduceWaiters } from './requests/waiting.ts'
 
-const io = nodeIo({ telemetry: { level: 'error' } })
+const io = nodeIo({ telemetry: { level: 'error', write: (line) => console.error(line) } })
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup()

@@ -14,7 +14,7 @@ import { RpcError } from '../rpc/index.ts'
 import { policyWith } from './cluster.fixture.ts'
 import { Partitions } from './partitions.ts'
 
-const io = nodeIo({ telemetry: { level: 'error' } })
+const io = nodeIo({ telemetry: { level: 'error', write: (line) => console.error(line) } })
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
   vi.useRealTimers()
