@@ -190,7 +190,7 @@ function placementOf({ replicas }: PartitionFacts, racks: Racks): string {
 function flushSettings(topic: TopicFacts, partition: PartitionFacts, racks: Racks): Setting[] {
   const { flushBeforeAck, flushMessages, flushPurpose } = topic
   if (flushBeforeAck === null) return [flushMessages]
-  const { batches, reason } = flushOfPartition(topic, partition, racks)
+  const { isFlushed, reason } = flushOfPartition(topic, partition, racks)
   const cause = flushPurpose?.cause
   const shown: Record<typeof reason, Partial<Setting>> = {
     setting: {},
@@ -204,12 +204,9 @@ function flushSettings(topic: TopicFacts, partition: PartitionFacts, racks: Rack
     restore: { value: 'true', origin: 'until the restore ends' },
     shareGroups: { value: 'true', origin: `for share groups, because topic ${cause} sets it` },
     transactions: { value: 'true', origin: `for transactions, because topic ${cause} flushes` },
-    transactionalOffsets: {
-      value: 'true only for transactions',
-      origin: `because topic ${cause} flushes`,
-    },
+    transactionState: { value: 'true', origin: 'for transactions' },
   }
-  return [{ ...flushBeforeAck, ...shown[reason] }, ...(batches === 'all' ? [] : [flushMessages])]
+  return [{ ...flushBeforeAck, ...shown[reason] }, ...(isFlushed ? [] : [flushMessages])]
 }
 
 function notesOn(topic: TopicFacts, racks: Racks, acks: Acks): string[] {
@@ -243,5 +240,5 @@ function howLongUnflushed({ flushBeforeAck, flushMs, flushMessages }: TopicFacts
   if (flushBeforeAck === null) {
     return `In the page cache until then, records are ${by ?? 'written to the disk when the kernel likes, usually within 30 s'}.`
   }
-  return `In the page cache, records are ${by ?? 'flushed in the background after about 5 s, or later if the disk cannot keep up'}; 'highwater cluster exposure' counts those that are not on any disk now.`
+  return `In the page cache, records are ${by ?? 'flushed in the background after about 5 s, or later if the disk cannot keep up'}; 'highwater cluster exposure' counts those that are not on any disk now. Transactions flush at once, unless both of their internal topics set flush.before.ack=false.`
 }

@@ -20,21 +20,21 @@ export function findMixedFlushing(
   if (offsets === undefined) return null
   const flush = offsets.partitions
     .map((it) => flushOfPartition(offsets, it, racks))
-    .find(({ batches }) => batches !== 'none')
+    .find(({ isFlushed }) => isFlushed)
   const unflushed = known.filter(
     (topic) =>
       !topic.isInternal && topic.partitions.some((it) => !isFlushedBeforeAck(topic, it, racks)),
   )
   if (flush === undefined || unflushed.length === 0) return null
   const { flushPurpose, flushBeforeAck } = offsets
-  const whose = flush.batches === 'all' ? 'all groups' : 'transactions'
   const why =
     flush.reason === flushPurpose?.reason ? `, because topic ${flushPurpose.cause} flushes` : ''
+  const who = flushBeforeAck === null ? 'a program' : 'a program without transactions'
   const setting =
     flushBeforeAck === null ? 'log.flush.interval.messages=1' : 'log.flush.before.ack=true'
   return {
     topics: unflushed.map(({ topic }) => topic),
-    problem: `The offsets of ${whose} are flushed at once${why}. After a power cut of all nodes, a program that writes to an unflushed topic can resume past input whose output is lost`,
+    problem: `The offsets of all groups are flushed at once${why}. After a power cut of all nodes, ${who} that writes to an unflushed topic can resume past input whose output is lost`,
     advice: `'highwater config set broker default ${setting}' flushes every topic that has no setting of its own`,
   }
 }

@@ -164,6 +164,11 @@ export class PartitionLog {
     return ackableOffsetOf(this.#usableState)
   }
 
+  /** True if a batch of a transaction was appended or replayed since the log opened. */
+  get hasSeenTransaction(): boolean {
+    return this.#state.flushState.transactionalEnd > 0
+  }
+
   /**
    * Resolves at the end of this event loop iteration, if the log has buffered appends that are
    * written together at that point. Otherwise null.

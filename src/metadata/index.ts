@@ -49,7 +49,7 @@ export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/grou
 export { GroupSettings, groupSettings, shareOffsetReset } from './configs/group/group-settings.ts'
 export type { OffsetReset } from './configs/group/group-configs.ts'
 export { checkTopicConfigs } from './configs/checks/topic-check.ts'
-export { flushesForGood, flushOf, flushPurposeOf } from './configs/flush-rules.ts'
+export { flushesTransactionsIn, flushOf, flushPurposeOf } from './configs/flush-rules.ts'
 export type { Flush, FlushFacts, FlushPartition, FlushPurpose } from './configs/flush-rules.ts'
 export { resolveTopicConfig, topicSettings } from './configs/topic-settings.ts'
 export type { TopicCompressionType, TopicSettings } from './configs/topic-settings.ts'

@@ -117,6 +117,8 @@ test(
     await set(OFFSETS, 'false')
     await verdicts(OFFSETS, STATE).toEqual(['may lose', 'kept'])
     await set('orders', null)
+    await verdicts(STATE).toEqual(['kept'])
+    await set(STATE, 'false')
     await verdicts(STATE).toEqual(['may lose'])
   },
 )
@@ -140,7 +142,7 @@ test(
     await transact(kafka)
     await bothName(undefined)
     await run('config set topic orders flush.messages=1')
-    await bothName('transactions')
+    await bothName(undefined)
     await run('config set topic orders flush.before.ack=true')
     await bothName('all groups')
     const text = await run('explain durability -t invoices')

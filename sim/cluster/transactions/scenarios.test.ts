@@ -6,6 +6,7 @@
 import { describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
+import { setFlush } from '../cuts/admin.ts'
 import { LOG_DIR } from '../profile.ts'
 import { FIRST, TOPIC } from './plan.ts'
 import {
@@ -295,8 +296,10 @@ describe('a restart', () => {
     ['flush.before.ack', { 'flush.before.ack': 'true' }, 3],
     ['flush.messages', { 'flush.messages': '1' }, 3],
     ['one replica', {}, 1],
+    ['default settings', {}, 3],
+    ['one replica that does not flush', { 'flush.before.ack': 'false' }, 1],
   ] as const)(
-    'after a power cut of all nodes tears nothing, if only the data topic flushes: %s',
+    'after a power cut of all nodes tears nothing, on a topic with %s',
     ([, settings, replicas]) =>
       play({ nodes: 3, properties: { 'log.flush.before.ack': 'auto' } }, async (scene) => {
         const producer = await scene.producer('a', 'tv2')
@@ -319,6 +322,26 @@ describe('a restart', () => {
 })
 
 describe('administration', () => {
+  test('turns the flushes of running partitions off with false on both internal topics, and on again', () =>
+    play({ nodes: 3 }, async (scene) => {
+      const producer = await scene.producer('a', 'tv2')
+      await stableOffset(scene.router, 'g', FIRST)
+      await producer.send(FIRST, 'first')
+      for (const [topic, value, unflushed] of [
+        ['__transaction_state', 'false', 0],
+        ['__consumer_offsets', 'false', 1],
+        ['__transaction_state', 'auto', 0],
+      ] as const) {
+        await setFlush(scene.router, topic, value)
+        await scene.sleep(1_000)
+        expect(await producer.send(FIRST, value)).toBe(0)
+        for (const { running } of scene.cluster.nodes) {
+          const log = running?.parts.logs.get(TOPIC, 0)?.openedLog
+          expect(log && log.logEnd - log.durableEnd).toBe(unflushed)
+        }
+      }
+    }))
+
   test('raises transaction.version in the middle of a transaction', () =>
     play({}, async (scene) => {
       const level = async () => {

@@ -11,7 +11,7 @@ export const reassignedBeforeTheFlush: Exhibit = {
   patches: [
     {
       file: 'src/metadata/configs/flush-rules.ts',
-      find: "return { batches: 'all', reason: 'reassignment' }",
+      find: "return { isFlushed: true, reason: 'reassignment' }",
       replace: 'return lasting',
     },
     {

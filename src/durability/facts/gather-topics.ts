@@ -1,12 +1,12 @@
 /** Reads the replicas and the durability settings of topics, from any Kafka cluster. */
 import { queueOfTopic, slices } from '../../base/index.ts'
-import { describeTopics, listBrokers, topicSettings } from '../../client/admin/index.ts'
+import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { TopicLayout } from '../../http/index.ts'
-import { COORDINATOR_TOPICS, flushPurposeOf, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
+import { COORDINATOR_TOPICS, flushPurposeOf } from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
-import { isFlushedBeforeAck, QUEUE_TOPICS } from './topic-facts.ts'
+import { QUEUE_TOPICS } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -44,13 +44,13 @@ export async function gatherTopics(
   { skipsDenied = false } = {},
 ): Promise<TopicFacts[]> {
   const topics = await readTopics(client, names, skipsDenied)
-  if (names === null) return withFlushPurposes(client, topics, topics)
+  if (names === null) return withFlushPurposes(topics, topics)
   const dependsOnAll = topics.some(
     ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
   )
   const others = dependsOnAll ? null : await findTopicsOfSameQueues(client, topics)
-  if (others?.length === 0) return withFlushPurposes(client, topics, topics)
-  return withFlushPurposes(client, topics, await readTopics(client, others, true))
+  if (others?.length === 0) return withFlushPurposes(topics, topics)
+  return withFlushPurposes(topics, await readTopics(client, others, true))
 }
 
 /** Asks nothing about a topic with retention, which no job queue has. */
@@ -73,7 +73,7 @@ export async function completeTopics(
 ): Promise<TopicFacts[]> {
   const sorted = all.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
   const topics = await withSettings(client, sorted, true)
-  return withFlushPurposes(client, topics, topics)
+  return withFlushPurposes(topics, topics)
 }
 
 /** The topics with the progress of groups, as far as they exist and the caller may see them. */
@@ -85,16 +85,13 @@ export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFac
 
 /**
  * DescribeConfigs does not show that a topic flushes because of others, so this derives
- * it from `all` topics. Topics that the caller may not see can only make the result too cautious.
+ * it from `all` topics. Topics that the caller may not see count as absent.
  */
-async function withFlushPurposes(
-  client: ClusterClient,
+function withFlushPurposes(
   topics: readonly TopicFacts[],
   all: readonly TopicFacts[],
-): Promise<TopicFacts[]> {
+): TopicFacts[] {
   const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
-  const brokers = settings.has(TRANSACTIONS_TOPIC) ? await listBrokers(client) : []
-  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
   const ofLetters = new Set(
     [...topics, ...all].flatMap((it) => (it.takesDeadLetters ? it.topic : [])),
   )
@@ -106,18 +103,11 @@ async function withFlushPurposes(
     },
     takesDeadLetters: (topic) => ofLetters.has(topic),
     findAskingTopic: () => all.find(({ topic }) => facts.ownSettingOf(topic) === 'true')?.topic,
-    findFlushingTopic: () =>
-      all
-        .filter(({ topic }) => !COORDINATOR_TOPICS.includes(topic))
-        .map(withPurpose)
-        .find((topic) => topic.partitions.some((it) => isFlushedBeforeAck(topic, it, racks)))
-        ?.topic,
   }
-  function withPurpose(it: TopicFacts): TopicFacts {
+  return topics.map((it) => {
     const flushPurpose = it.flushBeforeAck === null ? null : flushPurposeOf(it.topic, facts)
     return flushPurpose === null ? it : { ...it, flushPurpose }
-  }
-  return topics.map(withPurpose)
+  })
 }
 
 async function readTopics(

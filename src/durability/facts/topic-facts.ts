@@ -84,7 +84,7 @@ export function isFlushedBeforeAck(
   partition: PartitionFacts,
   racks: Racks,
 ): boolean {
-  return flushOfPartition(topic, partition, racks).batches === 'all'
+  return flushOfPartition(topic, partition, racks).isFlushed
 }
 
 /** The rack that holds all replicas; null if they span racks, or if a rack is unknown. */

@@ -65,6 +65,15 @@ test('with flushTransactions only a transactional batch waits for a flush', asyn
   expect([ackableOffsetAfterAppend(), log.durableEnd]).toEqual([3, 2])
 })
 
+test('a plain record that replaces a truncated transactional one waits for no flush', async () => {
+  const { log } = await open({ flushTransactions: true })
+  log.append(numbered(7, 0, { transactional: true }), EPOCH)
+  await log.truncateTo(0)
+  log.append(batch(), EPOCH)
+  await log.advanceAckableOffset()
+  expect([log.ackableOffset, log.durableEnd]).toEqual([1, 0])
+})
+
 test('flush.ms delays no acknowledgement', async () => {
   const { log, ackableOffsetAfterAppend } = await open({ flushMs: 500 })
   expect([ackableOffsetAfterAppend(), log.durableEnd]).toEqual([1, 0])

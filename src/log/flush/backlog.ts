@@ -45,8 +45,8 @@ export class FlushState {
    */
   flushedAtMs: number | null = null
   /**
-   * The end of the last transactional batch or marker that was appended since the log opened. After
-   * a truncation it may be too high, which costs only flushes.
+   * The end of the last transactional batch or marker that was appended or replayed since the log
+   * opened; 0 if there is none. Recovery replays all that may be unflushed.
    */
   transactionalEnd = 0
   /**

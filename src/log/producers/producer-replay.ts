@@ -3,7 +3,7 @@
  * and the batches after it. The generators here yield file reads (disk/read-steps.ts).
  */
 import { AssertionError } from '../../base/index.ts'
-import { isControl } from '../../records/index.ts'
+import { isControl, isTransactional, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { scanFlushedBatches } from '../recovery/read-flushed.ts'
@@ -43,11 +43,14 @@ export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | 
  * grow with their number.
  */
 export function createProducerReplayer(log: LogState, highWatermark: number): ReplayBatch {
-  const { producers } = log
+  const { producers, flushState } = log
   const expiryContext = producerExpiryContextOf(log)
   return (header, buffer) => {
     const aborted = producers.replay(header, buffer, expiryContext)
     if (isControl(header)) producers.onHighWatermark(highWatermark)
+    // A killed process may have left the batch in the page cache, and its retry appends nothing.
+    if (isTransactional(header))
+      flushState.transactionalEnd = Math.max(flushState.transactionalEnd, offsetEndOf(header))
     return aborted
   }
 }

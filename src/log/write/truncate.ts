@@ -266,6 +266,7 @@ function applyTruncation(
  */
 function truncateDerivedState(log: LogState, offset: number): void {
   log.flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
+  log.flushState.transactionalEnd = Math.min(log.flushState.transactionalEnd, offset)
   log.recentlyWrittenRange = null
   log.readHints = null
   // `pageCacheEnd` tracks the offset up to which appends are written, but not necessarily fsynced.

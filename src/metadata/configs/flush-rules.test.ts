@@ -6,18 +6,21 @@ const AUTO = { flushBeforeAck: 'auto', flushMessages: Infinity, purpose: null }
 const rackOf = (id: number) => (id <= 3 ? 'a' : id === 4 ? 'b' : null)
 
 test.for([
-  [{}, [5], 'all', 'oneReplica'],
-  [{}, [1, 2, 3], 'all', 'oneRack'],
-  [{}, [1, 2, 4], 'none', 'severalRacks'],
-  [{}, [5, 6, 7], 'none', 'severalRacks'],
-  [{}, [1, 5], 'none', 'severalRacks'],
-  [{ flushBeforeAck: 'true' }, [1, 4], 'all', 'setting'],
-  [{ flushBeforeAck: 'false' }, [5], 'none', 'setting'],
-  [{ flushBeforeAck: 'false', flushMessages: 1 }, [1, 4], 'all', 'flushMessages'],
-  [{ flushMessages: 2 }, [1, 4], 'none', 'severalRacks'],
-] as const)('a topic with %j on brokers %j flushes %s: %s', ([own, replicas, batches, reason]) => {
-  expect(flushOf({ ...AUTO, ...own }, { replicas }, rackOf)).toEqual({ batches, reason })
-})
+  [{}, [5], true, 'oneReplica'],
+  [{}, [1, 2, 3], true, 'oneRack'],
+  [{}, [1, 2, 4], false, 'severalRacks'],
+  [{}, [5, 6, 7], false, 'severalRacks'],
+  [{}, [1, 5], false, 'severalRacks'],
+  [{ flushBeforeAck: 'true' }, [1, 4], true, 'setting'],
+  [{ flushBeforeAck: 'false' }, [5], false, 'setting'],
+  [{ flushBeforeAck: 'false', flushMessages: 1 }, [1, 4], true, 'flushMessages'],
+  [{ flushMessages: 2 }, [1, 4], false, 'severalRacks'],
+] as const)(
+  'a topic with %j on brokers %j flushes: %s, for the reason %s',
+  ([own, replicas, isFlushed, reason]) => {
+    expect(flushOf({ ...AUTO, ...own }, { replicas }, rackOf)).toEqual({ isFlushed, reason })
+  },
+)
 
 test.for<[number[], number[], string]>([
   [[5], [6], 'oneReplica'],
@@ -29,7 +32,7 @@ test.for<[number[], number[], string]>([
   const addingReplicas = to.filter((id) => !from.includes(id))
   const removingReplicas = from.filter((id) => !to.includes(id))
   const partition = { replicas: [...from, ...addingReplicas], addingReplicas, removingReplicas }
-  expect(flushOf(AUTO, partition, rackOf)).toEqual({ batches: 'all', reason })
+  expect(flushOf(AUTO, partition, rackOf)).toEqual({ isFlushed: true, reason })
 })
 
 test("a job queue's topics flush unless they say false", () => {
@@ -45,7 +48,6 @@ test("a job queue's topics flush unless they say false", () => {
     ownSettingOf: (topic: string) => own.get(topic),
     takesDeadLetters: () => false,
     findAskingTopic: () => undefined,
-    findFlushingTopic: () => undefined,
   }
   expect([...own.keys()].filter((it) => flushPurposeOf(it, facts))).toEqual(['q', 'q.delayed'])
 })

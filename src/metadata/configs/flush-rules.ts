@@ -1,19 +1,16 @@
 /**
  * Whether a partition flushes before it acknowledges, and why. Brokers and tools both ask
- * {@link flushOf}. The table in docs/concepts/durability.md lists the same reasons.
+ * {@link flushOf}. The table in docs/concepts/durability.md lists the same reasons. The batches and
+ * markers of transactions flush in the other partitions too: see {@link flushesTransactions}.
  */
 import { queueOfTopic } from '../../base/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../coordinator-topics.ts'
+import type { MetadataImage } from '../image/image.ts'
 
 /** A use of a topic that needs flushes, whatever the brokers' default says. */
 export interface FlushPurpose {
-  readonly reason:
-    | 'jobQueue'
-    | 'deadLetters'
-    | 'shareGroups'
-    | 'transactions'
-    | 'transactionalOffsets'
-  /** The job queue, the dead-letter topic itself, or the flushing topic that an internal topic follows. */
+  readonly reason: 'jobQueue' | 'deadLetters' | 'shareGroups' | 'transactions' | 'transactionState'
+  /** The job queue, the flushing topic that an internal topic follows, or else the topic itself. */
   readonly cause: string
 }
 
@@ -35,8 +32,8 @@ export interface FlushPartition {
 }
 
 export interface Flush {
-  /** The batches whose acknowledgement waits for the disk. Markers count as transactional. */
-  readonly batches: 'all' | 'transactional' | 'none'
+  /** The acknowledgement of every batch waits for the disk. */
+  readonly isFlushed: boolean
   readonly reason:
     | FlushPurpose['reason']
     | 'setting'
@@ -48,36 +45,28 @@ export interface Flush {
     | 'restore'
 }
 
-/** True if all batches flush, and not only until an operation ends. */
-export function flushesForGood({ batches, reason }: Flush): boolean {
-  return batches === 'all' && reason !== 'reassignment' && reason !== 'restore'
-}
-
 /** Null for a broker without `broker.rack`. */
 type RackOf = (brokerId: number) => string | null
 
 /** Of several reasons, this gives the first. */
 export function flushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
   const lasting = lastingFlushOf(topic, partition, rackOf)
-  if (lasting.batches === 'all') return lasting
+  if (lasting.isFlushed) return lasting
   // These copy records that may have long been on disk, so no setting turns their flushes off.
   const { addingReplicas = [], removingReplicas = [] } = partition
   if (addingReplicas.length + removingReplicas.length > 0)
-    return { batches: 'all', reason: 'reassignment' }
-  return topic.isInRestore ? { batches: 'all', reason: 'restore' } : lasting
+    return { isFlushed: true, reason: 'reassignment' }
+  return topic.isInRestore ? { isFlushed: true, reason: 'restore' } : lasting
 }
 
 function lastingFlushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
   const { flushBeforeAck, flushMessages, purpose } = topic
-  if (flushBeforeAck === 'true') return { batches: 'all', reason: 'setting' }
+  if (flushBeforeAck === 'true') return { isFlushed: true, reason: 'setting' }
   const placement = flushBeforeAck === 'auto' ? sharedFailureDomain(partition, rackOf) : null
-  if (placement !== null) return { batches: 'all', reason: placement }
-  if (flushMessages <= 1) return { batches: 'all', reason: 'flushMessages' }
-  if (purpose !== null) {
-    const { reason } = purpose
-    return { batches: reason === 'transactionalOffsets' ? 'transactional' : 'all', reason }
-  }
-  return { batches: 'none', reason: flushBeforeAck === 'auto' ? 'severalRacks' : 'setting' }
+  if (placement !== null) return { isFlushed: true, reason: placement }
+  if (flushMessages <= 1) return { isFlushed: true, reason: 'flushMessages' }
+  if (purpose !== null) return { isFlushed: true, reason: purpose.reason }
+  return { isFlushed: false, reason: flushBeforeAck === 'auto' ? 'severalRacks' : 'setting' }
 }
 
 /**
@@ -105,11 +94,26 @@ export interface FlushFacts {
   takesDeadLetters(topic: string): boolean
   /** Any topic whose own setting is `true`. */
   findAskingTopic(): string | undefined
-  /** Any topic but the coordinators' that has a partition which flushes, for any lasting reason. */
-  findFlushingTopic(): string | undefined
+}
+
+/**
+ * Whether the records, markers, offsets and state of transactions flush, on every topic. It is one
+ * answer for the whole cluster, because a power cut tears a transaction that flushes in part.
+ */
+function flushesTransactions(ownSettingOf: (topic: string) => string | undefined): boolean {
+  return ownSettingOf(TRANSACTIONS_TOPIC) !== 'false' || ownSettingOf(OFFSETS_TOPIC) !== 'false'
+}
+
+/** {@link flushesTransactions} by a node's metadata. */
+export function flushesTransactionsIn({ configs }: MetadataImage): boolean {
+  return flushesTransactions((it) =>
+    configs.ofTopic(it).get('flush.before.ack')?.trim().toLowerCase(),
+  )
 }
 
 export function flushPurposeOf(topic: string, facts: FlushFacts): FlushPurpose | null {
+  if (topic === TRANSACTIONS_TOPIC && flushesTransactions((it) => facts.ownSettingOf(it)))
+    return { reason: 'transactionState', cause: topic }
   const own = facts.ownSettingOf(topic)
   // A retry, a delay and a dead letter each copy a job, and then give up the original.
   const queue = queueOfTopic(topic, (it) => facts.exists(it))
@@ -117,26 +121,21 @@ export function flushPurposeOf(topic: string, facts: FlushFacts): FlushPurpose |
   // A broker archives a rejected record as soon as its dead letter is acknowledged.
   if (own !== 'false' && facts.takesDeadLetters(topic))
     return { reason: 'deadLetters', cause: topic }
-  return own === undefined ? purposeOfCoordinatorTopic(topic, facts) : null
+  return own === undefined ? purposeOfProgressTopic(topic, facts) : null
 }
 
 /**
- * A power cut would tear a transaction if its data survived, but its outcome or its offsets did
- * not. And a share group would get accepted records again if they survived, but its state did not,
- * or the note in `__consumer_offsets` that it has state.
+ * After a power cut, a share group would get accepted records again if they survived, but its state
+ * did not, or the note in `__consumer_offsets` that it has state.
  *
  * Flushed offsets have a price: a program whose output does not flush resumes after what it has
  * lost. So plain commits flush only if somebody has set `flush.before.ack=true` on a topic.
  */
-function purposeOfCoordinatorTopic(topic: string, facts: FlushFacts): FlushPurpose | null {
-  const serves = (state: string) =>
-    (topic === state || topic === OFFSETS_TOPIC) && facts.exists(state)
-  const servesTransactions = serves(TRANSACTIONS_TOPIC)
-  if (!servesTransactions && !serves(SHARE_STATE_TOPIC)) return null
-  const asking = facts.findAskingTopic()
-  if (asking !== undefined)
-    return { reason: servesTransactions ? 'transactions' : 'shareGroups', cause: asking }
-  const cause = servesTransactions ? facts.findFlushingTopic() : undefined
+function purposeOfProgressTopic(topic: string, facts: FlushFacts): FlushPurpose | null {
+  if (topic !== OFFSETS_TOPIC && topic !== SHARE_STATE_TOPIC) return null
+  const servesTransactions = topic === OFFSETS_TOPIC && facts.exists(TRANSACTIONS_TOPIC)
+  if (!servesTransactions && !facts.exists(SHARE_STATE_TOPIC)) return null
+  const cause = facts.findAskingTopic()
   if (cause === undefined) return null
-  return { reason: topic === OFFSETS_TOPIC ? 'transactionalOffsets' : 'transactions', cause }
+  return { reason: servesTransactions ? 'transactions' : 'shareGroups', cause }
 }

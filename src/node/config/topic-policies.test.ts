@@ -75,32 +75,28 @@ test('share groups make their state and the offsets follow a topic that flushes'
   expect(flushes(withFlush(shared, ['jobs'], 'true'))).toEqual([true, true])
 })
 
-test('beside a topic that flushes without asking, only the offsets of transactions flush', () => {
-  const policies = new TopicPolicies()
-  const flushes = (image: MetadataImage, broker = settings): boolean => {
-    const logOf = (topic: string) => policies.of(image, broker, topic, { replicas: [1, 2] }).log
-    const { flushBeforeAck } = logOf(TRANSACTIONS_TOPIC)
-    expect(logOf(OFFSETS_TOPIC)).toMatchObject({
-      flushBeforeAck: false,
-      flushTransactions: flushBeforeAck,
-    })
-    return flushBeforeAck
-  }
-  const topicId = 'BBBBBBBBBBBBBBBBBBBBAQ'
-  const alone = applyRecords(first, [
-    metadataRecord('topic', { name: 'alone', topicId }),
-    metadataRecord('partition', {
-      topicId,
-      partitionId: 0,
-      replicas: [1],
-      isr: [1],
-      addingReplicas: [],
-      removingReplicas: [],
-    }),
-  ])
-  const off = withFlush(alone, ['alone'], 'false')
-  const unset = withFlush(off, ['alone'], null)
-  expect([first, alone, off, unset].map((it) => flushes(it))).toEqual([false, true, false, true])
-  const offByDefault = new BrokerSettings(new Map([['log.flush.before.ack', 'false']]))
-  expect([flushes(unset, offByDefault), flushes(unset)]).toEqual([false, true])
-})
+test.for([
+  [null, null, true],
+  ['false', null, true],
+  [null, 'false', true],
+  ['auto', 'false', true],
+  ['false', ' FALSE', false],
+] as const)(
+  'with %s on their state and %s on the offsets, transactions flush on every topic: %s',
+  ([ofState, ofOffsets, isFlushed]) => {
+    const off = withFlush(first, ['off'], 'false')
+    const image = withFlush(
+      withFlush(off, [TRANSACTIONS_TOPIC], ofState),
+      [OFFSETS_TOPIC],
+      ofOffsets,
+    )
+    for (const value of ['auto', 'false']) {
+      const broker = new BrokerSettings(new Map([['log.flush.before.ack', value]]))
+      const logOf = (topic: string) =>
+        new TopicPolicies().of(image, broker, topic, { replicas: [1, 2] }).log
+      expect(logOf(TRANSACTIONS_TOPIC).flushBeforeAck).toBe(isFlushed)
+      for (const topic of [OFFSETS_TOPIC, 'off', 'other'])
+        expect(logOf(topic)).toMatchObject({ flushBeforeAck: false, flushTransactions: isFlushed })
+    }
+  },
+)

@@ -1,13 +1,13 @@
 import type { LogConfig } from '../../log/index.ts'
 import {
   COORDINATOR_TOPICS,
+  flushesTransactionsIn,
   isRestoring,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
 import type {
   BrokerSettings,
-  Flush,
   FlushPartition,
   MetadataImage,
   TopicSettings,
@@ -23,6 +23,9 @@ const NO_LIMIT = 2 ** 62
  * Pruning `__share_group_state` frees only whole segments too.
  */
 const COORDINATOR_SEGMENT_BYTES = 4 * 1024 * 1024
+
+/** The batches whose acknowledgement waits for the disk. Markers count as transactional. */
+type FlushedBatches = 'all' | 'transactional' | 'none'
 
 /**
  * Converts a topic's configuration into the settings of its log and partitions. Topics with equal
@@ -40,7 +43,8 @@ export class TopicPolicies {
   ): EffectiveTopicConfig {
     const own = image.configs.ofTopic(topic)
     const settings = topicSettings(own, broker)
-    const flushed = this.#flushes.of(image, broker, topic, partition).batches
+    const { isFlushed } = this.#flushes.of(image, broker, topic, partition)
+    const flushed = isFlushed ? 'all' : flushesTransactionsIn(image) ? 'transactional' : 'none'
     if (isRestoring(own)) {
       const untouched = { ...settings, cleanupDelete: false, cleanupCompact: false }
       return { ...policyOf(untouched, flushed), isRestoring: true }
@@ -63,7 +67,7 @@ function limit(value: number): number {
   return value >= NO_LIMIT ? Infinity : value
 }
 
-function policyOf(settings: TopicSettings, flushed: Flush['batches']): EffectiveTopicConfig {
+function policyOf(settings: TopicSettings, flushed: FlushedBatches): EffectiveTopicConfig {
   return {
     log: logConfigOf(settings, flushed),
     validationConfig: {
@@ -84,7 +88,7 @@ function policyOf(settings: TopicSettings, flushed: Flush['batches']): Effective
   }
 }
 
-function logConfigOf(settings: TopicSettings, flushed: Flush['batches']): LogConfig {
+function logConfigOf(settings: TopicSettings, flushed: FlushedBatches): LogConfig {
   return {
     segmentBytes: settings.segmentBytes,
     // The cleaner cannot reach a record in the active segment.

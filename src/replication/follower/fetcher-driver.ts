@@ -5,9 +5,8 @@
  * partitions, whose fetch state may have changed. For all others, the leader's session already has
  * the current fetch position.
  *
- * Partitions with `flush.before.ack` (fsync before acknowledging) have a separate fetcher. It
- * fsyncs before it fetches again, because the next fetch tells the leader that the records are on
- * disk. The other partitions do not wait for that fsync.
+ * Where records must be flushed, it fsyncs before it fetches again, because the next fetch tells the
+ * leader that they are on disk. `fetchers.ts` keeps such partitions apart from the others.
  */
 import { partitionKey, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -19,6 +18,7 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { PartitionFetchParams } from '../requests/session-partitions.ts'
 import { FetchSessionHandler } from './fetcher-session.ts'
 import type { SessionRequest } from './fetcher-session.ts'
+import { flushKindOf } from './follower.ts'
 import type { Follower, FollowerListener } from './follower.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 import type { LogRange } from './follower-rules.ts'
@@ -77,6 +77,7 @@ const FETCH_VERSION_MIN = 13
 export class Fetcher implements FollowerListener {
   readonly leaderId: number
   readonly #env: FetcherEnv
+  readonly #handOver: (follower: Follower) => void
   readonly #partitionStates = new Map<string, PartitionFetchState>()
   /**
    * The keys of the partitions that were changed or removed since the last request, or are delayed
@@ -93,9 +94,11 @@ export class Fetcher implements FollowerListener {
   #wasCancelled = false
   readonly #fetchLoop: Promise<void>
 
-  constructor(leaderId: number, env: FetcherEnv) {
+  /** @param handOver gives a follower whose `flushKind` has changed to the fetcher of that kind */
+  constructor(leaderId: number, env: FetcherEnv, handOver: (follower: Follower) => void) {
     this.leaderId = leaderId
     this.#env = env
+    this.#handOver = handOver
     this.#wakeup = new Wakeup(env.clock)
     this.#fetchLoop = this.#run()
   }
@@ -357,7 +360,7 @@ export class Fetcher implements FollowerListener {
       case 'ok':
       case 'busy':
         state.retryCount = 0
-        return
+        return this.#checkFlushKind(follower)
       case 'backOff':
         return this.#backOff(state)
       case 'outOfRange':
@@ -366,6 +369,14 @@ export class Fetcher implements FollowerListener {
       case 'failed':
         return this.remove(follower)
     }
+  }
+
+  #checkFlushKind(follower: Follower): void {
+    const flushKind = flushKindOf(follower.replica)
+    if (flushKind === follower.flushKind) return
+    this.remove(follower)
+    follower.flushKind = flushKind
+    this.#handOver(follower)
   }
 
   #backOff(state: PartitionFetchState): void {

@@ -1,8 +1,8 @@
 /**
- * Manages this node's replica fetchers (ReplicaFetcherManager in Apache Kafka). There are up to two
- * for each leader broker: one for the partitions with `flush.before.ack`, and one for the others.
- * With that topic setting a follower fsyncs before its next fetch, which must not delay the other
- * partitions.
+ * Manages this node's replica fetchers (ReplicaFetcherManager in Apache Kafka). There are up to three
+ * for each leader broker: for the partitions with `flush.before.ack`, for those with transactions,
+ * and for the others. In the first two a follower fsyncs before its next fetch, which must not delay
+ * the other partitions.
  */
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { Fetcher } from './fetcher-driver.ts'
@@ -29,7 +29,7 @@ export class Fetchers {
     const key = fetcherKeyOf(follower)
     let fetcher = this.#fetchersByKey.get(key)
     if (fetcher === undefined) {
-      fetcher = new Fetcher(follower.leaderId, this.#env)
+      fetcher = new Fetcher(follower.leaderId, this.#env, (moved) => this.add(moved))
       this.#fetchersByKey.set(key, fetcher)
     }
     fetcher.add(follower)

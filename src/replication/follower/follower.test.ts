@@ -1,4 +1,4 @@
-/** Tests how a follower handles responses that only Apache Kafka leaders send. */
+/** Tests when a follower flushes, and how it handles responses that only Apache Kafka leaders send. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,6 +7,7 @@ import { sample } from '../../../test/harness/depth.ts'
 import { randomUuid } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { LogManager } from '../../log/index.ts'
+import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, stampBatch } from '../../records/index.ts'
 import { cutOff } from '../../records/cut-off.fixture.ts'
@@ -22,7 +23,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup()
 })
 
-async function makeFollower(): Promise<Follower> {
+async function makeFollower(topic = 't'): Promise<Follower> {
   const dir = mkdtempSync(join(tmpdir(), 'highwater-follower-'))
   const policy = policyWith({}, 1)
   const logs = await LogManager.open(io, {
@@ -37,7 +38,7 @@ async function makeFollower(): Promise<Follower> {
     rmSync(dir, { recursive: true, force: true })
   })
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
-  const replica = new LocalReplica(await logs.openOrCreate('t', 0, topicId, policy.log), topicId)
+  const replica = new LocalReplica(await logs.openOrCreate(topic, 0, topicId, policy.log), topicId)
   const { telemetry } = io
   const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
   await follower.pendingLogOperation
@@ -245,4 +246,39 @@ test('a follower of a topic that flushes waits for its disk only from the high w
   take(follower, recordsFrom(log.logEnd))
   await follower.pendingLogOperation
   expect(log.durableEnd).toBe(LOG_END)
+})
+
+test('a follower that is still copying flushes before its first fetch from a new leader', async () => {
+  const first = await makeFollower()
+  const { replica } = first
+  take(first, recordsFrom(0).subarray(0, -1))
+  first.stop()
+  expect([replica.log.logEnd, replica.log.durableEnd]).toEqual([9, 0])
+  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
+  await second.pendingLogOperation
+  expect(replica.log.durableEnd).toBe(9)
+})
+
+test('a follower whose log starts inside a batch flushes its copy before it fetches again', async () => {
+  const follower = await makeFollower()
+  const { log } = follower.replica
+  await log.truncateFully(4)
+  take(follower, recordsFrom(4), 4)
+  await follower.pendingLogOperation
+  expect(log.durableEnd).toBe(LOG_END)
+})
+
+test('a follower of the share state flushes the newer records before it deletes older ones', async () => {
+  const follower = await makeFollower(SHARE_STATE_TOPIC)
+  const { log } = follower.replica
+  take(follower, recordsFrom(0).subarray(0, -1))
+  const durableAtDeletion = new Promise((resolve) => {
+    const deleteBefore = log.deleteRecordsBefore.bind(log)
+    vi.spyOn(log, 'deleteRecordsBefore').mockImplementation((offset) => {
+      resolve(log.durableEnd)
+      return deleteBefore(offset)
+    })
+  })
+  take(follower, Buffer.alloc(0), 3)
+  expect(await durableAtDeletion).toBe(9)
 })

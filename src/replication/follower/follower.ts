@@ -75,9 +75,9 @@ export class Follower {
   readonly leaderEpoch: number
   /**
    * Which batches the follower fsyncs before its next fetch. Each kind has a separate fetcher, so
-   * that flushes do not delay the other partitions.
+   * that flushes do not delay the other partitions. The partition's first transaction changes it.
    */
-  readonly flushKind: string
+  flushKind: string
   /**
    * The fetcher that serves this follower. The fetcher does not poll its followers: it rereads this
    * one's fetch position only when a response contains the partition, or the follower reports a
@@ -166,7 +166,7 @@ export class Follower {
   /**
    * True if the next fetch must wait for {@link waitUntilAckable}. A fetch acknowledges all records
    * below its offset, so those records must first reach the page cache, or the disk with
-   * `flush.before.ack`. The records below the log's `ackableOffset` meet this requirement.
+   * `flush.before.ack` or in a transaction. The records below the log's `ackableOffset` have.
    *
    * A fetch below the leader's high watermark commits nothing, and lets no replica join the ISR. So
    * a long copy does not wait for a flush after each response.
@@ -185,7 +185,7 @@ export class Follower {
 
   /**
    * Resolves when the appended records may be acknowledged, or writing them has failed. Unless the
-   * topic's settings demand a flush to disk, it waits only for the page cache.
+   * topic's settings or a transaction demand a flush to disk, it waits only for the page cache.
    */
   waitUntilAckable(): Promise<void> {
     const { log } = this.replica
@@ -531,6 +531,7 @@ export class Follower {
   }
 }
 
-export function flushKindOf({ log: { config } }: LocalReplica): string {
-  return config.flushBeforeAck ? 'all' : config.flushTransactions ? 'transactional' : 'none'
+export function flushKindOf({ log }: LocalReplica): string {
+  if (log.config.flushBeforeAck) return 'all'
+  return log.config.flushTransactions && log.hasSeenTransaction ? 'transactional' : 'none'
 }
