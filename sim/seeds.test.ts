@@ -11,6 +11,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   transactions: [0, 4, 30],
   disks: [0, 3, 20],
   cuts: [0, 0, 100],
+  'transaction-cuts': [0, 3, 100],
   groups: [0, 8, 80],
   queue: [0, 4, 100],
   registry: [0, 2, 100],
@@ -65,6 +66,7 @@ const CUTS =
 const REACH: Partial<Record<string, readonly string[]>> = {
   cluster: ['records that had to survive'],
   cuts: [CUTS],
+  'transaction-cuts': ['commits, cuts after another fault'],
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),

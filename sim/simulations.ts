@@ -23,6 +23,7 @@ export interface Profiles {
   transactions: ClusterProfile
   disks: ClusterProfile
   cuts: ClusterProfile
+  'transaction-cuts': ClusterProfile
   groups: GroupsProfile
   queue: QueueProfile
   registry: RegistryProfile
@@ -47,6 +48,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   transactions: async () => (await import('./cluster/transactions/index.ts')).transactions,
   disks: async () => (await import('./cluster/disks/index.ts')).disks,
   cuts: async () => (await import('./cluster/cuts/index.ts')).cuts,
+  'transaction-cuts': async () => (await import('./cluster/cuts/transactions.ts')).transactionCuts,
   groups: async () => (await import('./groups/index.ts')).groups,
   queue: async () => (await import('./queue/index.ts')).queue,
   registry: async () => (await import('./registry/index.ts')).registry,

@@ -91,6 +91,14 @@ export class TransactionWorkload {
     ])
   }
 
+  /** Like {@link run}, without the clients whose checks need plain writes to survive. */
+  async runApplications(): Promise<void> {
+    await createTopic(this.#reader, TOPIC, PARTITIONS.length, this.#plan.topicConfigs)
+    this.#isUpgraded = this.#plan.upgradeAfter < Infinity
+    if (this.#isUpgraded) await upgradeToTv2(this.#reader)
+    await Promise.all(this.#applications.map((one, index) => this.#work(one, index > 0)))
+  }
+
   stop(): void {
     this.#isStopped = true
   }

@@ -108,6 +108,7 @@ import { cleaningIgnoresHolds } from './cleaning-ignores-holds.ts'
 import { producerIdsGivenAgain } from './producer-ids-given-again.ts'
 import { reassignedBeforeTheFlush } from './reassigned-before-the-flush.ts'
 import { retryNotFlushed } from './retry-not-flushed.ts'
+import { transactionFlushedInPart } from './transaction-flushed-in-part.ts'
 import { acceptedBeforeItsCopy } from './accepted-before-its-copy.ts'
 import { moverCommitsFirst } from './mover-commits-first.ts'
 import { trimmerTakesWaitingJobs } from './trimmer-takes-waiting-jobs.ts'
@@ -207,6 +208,7 @@ export const exhibits: readonly Exhibit[] = [
   offsetOutlivesItsRecords,
   acceptedBeforeItsCopy,
   retryNotFlushed,
+  transactionFlushedInPart,
   moverCommitsFirst,
   trimmerTakesWaitingJobs,
   redeliveredJobRunsInPlace,

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const transactionFlushedInPart: Exhibit = {
+  name: 'transaction-flushed-in-part',
+  title: 'The state and the offsets of a transaction are flushed, and its records are not',
+  source: 'Highwater 0.5',
+  profile: 'transaction-cuts',
+  complaint: /^torn transaction:/,
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/node/config/topic-policies.ts',
+      find: 'flushesTransactionsIn(image)',
+      replace: 'COORDINATOR_TOPICS.includes(topic)',
+    },
+  ],
+}
