@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { decodeText } from '../../base/text-files/index.ts'
@@ -16,6 +16,7 @@ import {
 import type { FormatOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
+import { makeDirectory, writeFile } from '../durable-files.ts'
 import { UsageError } from '../failure.ts'
 import {
   contextFiles,
@@ -143,7 +144,7 @@ async function list({ format }: FormatOptions): Promise<void> {
   )
 }
 
-function set(name: string, bootstrap: string, options: SetOptions): void {
+async function set(name: string, bootstrap: string, options: SetOptions): Promise<void> {
   const { format, commandConfig, schemaRegistry } = options
   try {
     parseBootstrap(bootstrap)
@@ -159,7 +160,7 @@ function set(name: string, bootstrap: string, options: SetOptions): void {
     ...(schemaRegistry !== undefined && { schemaRegistry }),
   }
   const notes: string[] = []
-  change((contents) => {
+  await change((contents) => {
     // The file is dropped on purpose: its password must not go to other servers unasked.
     const dropped = commandConfig === undefined && contents.contexts.get(name)?.commandConfig
     if (dropped)
@@ -185,7 +186,7 @@ function checkRegistryUrl(urls: string): void {
   )
 }
 
-function use(name: string, { format }: FormatOptions): void {
+async function use(name: string, { format }: FormatOptions): Promise<void> {
   const files = contextFiles(process.cwd(), process.env)
   const known = files.flatMap(({ contexts }) => [...contexts.keys()])
   if (!known.includes(name)) {
@@ -197,7 +198,7 @@ function use(name: string, { format }: FormatOptions): void {
       `Cannot use context '${name}' here: ${other} says otherwise, and comes first. Change it there, or add --context ${name} to a command`,
     )
   }
-  change((contents) => {
+  await change((contents) => {
     contents.current = name
   })
   if (format === 'json') printJson({ current: name })
@@ -211,7 +212,7 @@ async function remove(name: string, options: ConfirmOptions): Promise<void> {
     throw new UsageError(`Cannot delete context '${name}': it is not in ${path}`)
   const lines = [`Would delete context '${name}' (${context.bootstrap}) from ${path}`]
   if (!(await confirmed(options, () => ({ question: `Delete context '${name}'?`, lines })))) return
-  change((contents) => {
+  await change((contents) => {
     contents.contexts.delete(name)
     if (contents.current === name) contents.current = null
   })
@@ -220,17 +221,18 @@ async function remove(name: string, options: ConfirmOptions): Promise<void> {
 }
 
 /** Edits the user's own file. A project's file is under version control and is edited by hand. */
-function change(edit: (contents: Contents) => void): void {
+async function change(edit: (contents: Contents) => void): Promise<void> {
   const path = userFilePath(process.env)
   const known = existsSync(path) ? readContextFile(path) : null
   const contents = { current: known?.current ?? null, contexts: new Map(known?.contexts) }
   edit(contents)
-  mkdirSync(dirname(path), { recursive: true })
+  await makeDirectory(dirname(path))
   const before = known === null ? undefined : decodeText(readFileSync(path))
   if (
     before !== undefined &&
     plainJson(before).replaceAll(/[\s,]/g, '') !== before.replaceAll(/[\s,]/g, '')
   )
     throw new UsageError(`Cannot change ${path} without losing its comments: edit it by hand`)
-  writeFileSync(path, formatContexts(contents, before))
+  // In place, because the file may be a link or a mount of its own.
+  await writeFile(path, formatContexts(contents, before))
 }

@@ -2,10 +2,11 @@
  * Plans as files, in the form that Kafka's own tool reads and writes:
  * `{"version":1,"partitions":[{"topic","partition","replicas","log_dirs"}]}`.
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { partitionName } from '../../base/index.ts'
 import { decodeText } from '../../base/text-files/index.ts'
+import { writeFile } from '../durable-files.ts'
 import { UsageError } from '../failure.ts'
 import { plainJson } from '../text/commented-json.ts'
 import { parseJson } from '../text/json-lines.ts'
@@ -24,10 +25,10 @@ export async function readPlan(path: string): Promise<Placement[]> {
   }
 }
 
-/** Never overwrites: the file may hold the only way back from an earlier run. Throws UsageError. */
-export function writePlan(path: string, placements: readonly Placement[]): void {
+/** Never overwrites: the file may hold the only way back from an earlier run. Rejects with UsageError. */
+export async function writePlan(path: string, placements: readonly Placement[]): Promise<void> {
   try {
-    writeFileSync(path, `${JSON.stringify(planAsJson(placements))}\n`, { flag: 'wx' })
+    await writeFile(path, `${JSON.stringify(planAsJson(placements))}\n`, { flag: 'wx' })
   } catch (error) {
     throw new UsageError(`Cannot write the plan ${path}: ${(error as Error).message}`)
   }

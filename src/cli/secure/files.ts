@@ -1,17 +1,8 @@
-/** Makes the files of `secure --init`, and writes files that hold secrets. */
+/** Makes the files of `secure --init`, and writes them. */
 import { randomBytes } from 'node:crypto'
-import {
-  chmodSync,
-  chownSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { makeDirectory, NEW_SECRET, writeFile } from '../durable-files.ts'
 import { UsageError } from '../failure.ts'
 import { issueCertificate, keyStoreText, makeCa } from '../../io/node/certificates/index.ts'
 import {
@@ -73,30 +64,11 @@ export function checkUnused(directory: string): void {
   )
 }
 
-/** Only the owner can read the files. The flag `wx` fails if a file or a link has appeared. */
-export function writeFiles(directory: string, files: Files): void {
+/** Only the owner can read the files. None is overwritten. */
+export async function writeFiles(directory: string, files: Files): Promise<void> {
   for (const [name, text] of files) {
     const path = join(directory, name)
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    writeFileSync(path, text, { flag: 'wx', mode: 0o600 })
-  }
-}
-
-/**
- * Writes or replaces a file in one step, because a running node may read it at any moment. Owner
- * and mode stay, so that the node can still read what root has renewed.
- */
-export function replaceFile(path: string, text: string): void {
-  const draft = `${path}.${randomBytes(4).toString('hex')}.tmp`
-  const old = statSync(path, { throwIfNoEntry: false })
-  try {
-    writeFileSync(draft, text, { flag: 'wx', mode: 0o600, flush: true })
-    if (old !== undefined) {
-      chownSync(draft, old.uid, old.gid)
-      chmodSync(draft, old.mode)
-    }
-    renameSync(draft, path)
-  } finally {
-    rmSync(draft, { force: true })
+    await makeDirectory(dirname(path), 0o700)
+    await writeFile(path, text, NEW_SECRET)
   }
 }

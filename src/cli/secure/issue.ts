@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeDisk } from '../../io/index.ts'
 import { readServerProperties } from '../../node/index.ts'
+import { replaceFile } from '../durable-files.ts'
 import { UsageError } from '../failure.ts'
 import {
   DAY_MS,
@@ -13,7 +14,7 @@ import {
 } from '../../io/node/certificates/index.ts'
 import type { CertificateRequest, Identity } from '../../io/node/certificates/index.ts'
 import { certificateClient } from './configurations.ts'
-import { clientFiles, replaceFile, writeFiles } from './files.ts'
+import { clientFiles, writeFiles } from './files.ts'
 import type { Files } from './files.ts'
 import { checkClientName, checkDirectory, NODE_NAME } from './plan.ts'
 
@@ -53,11 +54,11 @@ export async function issue(directory: string, options: IssueOptions): Promise<I
     ...nodes.map((id) => nodeOrder(directory, id, ca, days)),
     ...clients.map((name) => ({ name, days, file: `clients/${name}.pem` })),
   ]
-  writeFiles(directory, missingConfigurations(directory, clients))
+  await writeFiles(directory, missingConfigurations(directory, clients))
   const issued: Issued[] = []
   for (const { file, ...request } of orders) {
     const identity = await issueCertificate(ca, request)
-    replaceFile(join(directory, file), keyStoreText(identity))
+    await replaceFile(join(directory, file), keyStoreText(identity))
     const validUntil = new Date(new X509Certificate(identity.certificate).validTo).toISOString()
     issued.push({ principal: `User:CN=${request.name}`, file, validUntil })
   }

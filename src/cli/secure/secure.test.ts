@@ -61,7 +61,7 @@ it('never overwrites a file', async () => {
   for (const used of [directory, join(directory, 'ca.key')]) {
     await expect(highwater('secure', '--init', used)).rejects.toThrow('new or empty directory')
   }
-  expect(() => writeFiles(directory, new Map([['ca.key', 'other']]))).toThrow('EEXIST')
+  await expect(writeFiles(directory, new Map([['ca.key', 'other']]))).rejects.toThrow('EEXIST')
   expect(read('ca.key')).toBe(key)
 })
 

@@ -1,5 +1,5 @@
 /** `--client-config`: a file with the settings of a user's clients. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { ClusterClient } from '../../client/index.ts'
 import {
@@ -11,6 +11,7 @@ import {
 } from '../../client/security/index.ts'
 import type { StoredPassword } from '../../client/security/index.ts'
 import { note } from '../command-kit.ts'
+import { NEW_SECRET, replaceFile, writeFile } from '../durable-files.ts'
 import { UsageError } from '../failure.ts'
 
 export const CLIENT_FORMATS = ['java', 'librdkafka', 'kafkajs'] as const
@@ -48,7 +49,7 @@ export async function withClientFile(
   const stored = await withNewFiles(files, store)
   if (stored.problem !== null) {
     const { mechanisms } = stored
-    writeFileSync(path, clientSettings(listener, { ...login, mechanisms }, caPath)[format])
+    await replaceFile(path, clientSettings(listener, { ...login, mechanisms }, caPath)[format])
   }
   if (files.has(caPath)) note(`Wrote the CA certificates to ${caPath}`)
   if (format === 'kafkajs') for (const hint of groupHints(login.acls, 'groupId')) note(hint)
@@ -67,7 +68,7 @@ async function withNewFiles<T>(files: Map<string, string>, work: () => Promise<T
   const written: string[] = []
   try {
     for (const [path, text] of files) {
-      writeFileSync(path, text, { flag: 'wx', mode: 0o600 })
+      await writeFile(path, text, NEW_SECRET)
       written.push(path)
     }
     return await work()

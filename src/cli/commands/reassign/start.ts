@@ -113,7 +113,7 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
   const logDirs = await logDirsOf(client, brokersOf(wantedDirs), moves, () => {})
   const dirMoves = logDirMovesOf(wantedDirs, logDirs)
   if (options.saveRollback !== undefined)
-    writePlan(options.saveRollback, await rollbackOf(client, moves, others))
+    await writePlan(options.saveRollback, await rollbackOf(client, moves, others))
 
   const { throttle: rate, logDirThrottle: dirRate } = options
   const throttle =

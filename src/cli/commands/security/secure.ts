@@ -89,7 +89,7 @@ async function init(directory: string, options: Options): Promise<void> {
   const text = instructions(plan, clusterId)
   const files = await makeFiles(plan, clusterId)
   files.set('README.txt', text)
-  writeFiles(directory, files)
+  await writeFiles(directory, files)
   if (options.format === 'text') printText(text)
   else printJson({ directory, clusterId, nodes: plan.nodes, files: [...files.keys()] })
 }
