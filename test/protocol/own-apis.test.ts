@@ -58,6 +58,11 @@ const CASES = {
     needs: 'DELETE TOPIC',
     answers: ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION'],
   },
+  FlushGroup: {
+    request: { groupId: 'group' },
+    needs: 'READ GROUP',
+    answers: ['GROUP_AUTHORIZATION_FAILED', ''],
+  },
 } as const
 
 async function answerTo(node: NodeConnection, key: number, request: unknown): Promise<string> {
@@ -90,10 +95,8 @@ test.each([...highwaterApis.values()])('$name needs its right, in either form', 
     const inBothForms = async () => [
       await send(),
       // The older form of HoldTransactions needs the archiver's client id: cluster-source.test.ts.
-      // AppendAtEnd and EraseRecords have none.
-      await (['HoldTransactions', 'AppendAtEnd', 'EraseRecords'].includes(name)
-        ? send()
-        : inOlderForms(send)),
+      // The APIs from AppendAtEnd on have none.
+      await (name === 'HoldTransactions' || key >= 32_006 ? send() : inOlderForms(send)),
     ]
     expect(await inBothForms()).toEqual([answers[0], answers[0]])
     await ask(await world.admin(), 'CreateAcls', { creations: [grant('alice', needs)] })

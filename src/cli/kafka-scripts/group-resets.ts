@@ -5,7 +5,7 @@ import type { GroupRef } from '../../client/admin/index.ts'
 import { commitMoves, offsetsByGroup, planImport, planReset } from '../../client/groups/index.ts'
 import type { Move, Target } from '../../client/groups/index.ts'
 import type { ClusterClient, TopicSelection } from '../../client/index.ts'
-import { noteMissing } from '../command-kit.ts'
+import { note, noteMissing } from '../command-kit.ts'
 import { mustBeEmpty } from '../commands/group/moves.ts'
 import { csvOf, readOffsetsFile } from '../commands/group/offsets-file.ts'
 import { parseOffsetSpec } from '../text/offset-spec.ts'
@@ -116,7 +116,8 @@ function exporting(named: readonly string[] | null, plan: Plan, executes: boolea
     }
     const lines = []
     for (const { moves, ...ref } of plans) {
-      const results = executes && moves.length > 0 ? await commitMoves(client, ref, moves) : moves
+      const results =
+        executes && moves.length > 0 ? await commitMoves(client, ref, moves, note) : moves
       for (const { topic, partition, offset, error } of results) {
         if (offset !== null && error === null)
           lines.push({ group: ref.group, topic, partition, offset })

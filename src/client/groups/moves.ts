@@ -17,6 +17,7 @@ import {
 import type { TopicSelection } from '../partitions.ts'
 import type { Place } from './commands.ts'
 import { counted } from './finding.ts'
+import { flushGroup } from './flush.ts'
 
 export interface Move extends TopicPartition {
   /** Null: nothing is committed. */
@@ -131,16 +132,18 @@ export function whyNotNow({ members }: GroupDescription): string | null {
   return `stop its members first: ${names}. Kafka refuses this while a group has members. One that was killed counts until its session times out, usually within 45 s`
 }
 
-/** Returns the moves, with the error of each that was refused. Throws KafkaError. */
+/** Commits and flushes the moves. Returns them with the error of each that was refused. Throws KafkaError. */
 export async function commitMoves(
   client: ClusterClient,
   group: GroupRef,
   moves: readonly Move[],
+  warn: (message: string) => void,
 ): Promise<Move[]> {
   const offsets = moves.flatMap(({ offset, ...move }) =>
     offset === null ? [] : [{ ...move, offset }],
   )
   const results = await setGroupOffsets(client, group, offsets)
+  if (results.some(({ errorCode }) => errorCode === 0)) await flushGroup(client, group.group, warn)
   const errors = new Map(results.map((result) => [partitionName(result), result.errorCode]))
   return moves.map((move) => {
     const errorCode = errors.get(partitionName(move)) ?? 0

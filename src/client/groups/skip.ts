@@ -14,6 +14,7 @@ import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
 import type { ConsumedRecord } from '../record.ts'
 import type { Place } from './commands.ts'
+import { flushGroup } from './flush.ts'
 import { whyNotNow } from './moves.ts'
 
 /** `offset` is the record's. Markers and compaction can leave a gap between `current` and it. */
@@ -108,6 +109,7 @@ function keyText(key: Buffer): string {
 export async function skipRecord(
   client: ClusterClient,
   { group, topic, partition, offset, current }: Skip,
+  warn: (message: string) => void = () => {},
 ): Promise<void> {
   const place = { topic, partition }
   const action = `skip offset ${offset} of ${partitionName(place)} for group '${group}'`
@@ -124,4 +126,5 @@ export async function skipRecord(
   const commit = { ...place, offset: offset + 1, metadata: now?.metadata ?? '' }
   const [result] = await setGroupOffsets(client, found, [commit])
   checkError(result?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR, action)
+  await flushGroup(client, group, warn)
 }

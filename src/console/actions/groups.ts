@@ -29,12 +29,14 @@ export const skipRecord: Endpoint<Changes['skipRecord']> = {
       await admin.checkOwners(client, [
         { action: 'change the offsets of', group, places: [{ topic }] },
       ])
+    let warning = ''
     await groups.skipRecord(
       client,
       await groups.planSkip(client, group, { topic, partition }, offset),
+      (it) => (warning = `. ${it}`),
     )
     const record = `the record at offset ${offset} of ${partitionName(topic, partition)}`
-    return { done: `Group ${JSON.stringify(group)} has skipped ${record}` }
+    return { done: `Group ${JSON.stringify(group)} has skipped ${record}${warning}` }
   },
 }
 

@@ -103,7 +103,8 @@ export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
     const results = await setGroupOffsets(client, found, needed)
     const moved = results.filter(({ errorCode }) => errorCode === 0)
     const where = `${moved.length} partition${moved.length === 1 ? '' : 's'} of ${namesOf(topicsOf(moved))}`
-    const done = `Moved the offsets of group ${name} in ${where}`
+    let done = `Moved the offsets of group ${name} in ${where}`
+    if (moved.length > 0) await groups.flushGroup(client, group, (it) => (done += `. ${it}`))
     const refused = results.find(({ errorCode }) => errorCode !== 0)
     if (refused === undefined) return { done }
     const error = new KafkaError(refused.errorCode, `${action} in ${partitionName(refused)}`)

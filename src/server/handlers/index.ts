@@ -21,6 +21,7 @@ import { fetch } from './fetch.ts'
 import { findCoordinator } from './find-coordinator.ts'
 import { groupHandlers } from './groups.ts'
 import { eraseRecords } from './erase-records.ts'
+import { flushGroup } from './flush-group.ts'
 import { holdTransactions } from './hold-transactions.ts'
 import { listConfigResources } from './list-config-resources.ts'
 import { listOffsets } from './list-offsets.ts'
@@ -81,6 +82,7 @@ export const handlers = brokerHandlerList([
   restoreAppend, // Appends batches from a backup at their original offsets.
   appendAtEnd, // A compare-and-swap append, conditional on the log end offset.
   eraseRecords, // Removes deleted records from the disks.
+  flushGroup, // Puts a group's offsets on the disks.
   holdTransactions, // Briefly pauses transaction state changes, for a consistent backup.
 ])
 

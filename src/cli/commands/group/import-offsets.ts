@@ -92,7 +92,7 @@ async function importOffsets(
     ? planned
     : await askAboutEach([...plans.keys()], async (group) => {
         const plan = present(plans.get(group), 'the plan of a group')
-        return { ...plan, partitions: await commitMoves(client, plan, plan.partitions) }
+        return { ...plan, partitions: await commitMoves(client, plan, plan.partitions, note) }
       })
   const rows = groups.flatMap(({ group, partitions }) => partitions.map((it) => ({ ...it, group })))
   if (rows.some(({ error }) => error !== null)) failPartly()

@@ -100,7 +100,7 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
       lines: [lossOf(ref, planned)],
     }))
   }
-  const moves = executed ? await commitMoves(client, ref, planned) : planned
+  const moves = executed ? await commitMoves(client, ref, planned, note) : planned
   if (moves.some(({ error }) => error !== null)) failPartly()
   if (moves.some(({ offset }) => offset === null))
     note('Cannot shift a partition without a committed offset: move it with --topic and --to')

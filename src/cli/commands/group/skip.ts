@@ -77,7 +77,7 @@ async function skip(client: ClusterClient, group: string, options: SkipOptions):
     details: record,
   }
   if (await confirmed(options, () => loss)) {
-    await skipRecord(client, plan)
+    await skipRecord(client, plan, note)
     if (options.format === 'json') printJson({ executed: true, ...record })
     else printText(oneLine(`Group '${group}' has skipped ${name}`))
   }

@@ -1,0 +1,27 @@
+/** FlushGroup, a private API of Highwater: puts a group's offsets on this broker's disks now. */
+import { LogError } from '../../log/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
+import { FlushGroupApi } from '../../protocol/extensions/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { authorizeGroupRead, requireAcl } from '../authorization.ts'
+import { defineHandler } from '../handler.ts'
+
+export const flushGroup = defineHandler(FlushGroupApi, {
+  authorize: requireAcl(authorizeGroupRead),
+  async handle(broker, { groupId }) {
+    // The state of a share group may lie in any of these. A log without new records costs no flush.
+    const shareStates = broker.image().topics.byName(SHARE_STATE_TOPIC)?.partitions ?? []
+    const replicas = [
+      broker.logs.get(OFFSETS_TOPIC, broker.groups.partitionFor(groupId)),
+      ...shareStates.map(({ index }) => broker.logs.get(SHARE_STATE_TOPIC, index)),
+    ]
+    try {
+      const logs = replicas.flatMap((stored) => stored?.openedLog ?? [])
+      await Promise.all(logs.map(async (log) => log.flush()))
+      return { errorCode: errorCodes.NONE }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      return { errorCode: errorCodes.KAFKA_STORAGE_ERROR }
+    }
+  },
+})
