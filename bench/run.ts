@@ -14,6 +14,7 @@ import { backupCase } from './cases/backup.ts'
 import { burstCase } from './cases/burst.ts'
 import { cleaningCase } from './cases/cleaning.ts'
 import { clientsCase } from './cases/clients.ts'
+import { clusterTransactionsCase } from './cases/cluster-transactions.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
 import { coordinatorCase } from './cases/coordinator.ts'
@@ -91,6 +92,7 @@ const CASES: Readonly<Record<string, Case>> = {
   overload: overloadCase,
   burst: burstCase,
   'slow-election': slowElectionCase,
+  'cluster-transactions': clusterTransactionsCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),
