@@ -263,7 +263,8 @@ test('a follower whose log starts inside a batch flushes its copy before it fetc
   const follower = await makeFollower()
   const { log } = follower.replica
   await log.truncateFully(4)
-  take(follower, recordsFrom(4), 4)
+  // The response names no log start, whose move would flush too.
+  take(follower, recordsFrom(4), -1)
   await follower.pendingLogOperation
   expect(log.durableEnd).toBe(LOG_END)
 })

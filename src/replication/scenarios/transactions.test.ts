@@ -38,7 +38,7 @@ test.for(WRITES)(
 )
 
 test.for(WRITES)(
-  'a %s that a killed broker has left unflushed waits for its disk',
+  'the %s that a killed broker has left unflushed waits for its disk',
   async ([, write]) => {
     for (const id of [1, 2]) {
       const { cluster, world, durableEnds } = await start()
