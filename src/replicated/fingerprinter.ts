@@ -46,7 +46,7 @@ export class Fingerprinter {
   /** Call it when the machine has opened. */
   start(): void {
     const { check, definition, end } = this.#applied
-    if (check !== null && definition.namesVersion) this.#coveredEnd = end
+    if (check !== null && definition.namesVersion && !definition.store) this.#coveredEnd = end
   }
 
   /** Call it after applying changes. */

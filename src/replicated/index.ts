@@ -7,3 +7,4 @@ export {
 } from './move/move.ts'
 export { ReadOnlyMachine } from './read-only/state-machine.ts'
 export { ReplicatedMachine } from './state-machine.ts'
+export { openReplicatedStore } from './open-store.ts'

@@ -152,7 +152,8 @@ export class ReplicatedMachine<
       `'${name}'`,
       isTrusted ? { copyResults: false, ...settings } : settings,
     )
-    const store = await openStore(client, name, { ...settings, exclusive: false })
+    const mayCreate = definition.store?.mayCreate ?? true
+    const store = await openStore(client, name, { ...settings, exclusive: false, mayCreate })
     const machine = new ReplicatedMachine<State, Input, Result, Change>(store, definition)
     try {
       await abortable(settings.signal, () =>
@@ -173,6 +174,11 @@ export class ReplicatedMachine<
   get state(): Readonly<State> {
     this.#status.throwIfFailed()
     return this.#applied.state as State
+  }
+
+  /** No part of {@link StateMachine}. */
+  get retention(): Store['retention'] {
+    return this.#store.retention
   }
 
   get appliedEnd(): number {

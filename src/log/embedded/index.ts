@@ -73,3 +73,26 @@ export type {
   ReadOnlyStateMachine,
 } from './read-only/contracts.ts'
 export type { DamagedRange, LogRecord } from './reading.ts'
+export type {
+  AnyStore,
+  EmittedEvent,
+  Frozen,
+  ListOptions,
+  ReadableStore,
+  Row,
+  RowWrite,
+  StoredTransaction,
+  StoreEraseOptions,
+  StoreStats,
+  StoreView,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+  TableReader,
+  Transaction,
+  TransactOptions,
+} from './store/contracts.ts'
+export { TransactionError } from './store/errors.ts'
+export type { TransactionErrorCode } from './store/errors.ts'
+export { openStore } from './store/open.ts'
+export type { Store, StoreOptions } from './store/open.ts'

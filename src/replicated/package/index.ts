@@ -54,4 +54,26 @@ export type {
   ReadOnlyOptions,
   ReadOnlyStateMachine,
 } from '../read-only/api.ts'
-export { checkStateMachine, openLog, openStateMachine } from './open.ts'
+export { checkStateMachine, openLog, openStateMachine, openStore } from './open.ts'
+export { TransactionError } from '../../log/embedded/store/index.ts'
+export type {
+  AnyStore,
+  EmittedEvent,
+  Frozen,
+  ListOptions,
+  ReadableStore,
+  Row,
+  RowWrite,
+  StoredTransaction,
+  StoreEraseOptions,
+  StoreStats,
+  StoreView,
+  SubscribeOptions,
+  Subscriber,
+  Subscription,
+  TableReader,
+  Transaction,
+  TransactOptions,
+  TransactionErrorCode,
+} from '../../log/embedded/store/index.ts'
+export type { Store, StoreOptions } from '../open-store.ts'

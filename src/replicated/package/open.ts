@@ -5,9 +5,13 @@ import type { WithTestClock } from '../../client/options/index.ts'
 import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
 import { emitOrWarn, instrumentCommits, LogError } from '../../log/embedded/machine/index.ts'
 import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
+import { refuseUnknown } from '../../log/embedded/store/index.ts'
+import type { ReadableStore } from '../../log/embedded/store/index.ts'
 import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
 import { checkMachine } from '../check.ts'
 import { ReplicatedLog } from '../log.ts'
+import { openReplicatedStore } from '../open-store.ts'
+import type { Store, StoreOptions } from '../open-store.ts'
 import type {
   ReadOnlyHistory,
   ReadOnlyHistoryOptions,
@@ -18,7 +22,13 @@ import type {
 } from '../read-only/api.ts'
 import { hasRules, ReadOnlyMachine } from '../read-only/state-machine.ts'
 import { ReplicatedMachine } from '../state-machine.ts'
-import { checkOptions, HISTORY_OPTIONS, LOG_OPTIONS, MACHINE_OPTIONS } from './options.ts'
+import {
+  checkOptions,
+  HISTORY_OPTIONS,
+  LOG_OPTIONS,
+  MACHINE_OPTIONS,
+  STORE_OPTIONS,
+} from './options.ts'
 
 /** A call outlasts several requests that get no answer. */
 const REQUEST_TIMEOUT_MS = 10_000
@@ -141,6 +151,33 @@ export async function checkStateMachine<
 ): Promise<MachineCheck<State>> {
   checkOptions(name, options, MACHINE_OPTIONS)
   return withProcessKeptAlive(() => checkMachine<State>(clientFor(options), name, options))
+}
+
+/**
+ * Opens the store `name` in a Highwater cluster, and creates it if it is new. `Tables` maps each
+ * table's name to the type of its values. Any number of programs may have it open.
+ *
+ * Rejects with the errors of `openLog`, and with LogError NOT_FOUND (see `create`), UNSUITABLE (the log
+ * is no store's, or the broker is Apache Kafka), CORRUPT, OUTDATED (it needs a newer Highwater).
+ */
+export function openStore<Tables = Record<string, unknown>, Event = unknown>(
+  name: string,
+  options: StoreOptions<Tables, Event> & { readonly readOnly?: false | undefined },
+): Promise<Store<Tables, Event>>
+/** With `readOnly`: follows a store that exists. */
+export function openStore<Tables = Record<string, unknown>, Event = unknown>(
+  name: string,
+  options: StoreOptions<Tables, Event>,
+): Promise<ReadableStore<Tables, Event>>
+export async function openStore(name: string, unchecked: object): Promise<object> {
+  const options = unchecked as StoreOptions<Record<string, unknown>> &
+    (OpenLogOptions | ReadOnlyOptions)
+  refuseUnknown(`open the store '${name}'`, options, STORE_OPTIONS)
+  checkOptions(name, options, STORE_OPTIONS)
+  const client = clientFor(options)
+  const store = await withProcessKeptAlive(() => openReplicatedStore(client, name, options))
+  void withProcessKeptAlive(() => store.log.closed)
+  return options.readOnly ? store : instrumentCommits(store, 'transact', name, 'client')
 }
 
 /** Connects to nothing yet. */

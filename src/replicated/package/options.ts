@@ -3,12 +3,13 @@ import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options
 import type { Rule, Rules } from '../../client/options/index.ts'
 import { LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
+import type { StoreOptions } from '../open-store.ts'
 import type { ReadOnlyHistoryOptions, ReadOnlyOptions } from '../read-only/api.ts'
 
 const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
 /** Kafka allows 249 characters, and `.meta` takes five. */
 const NAME = /^[\w.-]{1,244}$/
-/** `Definition` checks these, as it does for the embedded log. */
+/** These are checked by the same code as for the embedded log. */
 const CHECKED_LATER: Rule = { expected: '', isValid: () => true }
 
 export const LOG_OPTIONS: Rules<OpenLogOptions> = {
@@ -42,6 +43,18 @@ export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown
   copyResults: CHECKED_LATER,
   keepChangesMs: CHECKED_LATER,
   readerLagMax: CHECKED_LATER,
+}
+
+const { exclusive: _exclusive, batchBytesMax: _batchBytesMax, ...SHARED_WITH_STORES } = LOG_OPTIONS
+
+export const STORE_OPTIONS: Rules<StoreOptions<object>> = {
+  ...SHARED_WITH_STORES,
+  tables: CHECKED_LATER,
+  subscribers: CHECKED_LATER,
+  create: CHECKED_LATER,
+  keepIdsMs: CHECKED_LATER,
+  sizeBytesMax: CHECKED_LATER,
+  snapshotBytes: CHECKED_LATER,
 }
 
 export const HISTORY_OPTIONS: Rules<Omit<ReadOnlyHistoryOptions<unknown>, 'apply'>> = {

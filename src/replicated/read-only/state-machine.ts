@@ -105,6 +105,11 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
     return this.#shown.state as State
   }
 
+  /** No part of {@link ReadOnlyStateMachine}. */
+  get retention(): Store['retention'] {
+    return this.#store.retention
+  }
+
   get appliedEnd(): number {
     return this.#applied.end
   }

@@ -30,9 +30,11 @@ const HEADER_WAIT = { count: 8, ms: 250 }
 interface StoreSettings extends LogSettings {
   /** Creates nothing, and rejects with UNSUITABLE if the topics are not those of a log. */
   readonly mustExist?: boolean
+  /** False is the same, but with NOT_FOUND for a missing log. */
+  readonly mayCreate?: boolean
   /** Leaves the readers of a restored log to the next program that opens it. */
   readonly keepsReaders?: boolean
-  /** As both of these, but with NOT_FOUND for a missing log. It fences nobody. */
+  /** As `mayCreate: false` with `keepsReaders`. It fences nobody. */
   readonly readOnly?: boolean | undefined
 }
 
@@ -88,8 +90,9 @@ async function open(
   }
   // A command tells its user at once that no broker answers.
   const connectMs = forMove === undefined ? Math.min(CONNECT_MS, timeoutMs) : 0
-  const { readOnly = false, mustExist = readOnly, keepsReaders = readOnly } = settings
-  if (readOnly) await checkExists(client, name, connectMs)
+  const { readOnly = false, mayCreate = !readOnly } = settings
+  const { mustExist = !mayCreate, keepsReaders = readOnly } = settings
+  if (!mayCreate) await checkExists(client, name, connectMs)
   const topics = await setUpTopics(client, name, {
     timeoutMs,
     connectMs,

@@ -21,7 +21,7 @@ const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = {
   results: true,
 }
 /** The names that Highwater itself uses begin with `highwater.` or have a colon. */
-const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
+export const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
 
 export class History<Change, Result = unknown> implements MachineHistory<Change, Result> {
   readonly #feed: ChangeFeed<Change, Result>

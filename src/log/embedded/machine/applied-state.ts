@@ -9,6 +9,7 @@ import { assert, crc32c } from '../../../base/index.ts'
 import { LogError } from '../../errors.ts'
 import type { StateAt } from '../options.ts'
 import type { LogRecord } from '../reading.ts'
+import { missingStore } from './definition.ts'
 import type { MachineDefinition } from './definition.ts'
 import { tryFormat } from './encoding/format-trial.ts'
 import { missingFields } from './fingerprint.ts'
@@ -214,6 +215,8 @@ export class AppliedState implements CheckedState {
   /** The state that an upgrade would give now. It changes nothing. Throws LogError INVALID. */
   tryUpgrade(version: number): object {
     const target = this.definition.rulesOf(version, 'the upgrade')
+    if (this.end === 0 && this.definition.store?.mayCreate === false)
+      throw missingStore(this.definition.path)
     if (this.end === 0) return target.initial()
     const { rules, definition } = this
     if (definition.misspelled !== null) {

@@ -4,9 +4,9 @@ import type { HistoryOptions } from '../history/contracts.ts'
 import { SETTING_NAMES } from '../history/table.ts'
 import { RECORD_DELETING_OPTIONS } from './contracts.ts'
 import type { MachineOptions } from './contracts.ts'
-import { splitSnapshot, versionAt } from './format.ts'
-import { Rules } from './rules.ts'
-import type { AnyVersion } from './rules.ts'
+import { splitSnapshot, STORE_VERSION, versionAt } from './format.ts'
+import { Rules, STORE_RULES } from './rules.ts'
+import type { AnyVersion, StoreRules } from './rules.ts'
 
 const DEFAULT_SNAPSHOT_BYTES = 4 * 1024 * 1024
 
@@ -28,6 +28,8 @@ export class MachineDefinition {
   readonly skip: ReadonlySet<number>
   readonly snapshotBytes: number
   readonly history: HistoryOptions
+  /** Undefined for a program's own machine. */
+  readonly store: StoreRules | undefined
   /** An unknown option that was meant to prevent an upgrade. */
   readonly misspelled: { readonly found: string; readonly meant: string } | null
 
@@ -37,6 +39,7 @@ export class MachineDefinition {
     if (problem !== null) throw new LogError('INVALID', `Cannot open a state machine: ${problem}`)
     const options = unchecked as MachineOptions<object, unknown, unknown>
     this.path = path
+    this.store = (unchecked as AnyVersion)[STORE_RULES]
     this.version = options.version ?? 1
     this.namesVersion = options.version !== undefined
     this.versions = versionsOf(options).map((it) => new Rules(path, it, this.namesVersion))
@@ -52,12 +55,19 @@ export class MachineDefinition {
 
   /**
    * Throws LogError OUTDATED for a version after the program's, and INVALID for one that it has dropped.
+   * Throws UNSUITABLE if either the program or the log is a store, and the other is not.
    *
    * @param what needs these rules, such as "the change at offset 7"
    */
   rulesOf(version: number, what: string): Rules {
     const rules = this.versions.find((candidate) => candidate.version === version)
     if (rules !== undefined) return rules
+    if (this.store !== undefined) throw notThisStore(this.path, version)
+    if (version >= STORE_VERSION && this.version < STORE_VERSION)
+      throw new LogError(
+        'UNSUITABLE',
+        `Cannot use ${this.path}: it is a store. Open it with openStore`,
+      )
     if (version > this.version) {
       const message = `Cannot use ${this.path}: it was upgraded to version ${version}, and this program has version ${this.version}. Run the newer program. To return to older rules, deploy them as version ${version + 1}`
       throw new LogError('OUTDATED', message)
@@ -77,6 +87,18 @@ export class MachineDefinition {
     const { upgrades, state } = splitSnapshot(data)
     return this.rulesOf(versionAt(upgrades, Infinity), 'its snapshot').decodeState(state)
   }
+}
+
+export function missingStore(path: string): LogError {
+  const message = `Cannot open the store ${path}: there is none. Check its name and its place, or first open it without create: false and readOnly`
+  return new LogError('NOT_FOUND', message)
+}
+
+function notThisStore(path: string, version: number): LogError {
+  if (version > STORE_VERSION)
+    return new LogError('OUTDATED', `Cannot use the store ${path}: it needs a newer Highwater`)
+  const message = `Cannot open ${path} as a store: it has the records of a log or a state machine. Open it as that, and give the store another name`
+  return new LogError('UNSUITABLE', message)
 }
 
 function findMisspelled(options: Unchecked): MachineDefinition['misspelled'] {

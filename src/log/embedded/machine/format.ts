@@ -16,6 +16,9 @@ const UPGRADE_HEADER = 'hw.upgrade'
  */
 const MAGIC = Buffer.from(`\xC1${'\xFF'.repeat(10)}highwater`, 'latin1')
 
+/** A store's log begins with an upgrade to this version. The higher ones are for its later formats. */
+export const STORE_VERSION = 9_000_000_000_000_001
+
 /** The changes after the record at `offset` are those of `version`. */
 export interface Upgrade {
   readonly version: number

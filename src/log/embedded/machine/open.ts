@@ -88,7 +88,10 @@ export async function openStateMachine(
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
     await markMachineDirectory(log.io.disk, path)
-    return instrumentCommits(machine, 'commit', path, 'internal')
+    // A store reports its transactions instead.
+    return applied.definition.store
+      ? machine
+      : instrumentCommits(machine, 'commit', path, 'internal')
   } catch (error) {
     // Ignore an error from `close`, so that it does not mask the original error.
     await log.close().catch(() => undefined)

@@ -21,9 +21,19 @@ export const TAKES_EARLIER_CHANGE = Symbol('takes earlier change')
 /** Likewise: gives the bytes of `stateFormat` as views on the state, which saves a copy. */
 export const ENCODE_IN_PARTS = Symbol('encode in parts')
 
+/** Marks the rules of a store. No deploy changes them, so they have no fields and no checksum. */
+export const STORE_RULES = Symbol('store rules')
+
+export interface StoreRules {
+  readonly mayCreate: boolean
+  /** The bytes of `stateFormat`, a step at a time. */
+  chunksOf(state: object): Iterable<Buffer>
+}
+
 export type AnyVersion = MachineVersion<object, unknown, unknown> & {
   readonly [TAKES_EARLIER_CHANGE]?: (bytes: Buffer | null) => boolean
   readonly [ENCODE_IN_PARTS]?: (state: object) => Buffer[]
+  readonly [STORE_RULES]?: StoreRules
 }
 
 export interface EncodedChange {
@@ -95,7 +105,7 @@ export class Rules {
     this.#initial = this.encodeState(initial)
     const copy = this.initial()
     this.initialLoss = allSteps(findLoss(initial, copy))
-    this.fields = fieldsOf(copy)
+    this.fields = options[STORE_RULES] ? [] : fieldsOf(copy)
     if (!this.mayDecodeCopies) this.#decodedInitial = copy
   }
 
@@ -115,7 +125,8 @@ export class Rules {
    * @param checksFormat compares the result with the state. For that it decodes a custom format's bytes
    */
   *encodeInSteps(state: object, checksFormat: boolean): Generator<void, EncodedState> {
-    const { stateFormat, [ENCODE_IN_PARTS]: encodeInParts } = this.#options
+    const { stateFormat, [ENCODE_IN_PARTS]: encodeInParts, [STORE_RULES]: store } = this.#options
+    if (store !== undefined) return yield* this.#encodeChunks(store.chunksOf(state))
     if (encodeInParts !== undefined) return { parts: encodeInParts(state), loss: null }
     if (stateFormat === undefined) return yield* this.#encodeJson(state, checksFormat)
     const encoded = this.#call('INVALID', ENCODE_STATE, () => toBuffer(stateFormat.encode(state)))
@@ -160,6 +171,7 @@ export class Rules {
    */
   storedPartOf(state: object): object | null {
     if (this.#options.stateFormat === undefined) return state
+    if (this.#options[STORE_RULES]) return null
     try {
       return this.mayDecodeCopies ? this.#restoredCopy(state) : null
     } catch (error) {
@@ -237,6 +249,17 @@ export class Rules {
     } catch (error) {
       throw this.#error('FAILED', `apply the stored change at offset ${offset}`, error)
     }
+  }
+
+  *#encodeChunks(chunks: Iterable<Buffer>): Generator<void, EncodedState> {
+    const parts: Buffer[] = []
+    let sizeBytes = 0
+    for (const chunk of chunks) {
+      parts.push(chunk)
+      this.#checkSize((sizeBytes += chunk.length))
+      yield
+    }
+    return { parts, loss: null }
   }
 
   /** If the program changes the state between the steps, it begins again, and does not yield. */

@@ -1,0 +1,134 @@
+/** Decides the transactions that share one record. Each sees the writes of those before it. */
+import { answerBytes } from './answers.ts'
+import { TransactionError } from './errors.ts'
+import { ERASED_ANSWER, joinAnswer, splitAnswer } from './format.ts'
+import type { Effects } from './format.ts'
+import type { Settings } from './settings.ts'
+import type { StoreState } from './state.ts'
+import { Run } from './transaction.ts'
+import type { RunContext, Work } from './transaction.ts'
+import { valueOf } from './values.ts'
+
+/** A full store takes a deletion, although its id and its answer need this much more than it frees. */
+const DELETION_GROWTH_BYTES_MAX = 1024
+
+export interface Request {
+  readonly work: Work
+  readonly hashes: { readonly id: string; readonly request: string } | null
+}
+
+export interface Outcome {
+  /**
+   * What must hold before the caller may hear it.
+   *
+   * - own: the batch is stored, which has this transaction or the first with its id.
+   * - others: the batch is stored, because it has read the writes of others.
+   * - state: the state on which it ran was current at some moment of the call.
+   */
+  readonly restsOn: 'own' | 'others' | 'state'
+  readonly isError: boolean
+  readonly value: unknown
+}
+
+export class Batch implements RunContext {
+  readonly state: StoreState
+  readonly tables: ReadonlySet<string>
+  readonly pending: RunContext['pending'] = new Map()
+  /** Of the state on which it was decided. */
+  readonly revision: number
+  readonly position: string
+  readonly transactions: Effects[] = []
+  sizeBytes = 0
+  hasRefusedEmit = false
+  readonly #settings: Settings
+  readonly #hasSubscribers: boolean
+  readonly #answers = new Map<string, string>()
+  #growthBytes = 0
+
+  /** Make all its decisions in the same turn. */
+  constructor(state: StoreState, settings: Settings, hasSubscribers: boolean) {
+    this.state = state
+    this.tables = settings.tables
+    this.revision = state.revision
+    this.position = state.position
+    this.#settings = settings
+    this.#hasSubscribers = hasSubscribers
+  }
+
+  mayEmit(): boolean {
+    this.hasRefusedEmit = !this.#hasSubscribers
+    return this.#hasSubscribers
+  }
+
+  /** @param veto the error for a transaction that would store something */
+  decide({ work, hashes }: Request, veto: Error | null): Outcome {
+    if (hashes !== null) {
+      const stored = this.state.answers.get(hashes.id)
+      const answer = stored ?? this.#answers.get(hashes.id)
+      if (answer !== undefined) return repeat(answer, hashes.request, stored !== undefined)
+    }
+    const run = new Run(this)
+    try {
+      run.execute(work)
+      const { refusal, answerText, writes, events } = run
+      const stores = hashes !== null || writes.length + events.length > 0
+      if (stores && veto !== null) throw veto
+      if (stores) this.#add(run, hashes)
+      const value = refusal ?? resultOf(answerText)
+      return { restsOn: stores ? 'own' : basisOf(run), isError: refusal !== null, value }
+    } catch (error) {
+      run.discard()
+      return { restsOn: basisOf(run), isError: true, value: error }
+    }
+  }
+
+  /** Throws TransactionError STORE_FULL. */
+  #add(run: Run, hashes: Request['hashes']): void {
+    const { writes, events, refusal, answerText } = run
+    const { label, sizeBytesMax } = this.#settings
+    const answer = hashes === null ? '' : joinAnswer(hashes.request, refusal !== null, answerText)
+    const rowBytes = run.growthBytes()
+    const growthBytes = rowBytes + (hashes === null ? 0 : answerBytes(answer))
+    const isDeletion = rowBytes < 0 && writes.some(({ text }) => text === undefined)
+    const grows = growthBytes > (isDeletion ? DELETION_GROWTH_BYTES_MAX : 0)
+    if (grows && this.state.sizeBytes + this.#growthBytes + growthBytes > sizeBytesMax) {
+      run.hasReadPending ||= this.transactions.length > 0
+      const message = `Cannot store the transaction: ${label} would exceed its sizeBytesMax of ${sizeBytesMax}. Rows have ${this.state.rowBytes} bytes, and ids ${this.state.answers.sizeBytes}. Raise that option, delete rows, or wait until ids expire`
+      throw new TransactionError('STORE_FULL', message)
+    }
+    this.#growthBytes += growthBytes
+    this.sizeBytes += run.sizeBytes
+    if (hashes !== null) this.#answers.set(hashes.id, answer)
+    this.transactions.push({ id: hashes?.id, answer, writes, events })
+  }
+}
+
+function basisOf(run: Run): Outcome['restsOn'] {
+  return run.hasReadPending ? 'others' : 'state'
+}
+
+function resultOf(text: string): unknown {
+  return text === '' ? undefined : valueOf(text)
+}
+
+function repeat(answer: string, askedFor: string, isDurable: boolean): Outcome {
+  if (answer === ERASED_ANSWER) {
+    const message =
+      'Cannot repeat the answer for this id: an erasure has dropped it. The request is not applied again'
+    return {
+      restsOn: 'state',
+      isError: true,
+      value: new TransactionError('ANSWER_ERASED', message),
+    }
+  }
+  const { request, isRefusal, text } = splitAnswer(answer)
+  if (request !== askedFor) {
+    const message =
+      'Cannot run the transaction: its id was used with another request. Give each request its own id, and leave out of the request what changes at a retry'
+    const value = new TransactionError('ID_REUSED', message)
+    return { restsOn: isDurable ? 'state' : 'others', isError: true, value }
+  }
+  const result = resultOf(text)
+  const value = isRefusal ? new TransactionError('REFUSED', result as string) : result
+  return { restsOn: isDurable ? 'state' : 'own', isError: isRefusal, value }
+}

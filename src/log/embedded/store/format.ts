@@ -1,0 +1,140 @@
+/** A store's records, hashes and positions. docs/internals/store-format.md makes them a public promise. */
+import { canonicalTextOf } from './values.ts'
+
+/** `text` is the value's JSON, or undefined for a deletion. */
+export interface Write {
+  readonly table: string
+  readonly key: string
+  readonly text: string | undefined
+}
+
+/** What a transaction has decided. `id` is a hash, and has an `answer`: see {@link joinAnswer}. */
+export interface Effects {
+  readonly id: string | undefined
+  readonly answer: string
+  readonly writes: readonly Write[]
+  readonly events: readonly string[]
+}
+
+export interface StoreRecord<Transaction = Effects> {
+  /** Random for each opening. */
+  readonly writer: string
+  /** The writer joins the line of waiting instances. With any other record it leaves. */
+  readonly waits?: true
+  /** The position on which the rest was decided. A record without it changes no state. */
+  readonly after?: string
+  readonly storeId?: string
+  readonly dropAnswers?: true
+  readonly keepIdsMs?: number
+  /** At least so much time has passed since the last record with this field was stored. */
+  readonly elapsedMs?: number
+  readonly transactions?: readonly Transaction[]
+}
+
+export interface ParsedTransaction {
+  readonly id?: string
+  readonly request?: string
+  readonly result?: unknown
+  readonly refusal?: string
+  readonly writes?: ReadonlyArray<readonly [table: string, key: string, value?: unknown]>
+  readonly events?: readonly unknown[]
+}
+
+const HASH_LENGTH = 22
+const POSITION = /^(\d{16})-\d{5}-[0-9a-f]{16}$/
+export const ERASED_ANSWER = ''
+
+function encodeTransaction({ id, answer, writes, events }: Effects): string {
+  let fields = ''
+  if (id !== undefined) {
+    const { request, isRefusal, text } = splitAnswer(answer)
+    fields = `"id":"${id}","request":"${request}",`
+    if (text !== '') fields += `"${isRefusal ? 'refusal' : 'result'}":${text},`
+  }
+  if (events.length > 0) fields += `"events":[${events.join()}],`
+  let rows = ''
+  for (const { table, key, text } of writes)
+    rows += `${rows && ','}["${table}",${JSON.stringify(key)}${text === undefined ? '' : `,${text}`}]`
+  return `{${fields}"writes":[${rows}]}`
+}
+
+export function encodeRecord({ transactions = [], ...rest }: StoreRecord): Buffer {
+  const head = JSON.stringify(rest)
+  if (transactions.length === 0) return Buffer.from(head)
+  const list = transactions.map(encodeTransaction).join()
+  return Buffer.from(`${head.slice(0, -1)},"transactions":[${list}]}`)
+}
+
+export function parseRecord(bytes: Buffer | null): StoreRecord<ParsedTransaction> {
+  return JSON.parse(String(bytes)) as StoreRecord<ParsedTransaction>
+}
+
+export function decodeRecord(bytes: Buffer): StoreRecord {
+  const record = parseRecord(bytes)
+  return { ...record, transactions: record.transactions?.map(effectsOf) ?? [] }
+}
+
+function effectsOf(parsed: ParsedTransaction): Effects {
+  const { id, request = '', result, refusal, writes = [], events = [] } = parsed
+  return {
+    id,
+    answer: joinAnswer(request, refusal !== undefined, JSON.stringify(refusal ?? result) ?? ''),
+    writes: writes.map(([table, key, value]) => ({ table, key, text: JSON.stringify(value) })),
+    events: events.map((event) => JSON.stringify(event)),
+  }
+}
+
+/** @param text the JSON of the reason or the result; empty for undefined */
+export function joinAnswer(request: string, isRefusal: boolean, text: string): string {
+  // Unlike `+`, this gives a flat string, which needs half the memory.
+  return [request, isRefusal ? '!' : '=', text].join('')
+}
+
+export function splitAnswer(answer: string): { request: string; isRefusal: boolean; text: string } {
+  return {
+    request: answer.slice(0, HASH_LENGTH),
+    isRefusal: answer[HASH_LENGTH] === '!',
+    text: answer.slice(HASH_LENGTH + 1),
+  }
+}
+
+/** Only such a transaction has a position, and reaches the subscribers. */
+export function isVisible({ writes, events }: Effects | ParsedTransaction): boolean {
+  return (writes?.length ?? 0) + (events?.length ?? 0) > 0
+}
+
+/** Those of one history sort as strings. After a restore, another writer has that offset. */
+export function positionOf(offset: number, index: number, writer: string): string {
+  return `${String(offset).padStart(16, '0')}-${String(index).padStart(5, '0')}-${writer}`
+}
+
+/** NaN for what is no position. */
+export function offsetOf(position: unknown): number {
+  return typeof position === 'string' ? Number(POSITION.exec(position)?.[1]) : NaN
+}
+
+/** The request's hash includes the id, so nobody can guess a request without its id. */
+export function hashesOf(id: string, request: unknown): { id: string; request: string } {
+  const idText = JSON.stringify(id)
+  const requestText = request === undefined ? '' : canonicalTextOf(request)
+  const digest = sha256(idText, 'base64url')
+  return {
+    // One long slice would keep the whole digest in memory.
+    id: [digest.slice(0, HASH_LENGTH / 2), digest.slice(HASH_LENGTH / 2, HASH_LENGTH)].join(''),
+    request: sha256(`${idText},${requestText}`, 'base64url').slice(0, HASH_LENGTH),
+  }
+}
+
+/** @param transaction the hash of its id, or else its position */
+export function eventIdOf(storeId: string, transaction: string, index: number): string {
+  return sha256(`${storeId},${transaction},${index}`, 'hex').slice(0, 32)
+}
+
+type Encoding = 'hex' | 'base64url'
+let hash: ((algorithm: string, text: string, encoding: Encoding) => string) | undefined
+
+function sha256(text: string, encoding: Encoding): string {
+  // Not imported, because that would slow the start of a plain log.
+  hash ??= process.getBuiltinModule('node:crypto').hash
+  return hash('sha256', text, encoding)
+}

@@ -1,0 +1,87 @@
+/** Maps strings to values, in the order of the keys: a B+ tree of two levels. No call takes long. */
+
+const LEAF_SIZE_MAX = 512
+
+export interface Leaf<Value> {
+  readonly keys: string[]
+  readonly values: Value[]
+}
+
+export class SortedMap<Value> {
+  /** Only the sole leaf can be empty. */
+  readonly #leaves: Leaf<Value>[] = [{ keys: [], values: [] }]
+  /** Bound `i` is the highest key that leaf `i` may have. The last leaf has none. */
+  readonly #bounds: string[] = []
+  size = 0
+
+  get leaves(): readonly Leaf<Value>[] {
+    return this.#leaves
+  }
+
+  get(key: string): Value | undefined {
+    const { keys, values } = this.#leaves[countBelow(this.#bounds, key)] as Leaf<Value>
+    const index = countBelow(keys, key)
+    return keys[index] === key ? values[index] : undefined
+  }
+
+  /** Undefined removes the key. Returns the former value. */
+  put(key: string, value: Value | undefined): Value | undefined {
+    const leafIndex = countBelow(this.#bounds, key)
+    const { keys, values } = this.#leaves[leafIndex] as Leaf<Value>
+    const index = countBelow(keys, key)
+    const former = keys[index] === key ? values[index] : undefined
+    if (value !== undefined && former !== undefined) values[index] = value
+    else if (value !== undefined) {
+      keys.splice(index, 0, key)
+      values.splice(index, 0, value)
+      this.size += 1
+      if (keys.length > LEAF_SIZE_MAX) this.#split(leafIndex)
+    } else if (former !== undefined) {
+      keys.splice(index, 1)
+      values.splice(index, 1)
+      this.size -= 1
+      if (keys.length === 0 && this.size > 0) {
+        this.#leaves.splice(leafIndex, 1)
+        this.#bounds.splice(Math.min(leafIndex, this.#bounds.length - 1), 1)
+      }
+    }
+    return former
+  }
+
+  /** Takes over sorted keys, at least one, that all come after those of the map. */
+  append(leaf: Leaf<Value>): void {
+    const last = this.#leaves.at(-1)?.keys.at(-1)
+    if (last === undefined) this.#leaves.pop()
+    else this.#bounds.push(last)
+    this.#leaves.push(leaf)
+    this.size += leaf.keys.length
+  }
+
+  /** The entries from `first` on. The map must not change meanwhile. */
+  *from(first: string): Generator<readonly [string, Value], undefined> {
+    for (let at = countBelow(this.#bounds, first); at < this.#leaves.length; at++) {
+      const { keys, values } = this.#leaves[at] as Leaf<Value>
+      for (let index = countBelow(keys, first); index < keys.length; index++)
+        yield [keys[index] as string, values[index] as Value]
+    }
+    return undefined
+  }
+
+  #split(leafIndex: number): void {
+    const { keys, values } = this.#leaves[leafIndex] as Leaf<Value>
+    const half = keys.length >>> 1
+    const lower = { keys: keys.slice(0, half), values: values.slice(0, half) }
+    this.#leaves.splice(leafIndex, 1, lower, { keys: keys.slice(half), values: values.slice(half) })
+    this.#bounds.splice(leafIndex, 0, keys[half - 1] as string)
+  }
+}
+
+function countBelow(keys: readonly string[], key: string): number {
+  let low = 0
+  for (let high = keys.length; low < high;) {
+    const middle = (low + high) >>> 1
+    if ((keys[middle] as string) < key) low = middle + 1
+    else high = middle
+  }
+  return low
+}

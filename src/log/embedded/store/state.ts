@@ -1,0 +1,60 @@
+/** What a store's records give. It has only durable writes, and follows from the log alone. */
+import { Answers } from './answers.ts'
+import { isVisible, positionOf } from './format.ts'
+import type { StoreRecord } from './format.ts'
+import { SortedMap } from './sorted-map.ts'
+
+const ROW_BYTES = 64
+
+/** By how much a write changes the store's size. Undefined stands for no row. */
+export function growthOf(key: string, before: string | undefined, after: string | undefined) {
+  const rowCount = Number(after !== undefined) - Number(before !== undefined)
+  const textBytes = Buffer.byteLength(after ?? '') - Buffer.byteLength(before ?? '')
+  return rowCount === 0 ? textBytes : textBytes + rowCount * (ROW_BYTES + Buffer.byteLength(key))
+}
+
+export class StoreState {
+  /** Both are empty until the first record. */
+  storeId = ''
+  position = ''
+  /** The offset of the last record that has changed anything. */
+  revision = 0
+  rowBytes = 0
+  /** Each has a row. The values are JSON. */
+  readonly tables = new Map<string, SortedMap<string>>()
+  readonly answers = new Answers()
+
+  get sizeBytes(): number {
+    return this.rowBytes + this.answers.sizeBytes
+  }
+
+  /** Throws for a record that no store can have written here. */
+  apply(record: StoreRecord, offset: number): void {
+    const { writer, after, storeId, transactions = [], keepIdsMs = 0, elapsedMs } = record
+    const { answers } = this
+    if (after === undefined) return
+    if (after !== this.position) throw new Error('the record was decided on another history')
+    this.revision = offset
+    if (storeId !== undefined)
+      [this.storeId, this.position] = [storeId, positionOf(offset, 0, writer)]
+    if (record.dropAnswers) answers.erase()
+    for (const { id, answer, writes } of transactions) {
+      for (const { table, key, text } of writes) {
+        const rows = tableOf(this.tables, table)
+        this.rowBytes += growthOf(key, rows.put(key, text), text)
+        if (rows.size === 0) this.tables.delete(table)
+      }
+      if (id !== undefined) answers.add(id, answer, answers.recent, keepIdsMs)
+    }
+    const last = transactions.findLastIndex(isVisible)
+    if (last >= 0) this.position = positionOf(offset, last, writer)
+    if (elapsedMs !== undefined) answers.advance(elapsedMs)
+  }
+}
+
+/** Creates it if it is missing. */
+export function tableOf<T>(tables: Map<string, SortedMap<T>>, name: string): SortedMap<T> {
+  let table = tables.get(name)
+  if (table === undefined) tables.set(name, (table = new SortedMap()))
+  return table
+}

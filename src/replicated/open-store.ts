@@ -1,0 +1,51 @@
+/** Puts a store (`log/embedded/store`) on a replicated state machine. */
+import type { ClusterClient } from '../client/index.ts'
+import type { ConnectionOptions } from '../client/options/index.ts'
+import { OpenedStore, settingsOf } from '../log/embedded/store/index.ts'
+import type { AnyStore, StoreMachineOptions, StoreSettings } from '../log/embedded/store/index.ts'
+import type { Log, LogSettings } from './api.ts'
+import type { ReplicatedLog } from './log.ts'
+import { ReadOnlyMachine } from './read-only/state-machine.ts'
+import { ReplicatedMachine } from './state-machine.ts'
+import { TIMEOUT_MS } from './storage/store.ts'
+
+/** An unknown option is refused. */
+export interface StoreOptions<Tables, Event = unknown>
+  extends
+    StoreSettings<Tables, Event>,
+    ConnectionOptions,
+    Omit<LogSettings, 'exclusive' | 'batchBytesMax'> {
+  /** Follows a store that exists, and stores nothing but the positions of its subscribers. */
+  readonly readOnly?: boolean | undefined
+}
+
+/**
+ * Tables in memory that any number of programs share. Made by `openStore`. It keeps the process alive
+ * until it is closed.
+ */
+export interface Store<Tables, Event = unknown> extends AnyStore<Tables, Event> {
+  /** For reading. Never commit to it or truncate it. */
+  readonly log: Log
+}
+
+/** The store owns the client, which has all its seams, and ends it. Rejects with LogError. */
+export async function openReplicatedStore<Tables = Record<string, unknown>, Event = unknown>(
+  client: ClusterClient,
+  name: string,
+  options: Omit<StoreOptions<Tables, Event>, keyof ConnectionOptions>,
+): Promise<Store<Tables, Event> & { readonly log: ReplicatedLog }> {
+  const settings = settingsOf(`'${name}'`, options)
+  const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal } = options
+  const open = async (rules: StoreMachineOptions) => {
+    const all = { timeoutMs, compression, onEvent, signal, ...rules }
+    const machine = await (settings.isReadOnly
+      ? ReadOnlyMachine.open(client, name, all)
+      : ReplicatedMachine.open(client, name, all))
+    return { machine, log: machine.log, retention: machine.retention }
+  }
+  const store: object = await OpenedStore.open(
+    { settings, io: client.io, timeoutMs, onEvent, open },
+    signal,
+  )
+  return store as Store<Tables, Event> & { readonly log: ReplicatedLog }
+}
