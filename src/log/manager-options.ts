@@ -178,6 +178,8 @@ export interface LogDirStatus {
   readonly flushTimes: FlushStats
   /** How long its operations wait for the device now. */
   readonly waits: DiskWaits
+  /** Flushes one byte; false if that fails. It must have ended before the logs are closed. */
+  probe(): Promise<boolean>
   /** Null when the commit journal is disabled. */
   readonly journalStats: JournalStats | null
   /** Names of directories that look like partitions but are not replicas of this node. */

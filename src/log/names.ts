@@ -44,6 +44,8 @@ export const CONTIGUOUS_MARKER_FILE = 'highwater.contiguous'
  * at shutdown.
  */
 export const RESERVE_FILE = 'highwater.reserve'
+/** A node flushes this file to measure its disk. It is removed at shutdown. */
+export const PROBE_FILE = 'highwater.probe'
 /**
  * Exists in a partition's directory after its log has lost records, which another replica may still
  * have.

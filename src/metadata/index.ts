@@ -136,6 +136,8 @@ export { applyRecords, emptyImage, ImageEditor } from './image/image.ts'
 export type { AsideCause } from './image/partition.ts'
 export {
   asideCauseOf,
+  asideCauseOfDirectory,
+  replicasToRemain,
   directoryIds,
   onlyRemovesReplicas,
   replicationFactorOf,

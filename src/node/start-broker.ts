@@ -18,7 +18,7 @@ import {
 } from '../partition-leader/index.ts'
 import type { LeadingNode } from '../partition-leader/index.ts'
 import { ReadCache } from '../log/index.ts'
-import { endpointOf } from '../metadata/index.ts'
+import { asideCauseOf, endpointOf } from '../metadata/index.ts'
 import { FetchSessionCache, Partitions, ProducerOrderGuard } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
@@ -60,6 +60,8 @@ import {
 import { refuseUnrestoredBroker } from './storage/restored-cluster.ts'
 
 const CONNECT_MS_MAX = 2_000
+/** Longer than a fetch waits by default. */
+const STUCK_MS = 750
 
 /**
  * Resolves with the bound addresses when the broker is registered and unfenced; requests wait until
@@ -142,6 +144,7 @@ export async function startBroker(
   metadata.follow(broker)
   metadata.onChange((delta) => void removals.apply(delta))
   void logs.idle().then(() => reportStrays(core))
+  releaseClientsOfHangingDisks(core, endpoint)
   cordon.watch(() => lifecycle.beat())
   await lifecycle.join()
   metadata.onChange(() => {
@@ -160,6 +163,23 @@ export async function startBroker(
   }
   await startBackup(core, broker)
   return addresses.map(({ name, host, port }) => ({ name, host, port: ports.get(name) ?? port }))
+}
+
+/**
+ * A request that is inside a disk call stays there when its partition gets another leader. It would
+ * hold its client, or a follower's other partitions, until their own timeouts.
+ */
+function releaseClientsOfHangingDisks(
+  { metadata, identity: { nodeId } }: NodeCore,
+  endpoint: OpenListenerGroup,
+): void {
+  metadata.onChange(({ topics }) => {
+    const hasSteppedAside = topics.partitions.some(
+      ({ partition, before = partition }) =>
+        asideCauseOf(partition, nodeId) === 'hanging' && asideCauseOf(before, nodeId) === null,
+    )
+    if (hasSteppedAside) endpoint.closeStuckConnections(STUCK_MS)
+  })
 }
 
 /** A new node has no clean-shutdown marker either, but it has no logs. */
@@ -203,6 +223,7 @@ function makeBroker(
     nodeId,
     logs,
     detector: core.detector,
+    sickDiskOf: (logDir) => core.sickDisks.sickDiskOf(logDir),
     effectiveConfigOf: (topic, partition) =>
       policies.of(metadata.image, metadata.settings, topic, partition),
     image: () => metadata.image,
@@ -285,6 +306,7 @@ function makeBroker(
     controller,
     quorum,
     quorumAdmin: voters,
+    probeDisks: () => core.sickDisks.report(),
     quotas: core.quotas,
     authorizer: core.authorizer,
     servedApis: handlers,

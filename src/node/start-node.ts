@@ -33,6 +33,7 @@ import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { joinCluster, refuseStartAlone } from './cluster/join-driver.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { Leadership, startQuorum } from './cluster/metadata-quorum.ts'
+import { SickDisks } from './cluster/sick-disks.ts'
 import { recallSecurity } from './cluster/stored-security.ts'
 import { hasClusterMoved } from './cluster/moves.ts'
 import { withOwnName } from './config/addresses.ts'
@@ -295,6 +296,10 @@ async function startCore(
   const detector = startDetector(io, config, teardown)
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }
   const quorum = await startQuorum(io, { ...shared, onFailure })
+  const reviewReplicas = (mayLeave: boolean) => membership.partitions?.reviewSickDisks(mayLeave)
+  const sickDisks = new SickDisks({ ...shared, io, quorum, reviewReplicas })
+  // A leader resigns first, because the last probe may hang.
+  teardown.push(() => sickDisks.close())
   teardown.push(() => quorum.close())
   refuseStartAlone(config, identity.nodeId, quorum.voters)
   const controller = new Controller({ ...io, detector }, quorum, metadata, {
@@ -318,6 +323,7 @@ async function startCore(
     quotas: new QuotaManager(metadata),
     authorizer: startAuthorizer(io, config, metadata, quorum),
     quorum,
+    probeDisks: () => sickDisks.report(),
     servedApis: controllerHandlers,
   }
   const server = new KafkaServer(services)
@@ -327,6 +333,7 @@ async function startCore(
     io,
     buffers,
     watch,
+    sickDisks,
     policies,
     controller,
     quotas: services.quotas,

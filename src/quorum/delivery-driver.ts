@@ -1,6 +1,6 @@
 /**
  * Reads the log up to the high watermark and passes the batches to the listener. Proposed, fetched
- * and recovered records all take this path.
+ * and recovered records all take this path. Only `bypass-driver.ts` may bring them earlier.
  */
 import type {
   CommittedBatch,
@@ -42,6 +42,7 @@ export class Delivery {
   readonly #listener: MetadataListener
   readonly #events: DeliveryEvents
   #offset: number
+  #loaded = { offsetEnd: 0, epoch: 0 }
   #highWatermark = 0
   #running: Promise<void> | null = null
   #waiters: Waiter[] = []
@@ -54,9 +55,23 @@ export class Delivery {
     this.#offset = log.logStart
   }
 
-  /** The listener has received all records below this offset. */
+  /** The log and the listener both have all committed records below this offset. */
   get offset(): number {
     return this.#offset
+  }
+
+  /** The end of what the listener has. It may lie beyond {@link offset}, and beyond the log. */
+  get loaded(): { readonly offsetEnd: number; readonly epoch: number } {
+    return this.#loaded
+  }
+
+  /** Gives the listener those of these committed batches that it lacks. They must leave no gap. */
+  load(batches: readonly CommittedBatch[]): void {
+    const missing = batches.filter(({ offsetLast }) => offsetLast >= this.#loaded.offsetEnd)
+    const last = missing.at(-1)
+    if (last === undefined || this.#isStopped) return
+    this.#listener.load(missing)
+    this.#loaded = { offsetEnd: last.offsetLast + 1, epoch: last.epoch }
   }
 
   /** Delivers all records below `highWatermark` asynchronously. */
@@ -69,11 +84,14 @@ export class Delivery {
   async loadSnapshot({ id, snapshot }: FoundSnapshot): Promise<void> {
     await this.idle()
     if (this.#isStopped) return
-    this.#listener.loadSnapshot(snapshot.records(), {
-      offsetLast: id.offsetEnd - 1,
-      epoch: id.epoch,
-      timestampMs: snapshot.lastContainedLogTimestampMs,
-    })
+    if (id.offsetEnd >= this.#loaded.offsetEnd) {
+      this.#listener.loadSnapshot(snapshot.records(), {
+        offsetLast: id.offsetEnd - 1,
+        epoch: id.epoch,
+        timestampMs: snapshot.lastContainedLogTimestampMs,
+      })
+      this.#loaded = id
+    }
     this.#offset = id.offsetEnd
     this.#wake()
     this.#events.onDelivered(0)
@@ -119,7 +137,7 @@ export class Delivery {
     while (!this.#isStopped && this.#offset < this.#highWatermark) {
       const { buffer, offsetEnd } = await readChunk(this.#log, this.#offset, this.#highWatermark)
       if (this.#isStopped) return
-      this.#listener.load(committedBatches(buffer))
+      this.load(committedBatches(buffer))
       this.#offset = offsetEnd
       this.#wake()
       this.#events.onDelivered(buffer.length)

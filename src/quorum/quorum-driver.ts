@@ -7,6 +7,7 @@ import { DiskError, LogLimiter, sleep } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { MetadataError } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import { Bypass } from './bypass-driver.ts'
 import { CopyCheck } from './copies/copy-check-driver.ts'
 import { isSoleVoter } from './copies/rules.ts'
 import { lastEpochOf } from './core/log-shape.ts'
@@ -69,6 +70,7 @@ export class Quorum {
   readonly #generator: SnapshotGenerator
   readonly #delivery: Delivery
   readonly #replica: Replica
+  readonly #bypass: Bypass
   readonly #requests: QuorumRequests
   readonly #copyCheck: CopyCheck
   readonly #limiter: LogLimiter
@@ -116,6 +118,10 @@ export class Quorum {
         mayWait: () => this.#started,
       },
     )
+    this.#bypass = new Bypass(deps, this.#replica, this.#delivery, {
+      onLoaded: () => void this.#acceptsImage(),
+      onFailure: fail,
+    })
     const snapshots = new Snapshots(deps, log.dir)
     const events = {
       onWritten: (id: FoundSnapshot['id']) => this.#replica.feed({ kind: 'snapshotWritten', id }),
@@ -164,8 +170,7 @@ export class Quorum {
     return this.#replica.leaderInfo(errorCodes.NONE).leaderId
   }
   get leader(): KnownLeader {
-    const { leaderId, epoch, leaderEndpoint } = this.#replica.likelyLeader
-    return { id: leaderId, epoch, endpoint: leaderEndpoint }
+    return this.#bypass.leader
   }
   get epoch(): number {
     return this.#state.epoch
@@ -242,6 +247,16 @@ export class Quorum {
     return { baseOffset, offsetEnd: baseOffset + values.length, epoch }
   }
 
+  /** While the log's disk stalls, the listener gets committed records straight from the leader. */
+  set isDiskStalled(isStalled: boolean) {
+    this.#bypass.isOn = isStalled && !this.#isLoading && this.#failure === null
+  }
+
+  /** A leader resigns, if those of these other voters that are caught up form a majority. */
+  stepAside(voterIds: readonly number[]): void {
+    if (this.#state.role.name === 'leader') this.#replica.feed({ kind: 'stepAside', voterIds })
+  }
+
   /** Why {@link upgrade} cannot be called now; null: it can. */
   upgradeProblem(): string | null {
     const voters = upgradedVoters(this.#state)
@@ -271,7 +286,8 @@ export class Quorum {
       const failure = failureOf(error)
       if (failure.code !== 'NO_SPACE') this.#fail(failure)
       // Deferred, so that the caller sees NO_SPACE before any loss of leadership.
-      else this.#deps.clock.soon(() => this.#replica.feed({ kind: 'ownRefused' }))
+      else if (this.#options.resignsWhenFull !== false)
+        this.#deps.clock.soon(() => this.#replica.feed({ kind: 'ownRefused' }))
       throw failure
     }
   }
@@ -502,6 +518,7 @@ export class Quorum {
     const { image } = this.#listener
     const { controlHistory } = this.#state
     const offsetEnd = image.provenance.offsetLast + 1
+    if (offsetEnd > this.#delivery.offset) return null
     const known = controlHistory.findLast((at) => at.offsetEnd <= offsetEnd) ?? controlHistory[0]
     const controlState = known?.controlState ?? { kraftVersion: 0, voters: null }
     return { image, controlState }
@@ -520,6 +537,7 @@ export class Quorum {
   #end(failure: QuorumError): void {
     if (this.#failure !== null) return
     this.#failure = failure
+    this.#bypass.isOn = false
     this.#replica.stop()
     this.#copyCheck.stop()
     this.#delivery.stop(failure)

@@ -65,6 +65,8 @@ export interface QuorumOptions {
    * voter's first.
    */
   readonly listenerName?: string
+  /** `disk.step.aside.enable`. Default true. */
+  readonly resignsWhenFull?: boolean
   /** Overrides of Apache Kafka's defaults. */
   readonly timings?: Partial<QuorumTimings>
   /** `controller.quorum.fetch.max.bytes`. Default 1 MiB. */

@@ -63,6 +63,10 @@ export class AssignmentsManager {
     this.#scheduleSend(0)
   }
 
+  isQueued(topicId: Uuid, index: number): boolean {
+    return this.#unconfirmed.has(partitionKey(topicId, index))
+  }
+
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()

@@ -25,7 +25,6 @@ import type { NodeConnection } from '../rpc/index.ts'
 import { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'
 import { flushDependents } from './flush-dependents.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
-import { FullDiskHandler } from './full-disk-driver.ts'
 import { checkPartition, checkRole } from './invariants.ts'
 import { AlterPartitionManager } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
@@ -49,6 +48,8 @@ import { ReplicaDirectories } from './replica-directories.ts'
 import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
 import type { PartitionFetchParams } from './requests/session-partitions.ts'
+import { StepAside } from './step-aside-driver.ts'
+import type { StepAsideEnv } from './step-aside-driver.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 import { respondToProbe } from './vetting/probes.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
@@ -60,7 +61,7 @@ import { Vetting } from './vetting/vetting-driver.ts'
  */
 const SYNC_REFRESHES_MAX = 200
 
-export interface PartitionsOptions {
+export interface PartitionsOptions extends Pick<StepAsideEnv, 'sickDiskOf'> {
   readonly nodeId: number
   readonly logs: LogManager
   readonly clock: Clock
@@ -97,7 +98,7 @@ export class Partitions {
   readonly #fetchers: Fetchers
   readonly #alterPartitionManager: AlterPartitionManager
   readonly #directories: ReplicaDirectories
-  readonly #fullDiskHandler: FullDiskHandler
+  readonly #stepAside: StepAside
   readonly #opener: ReplicaOpener
   readonly #repairScheduler: RepairScheduler
   /** The topics whose configuration this broker does not support, e.g. with tiered storage. */
@@ -150,17 +151,18 @@ export class Partitions {
     this.#directories = new ReplicaDirectories(options, this.#unsupportedTopics, () =>
       this.onDirFailure(),
     )
-    this.#fullDiskHandler = new FullDiskHandler(options, {
+    this.#stepAside = new StepAside(options, {
       getIfOpen: (topicId, index) => this.getIfOpen(topicId, index),
       hasControllerLease: () => this.hasControllerLease,
-      reportDiskFull: (topicId, index) => this.#directories.reportDiskFull(topicId, index),
+      reportAside: (topicId, index, cause) => this.#directories.reportAside(topicId, index, cause),
+      refresh: (topicId, index) => this.#refreshNow(topicId, index),
     })
     this.#opener = new ReplicaOpener(options, {
       unsupportedTopics: this.#unsupportedTopics,
       logTaskQueue: this.#logTaskQueue,
       isOpen: (topicId, index) => this.getIfOpen(topicId, index) !== undefined,
       addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
-      onDiskFull: (topicId, index) => this.#fullDiskHandler.onDiskFull(topicId, index),
+      onDiskFull: (topicId, index) => this.#stepAside.onDiskFull(topicId, index),
     })
     this.#vetting = new Vetting(options, {
       getWithCurrentRole: (topicId, index) => this.#getWithCurrentRole(topicId, index),
@@ -195,6 +197,7 @@ export class Partitions {
       submitIsrProposal: (leader, proposal) =>
         this.#alterPartitionManager.propose(leader, proposal),
       onDiskFull: this.#onDiskFull,
+      staysWhenFull: !options.settings().get('disk.step.aside.enable'),
     }
   }
 
@@ -390,6 +393,11 @@ export class Partitions {
     else this.#metadataTaskQueue.do(() => this.#fetchers.shutdownIdleFetchers())
   }
 
+  /** See {@link StepAside.review}. */
+  reviewSickDisks(mayLeave: boolean): void {
+    if (this.#periodicCheckTimer !== null && !this.#isClosed) this.#stepAside.review(mayLeave)
+  }
+
   /** Fails the requests that wait for a log in a failed log dir. */
   onDirFailure(): void {
     for (const { replica, follower } of this.openPartitions()) {
@@ -406,7 +414,7 @@ export class Partitions {
     this.#periodicCheckTimer?.cancel()
     this.#alterPartitionManager.close()
     this.#vetting.close()
-    this.#fullDiskHandler.close()
+    this.#stepAside.close()
     this.#directories.close()
     const closing = Array.from(this.openPartitions(), (partition) => partition.close())
     await Promise.all([this.#fetchers.close(), this.#repairScheduler.close(), ...closing])
@@ -564,7 +572,8 @@ export class Partitions {
     if (image.replicas.length > 1) partition.logEndAtOpen = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
-    if (!this.#vetting.isWithdrawn(partition.topicId, image.index)) {
+    const staysAside = this.#stepAside.staysAside(partition.topic, image)
+    if (!staysAside && !this.#vetting.isWithdrawn(partition.topicId, image.index)) {
       this.#directories.reportIfChanged(partition.topicId, partition.log.logDir, image)
     }
     if (leader === nodeId) {
@@ -587,7 +596,7 @@ export class Partitions {
   }
 
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
-    this.#fullDiskHandler.onDiskFull(topicId, index)
+    this.#stepAside.onDiskFull(topicId, index)
 
   /**
    * Removes the marker file which records that the replica's log has lost records from its end.
@@ -641,7 +650,7 @@ export class Partitions {
     if (partition !== undefined) this.#stalePartitions.delete(partition)
     this.#opener.cancel(topic, index)
     this.#vetting.clearSuspect(topic.id, index)
-    this.#fullDiskHandler.onReplicaRemoved(topic.id, index)
+    this.#stepAside.onReplicaRemoved(topic.id, index)
     void partition?.close()
     return partition
   }

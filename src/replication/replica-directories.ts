@@ -2,7 +2,7 @@
 import type { Uuid } from '../base/index.ts'
 import type { LogManager, StoredLog } from '../log/index.ts'
 import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
-import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
+import type { AsideCause, MetadataImage, PartitionImage } from '../metadata/index.ts'
 import { AssignmentsManager } from './directories-driver.ts'
 import type { AssignmentsManagerEnv } from './directories-driver.ts'
 import { ignoreLogError } from './opener.ts'
@@ -67,12 +67,15 @@ export class ReplicaDirectories {
   }
 
   /**
-   * Removes the replica from the ISR, by assigning it to the reserved directory id FULL. Unlike
+   * Removes the replica from the ISR, by assigning it to the cause's reserved directory id. Unlike
    * {@link reportMissingRecords}, this does not mark the replica as having lost records.
    */
-  reportDiskFull(topicId: Uuid, index: number): void {
+  reportAside(topicId: Uuid, index: number, cause: AsideCause): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    this.#assignments.enqueue(topicId, index, directoryIds.FULL)
+    // A sick disk is reported again and again, so it need not replace a report that matters more.
+    if (cause !== 'full' && this.#assignments.isQueued(topicId, index)) return
+    const { FULL: full, HANGING: hanging, SLOW: slow } = directoryIds
+    this.#assignments.enqueue(topicId, index, { full, hanging, slow }[cause])
   }
 
   /**

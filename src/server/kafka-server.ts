@@ -48,6 +48,8 @@ export interface OpenListenerGroup {
    */
   pauseAppends(): Promise<void>
   resumeAppends(): void
+  /** Closes the connections whose oldest request is still unanswered after `waitMs`. */
+  closeStuckConnections(waitMs: number): void
   /**
    * A broker first drains its in-flight requests. A controller does not, so that it can resign
    * quickly.
@@ -212,6 +214,8 @@ export class KafkaServer {
         if (this.#isServing) await Promise.all(created.map((listener) => listener.pauseAppends()))
       },
       resumeAppends: () => created.forEach((listener) => listener.resumeAppends()),
+      closeStuckConnections: (waitMs) =>
+        created.forEach((listener) => void listener.closeStuckConnections(waitMs)),
       close,
     }
   }

@@ -22,6 +22,7 @@ import type {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../protocol/index.ts'
+import type { ProbeDisksResponse } from '../protocol/extensions/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { FetchSessionCache, Partitions, ProducerOrderGuard } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
@@ -92,6 +93,8 @@ export interface NodeServices {
   readonly quotas: QuotaManager
   readonly controller: ClusterController
   readonly quorum: Quorum
+  /** Starts to measure this node's disks, and returns what is known so far. */
+  probeDisks(): Decoded<typeof ProbeDisksResponse>['dirs']
   /**
    * Only on a broker with TLS or SASL. Validates changes to dynamic configs; a null value deletes
    * the key. Resolves with an error message, or with null if they are valid.

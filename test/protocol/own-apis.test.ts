@@ -45,6 +45,7 @@ const CASES = {
     needs: 'CLUSTER_ACTION CLUSTER',
     answers: [REFUSED, ''],
   },
+  ProbeDisks: { request: {}, needs: 'CLUSTER_ACTION CLUSTER', answers: [REFUSED, ''] },
   AppendAtEnd: {
     request: { topicId: ZERO_UUID, partitionIndex: 0, offset: -1, lastEpoch: -1, batch: null },
     // This right is not enough: src/replicated/access.test.ts has those on the topic.

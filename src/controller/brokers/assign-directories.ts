@@ -1,10 +1,21 @@
 /**
  * AssignReplicasToDirs (ReplicationControlManager in Apache Kafka, KIP-858): a broker reports which
  * log dir holds each of its replicas.
+ *
+ * Beyond Apache Kafka: a replica that steps aside reports a reserved directory id. The broker may
+ * have decided that on older metadata, so the controller ignores it unless the others can do without
+ * the replica now.
  */
 import { partitionKey } from '../../base/index.ts'
-import { hasDirectory, LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
-import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
+import {
+  asideCauseOfDirectory,
+  directoryIds,
+  hasDirectory,
+  isDirectoryOnline,
+  LOG_DIRECTORIES_SINCE,
+  replicasToRemain,
+} from '../../metadata/index.ts'
+import type { MetadataImage, MetadataRecord, PartitionImage } from '../../metadata/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { AssignReplicasToDirsApi, errorCodes } from '../../protocol/index.ts'
 import type {
@@ -22,7 +33,7 @@ type Response = ResponseOf<typeof AssignReplicasToDirsResponse>
 export function assignReplicasToDirs(
   image: MetadataImage,
   request: Request,
-  { broker: settings }: ControllerContext,
+  { broker: settings, isAlive }: ControllerContext,
 ): Decision<Response> {
   const { brokerId, brokerEpoch } = request
   if (image.features.metadataVersion < LOG_DIRECTORIES_SINCE) {
@@ -42,7 +53,13 @@ export function assignReplicasToDirs(
   const changes = new Map<string, MetadataRecord | null>()
   const directories = request.directories.map(({ id, topics }) => {
     const isOnline = hasDirectory(image.cluster, brokerId, id)
-    const assigned = { brokerId, id, isOnline, rulesOf: isOnline ? rulesOf : withoutBroker }
+    const assigned = {
+      brokerId,
+      id,
+      isOnline,
+      isAlive,
+      rulesOf: isOnline ? rulesOf : withoutBroker,
+    }
     return {
       id,
       topics: topics.map(({ topicId, partitions }) => ({
@@ -66,6 +83,7 @@ interface Assigned {
   readonly brokerId: number
   readonly id: Uuid
   readonly isOnline: boolean
+  readonly isAlive: ControllerContext['isAlive']
   readonly rulesOf: ReturnType<typeof rulesByTopic>
 }
 
@@ -75,18 +93,44 @@ interface Assigned {
  */
 function assignOne(
   image: MetadataImage,
-  { brokerId, id, isOnline, rulesOf }: Assigned,
+  assigned: Assigned,
   topicId: Uuid,
   index: number,
 ): MetadataRecord | null | number {
+  const { brokerId, id, isOnline, rulesOf } = assigned
   const topic = image.topics.byId(topicId)
   if (topic === undefined) return errorCodes.UNKNOWN_TOPIC_ID
   const partition = topic.partitions[index]
   if (partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (!partition.replicas.includes(brokerId)) return errorCodes.NOT_LEADER_OR_FOLLOWER
+  if (!isAllowed(image, assigned, partition, rulesOf(topic).minInSyncReplicas)) return null
   const target = {
     directories: new Map([[brokerId, id]]),
     ...(isOnline ? {} : { isr: partition.isr.filter((other) => other !== brokerId) }),
   }
   return changePartition(topicId, partition, target, rulesOf(topic))
+}
+
+/** False for a replica that wants to step aside, and may not. */
+function isAllowed(
+  { cluster }: MetadataImage,
+  { brokerId, id, isAlive }: Assigned,
+  partition: PartitionImage,
+  minInSyncReplicas: number,
+): boolean {
+  const cause = asideCauseOfDirectory(id)
+  if (cause === null) return true
+  const { isr, leader, replicas, directories } = partition
+  const current = directories[replicas.indexOf(brokerId)]
+  // The other reserved ids must not get lost: they say that the log is gone, short or not created.
+  const mayReplace =
+    isDirectoryOnline(cluster, partition, brokerId) &&
+    (isr.includes(brokerId) || current !== directoryIds.UNASSIGNED)
+  if (leader < 0 || !(mayReplace || asideCauseOfDirectory(current) !== null)) return false
+  const others = isr.filter((other) => other !== brokerId)
+  // If the others are dead, this log may be the only one that is left. A full disk is reported only
+  // once, so it cannot wait until a new controller has heard from them.
+  const canTakeOver = (other: number): boolean =>
+    cause === 'full' || (isAlive(other) && isDirectoryOnline(cluster, partition, other))
+  return others.length >= replicasToRemain(cause, minInSyncReplicas) && others.every(canTakeOver)
 }

@@ -201,7 +201,8 @@ export class BrokerSessions {
    * may come from a new process that has lost records.
    */
   isAlive(brokerId: number): boolean {
-    return this.#nowMs - (this.#heartbeats.get(brokerId)?.aliveMs ?? -Infinity) <= RECENT_MS
+    const recentMs = RECENT_MS * Math.max(1, this.#env.detector.timing.heartbeatMs / HEARTBEAT_MS)
+    return this.#nowMs - (this.#heartbeats.get(brokerId)?.aliveMs ?? -Infinity) <= recentMs
   }
 
   /** True if this process has sent a heartbeat, and has missed at most two since. */

@@ -47,6 +47,7 @@ import {
   readMetaProperties,
   writeMetaProperties,
 } from './meta-properties.ts'
+import { probeDisk, removeProbeFile } from './probe.ts'
 import { Trash } from './trash.ts'
 
 /** How many partitions are created or opened, and how many renamed, at the same time. */
@@ -207,6 +208,10 @@ export class LogDir implements LogDirContext, LogDirStatus {
     return this.writer.device.waits
   }
 
+  probe(): Promise<boolean> {
+    return probeDisk(this)
+  }
+
   get journalStats(): JournalStats | null {
     return this.journal?.stats ?? null
   }
@@ -291,6 +296,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
       await this.trash.removeAllNow()
+      if (this.#options.isEmbedded !== true) await removeProbeFile(this)
       await this.writer.whenQueueDrained()
       await this.checkpoints.writeAll()
       const isJournalRemoved = (await this.journal?.remove()) ?? true

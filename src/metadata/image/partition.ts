@@ -80,7 +80,16 @@ export function asideCauseOf(
   { replicas, directories }: Pick<PartitionImage, 'replicas' | 'directories'>,
   brokerId: number,
 ): AsideCause | null {
-  return ASIDE_CAUSES.get(directories[replicas.indexOf(brokerId)]) ?? null
+  return asideCauseOfDirectory(directories[replicas.indexOf(brokerId)])
+}
+
+export function asideCauseOfDirectory(directoryId: Uuid | undefined): AsideCause | null {
+  return ASIDE_CAUSES.get(directoryId) ?? null
+}
+
+/** How many replicas must stay in sync when one steps aside. Speed is not worth the second copy. */
+export function replicasToRemain(cause: AsideCause, minInsyncReplicas: number): number {
+  return Math.max(minInsyncReplicas, cause === 'slow' ? 2 : 1)
 }
 
 const NO_LEADER_CHANGE = -2

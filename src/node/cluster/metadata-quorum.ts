@@ -58,6 +58,7 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     listedAddresses: new Map(config.members.map((it) => [it.id, controllerOf(it)])),
     ownAddresses: ownAddressesOf(config),
     autoJoin: settings.get('controller.quorum.auto.join.enable'),
+    resignsWhenFull: settings.get('disk.step.aside.enable'),
     replacesLostVoter: config.members.length > 0,
     fetchBytesMax: settings.get('controller.quorum.fetch.max.bytes'),
     snapshotBytesMax: settings.get('controller.quorum.fetch.snapshot.max.bytes'),

@@ -6,6 +6,7 @@ import { HoldTransactionsApi } from './32004-hold-transactions.ts'
 import { LoadSharePartitionsApi } from './32005-load-share-partitions.ts'
 import { AppendAtEndApi } from './32006-append-at-end.ts'
 import { EraseRecordsApi } from './32007-erase-records.ts'
+import { ProbeDisksApi } from './32008-probe-disks.ts'
 import { FlushGroupApi } from './32009-flush-group.ts'
 
 /** The `clientSoftwareName` of our nodes and commands. ApiVersions lists our own APIs only to them. */
@@ -21,6 +22,7 @@ export const highwaterApis: ReadonlyMap<number, Api> = new Map(
     LoadSharePartitionsApi,
     AppendAtEndApi,
     EraseRecordsApi,
+    ProbeDisksApi,
     FlushGroupApi,
   ].map((api: Api) => [api.key, api]),
 )

@@ -6,6 +6,7 @@ export * from './32004-hold-transactions.ts'
 export * from './32005-load-share-partitions.ts'
 export * from './32006-append-at-end.ts'
 export * from './32007-erase-records.ts'
+export * from './32008-probe-disks.ts'
 export * from './32009-flush-group.ts'
 export { HIGHWATER_SOFTWARE_NAME, highwaterApis } from './apis.ts'
 export {

@@ -197,21 +197,28 @@ export function onLeaderDiskFull(context: StepContext): void {
   const isSamePeriod = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * timeoutMs
   const fullDisk = { sinceMs: isSamePeriod ? sinceMs : nowMs, lastMs: nowMs }
   context.setRole('leader', { fullDisk })
-  if (nowMs - fullDisk.sinceMs >= timeoutMs && hasCaughtUpMajority(state, role, nowMs))
-    resign(context)
+  if (nowMs - fullDisk.sinceMs >= timeoutMs) stepAside(context)
 }
 
-/** True if a majority without the leader is caught up, which shows that their disks have space. */
-function hasCaughtUpMajority(state: QuorumState, role: LeaderRole, nowMs: number): boolean {
+/**
+ * Resigns if a majority without the leader is caught up, which shows that their disks work.
+ *
+ * @param voterIds only these count. Default: all
+ */
+export function stepAside(context: StepContext, voterIds?: readonly number[]): void {
+  const { state, nowMs } = context
+  const role = context.role('leader')
+  if (role === null) return
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
+    if (voterIds?.includes(voter.id) === false) return false
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
     // Count only voters that were caught up within half a timeout; a live one fetches four times
     // per timeout. The leader resigns one timeout after its disk filled up, so a window of a whole
     // timeout would also count a voter that died at that moment.
     return nowMs - caughtUpMs <= timings.fetchTimeoutMs / 2
   })
-  return isMajority(ready.length, voters)
+  if (isMajority(ready.length, voters)) resign(context)
 }
 
 function forgetObservers(context: StepContext): void {

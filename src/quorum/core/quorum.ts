@@ -43,6 +43,7 @@ import {
   onBeginEpochAnswered,
   onFetchAsked,
   onLeaderDiskFull,
+  stepAside,
   tickLeader,
   wakeFetches,
 } from './leader.ts'
@@ -145,6 +146,8 @@ function dispatch(context: StepContext, event: QuorumEvent): void {
       return onVotersRefused(context)
     case 'ownRefused':
       return onLeaderDiskFull(context)
+    case 'stepAside':
+      return stepAside(context, event.voterIds)
     case 'snapshotWritten':
       return context.set({ log: withSnapshot(context.state.log, event.id) })
     case 'logStartMoved':

@@ -24,7 +24,15 @@ import {
 } from '../../protocol/index.ts'
 import { CLIENT_SOFTWARE, ConnectionCache, NodeConnection, RpcError } from '../../rpc/index.ts'
 import type { ClientSecurity, ConnectionTraffic } from '../../rpc/index.ts'
-import type { Address, FailureReason, HostPort, Outgoing, QuorumEvent } from '../core/state.ts'
+import type {
+  Address,
+  FailureReason,
+  FetchAnswer,
+  FetchCore,
+  HostPort,
+  Outgoing,
+  QuorumEvent,
+} from '../core/state.ts'
 import {
   noLeaderInfo,
   readEpochAnswer,
@@ -57,7 +65,7 @@ export interface PeersOptions {
 }
 
 /** Responses on a connection come in order, so separate ones keep a fetch from delaying a vote. */
-type Lane = 'fetch' | 'snapshot' | 'other'
+type Lane = 'fetch' | 'bypass' | 'snapshot' | 'other'
 
 /** The first version that knows pre-votes. */
 export const PRE_VOTE_SINCE = 2
@@ -111,6 +119,15 @@ export class Peers {
     )
   }
 
+  /** Rejects as {@link connect}. */
+  async fetch(to: HostPort, lane: Lane, request: FetchCore): Promise<FetchAnswer> {
+    const { clusterId, fetchBytesMax, requestTimeoutMs } = this.#options
+    const connection = await this.connect(to, lane)
+    const draft = writeFetch(request, clusterId, fetchBytesMax)
+    const timeoutMs = requestTimeoutMs + request.maxWaitMs
+    return readFetchAnswer(await connection.send(FetchRequest, FetchResponse, draft, { timeoutMs }))
+  }
+
   /** Opens the connection for a later fetch. If that fails, the fetch tries again. */
   prepareFetch(to: HostPort): void {
     this.connect(to, 'fetch').catch(reasonOf)
@@ -144,7 +161,13 @@ export class Peers {
 
   async #ask(to: Address, request: Outgoing): Promise<QuorumEvent> {
     const { clusterId } = this.#options
-    const connection = await this.connect(to, request.kind === 'fetch' ? 'fetch' : 'other')
+    if (request.kind === 'fetch')
+      return {
+        kind: 'fetchAnswered',
+        id: request.id,
+        answer: await this.fetch(to, 'fetch', request),
+      }
+    const connection = await this.connect(to, 'other')
     const from = to.id ?? -1
     switch (request.kind) {
       case 'vote':
@@ -162,12 +185,6 @@ export class Peers {
         const draft = writeEndEpoch(request, clusterId)
         const answer = await connection.send(EndQuorumEpochRequest, EndQuorumEpochResponse, draft)
         return { kind: 'endEpochAnswered', from, leaderInfo: readEpochAnswer(answer) }
-      }
-      case 'fetch': {
-        const draft = writeFetch(request, clusterId, this.#options.fetchBytesMax)
-        const timeoutMs = this.#options.requestTimeoutMs + request.maxWaitMs
-        const answer = await connection.send(FetchRequest, FetchResponse, draft, { timeoutMs })
-        return { kind: 'fetchAnswered', id: request.id, answer: readFetchAnswer(answer) }
       }
       case 'updateVoter': {
         const draft = writeUpdateVoter(request, clusterId)

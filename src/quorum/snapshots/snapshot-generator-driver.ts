@@ -42,7 +42,7 @@ const LOG_TO_SNAPSHOT = 2
 export type SnapshotSource = () => {
   readonly image: MetadataImage
   readonly controlState: ControlState
-}
+} | null
 
 export interface GeneratorEvents {
   onWritten(id: SnapshotId): void
@@ -113,8 +113,11 @@ export class SnapshotGenerator {
   }
 
   async #write(): Promise<void> {
+    const source = this.#source()
+    // The image is ahead of the log. The next delivery tries again.
+    if (source === null) return
     this.#logBytes = 0
-    const { image, controlState } = this.#source()
+    const { image, controlState } = source
     try {
       // Roll, so that the old segment ends near this snapshot and can later be deleted whole.
       this.#log.roll()

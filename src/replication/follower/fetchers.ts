@@ -3,6 +3,7 @@
  * for each leader broker: for the partitions with `flush.before.ack`, for those with transactions,
  * and for the others. In the first two a follower fsyncs before its next fetch, which must not delay
  * the other partitions.
+ * Each log dir has its own fetchers, so that a sick disk does not hold up a sound one.
  */
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { Fetcher } from './fetcher-driver.ts'
@@ -60,8 +61,8 @@ export class Fetchers {
   }
 }
 
-function fetcherKeyOf({ leaderId, flushKind }: Follower): string {
-  return `${leaderId}/${flushKind}`
+function fetcherKeyOf({ leaderId, flushKind, replica }: Follower): string {
+  return `${leaderId}/${flushKind}/${replica.log.logDir}`
 }
 
 export function fetcherSettings(settings: BrokerSettings): FetcherSettings {

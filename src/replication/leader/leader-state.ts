@@ -15,6 +15,7 @@
 import { assert, AssertionError, NO_ITEMS } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
 import type { PeerState } from '../../liveness/index.ts'
+import { asideCauseOf } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
   isCaughtUp,
@@ -34,6 +35,7 @@ export interface LeaderAssignment {
   readonly isr: readonly number[]
   readonly addingReplicas?: readonly number[]
   readonly elr?: readonly number[]
+  readonly directories?: readonly string[]
 }
 
 /** Looks up brokers in the cluster metadata. */
@@ -187,6 +189,12 @@ export class LeaderState {
     const { elr = NO_ITEMS, partitionEpoch } = this.#assignment
     if (this.isr.isMaximalMember(nodeId)) return true
     return partitionEpoch < this.isr.partitionEpoch ? this.isUnderMinIsr : elr.includes(nodeId)
+  }
+
+  /** True if the replica stays out of the ISR because of its disk: see `../step-aside-driver.ts`. */
+  hasSteppedAside(nodeId: number): boolean {
+    const { replicas, directories = NO_ITEMS } = this.#assignment
+    return asideCauseOf({ replicas, directories }, nodeId) !== null
   }
 
   /** Applies newer metadata of the same leader epoch. */
@@ -422,6 +430,7 @@ export class LeaderState {
   #isEligibleForIsr({ nodeId, brokerEpoch }: FollowerProgress): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(nodeId)) return false
     if (!this.isUnderMinIsr && this.#brokers.isOnProbation(nodeId)) return false
+    if (this.hasSteppedAside(nodeId)) return false
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.epochOf(nodeId)
   }
 

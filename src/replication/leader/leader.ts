@@ -34,9 +34,11 @@ export interface LeaderEnv extends FollowerMonitorEnv {
   submitIsrProposal(leader: Leader, proposal: IsrProposal): void
   /**
    * Removes this replica from the ISR by reporting its log dir to the controller as offline: see
-   * `../full-disk-driver.ts`.
+   * `../step-aside-driver.ts`.
    */
   onDiskFull(replica: LocalReplica): void
+  /** True if `disk.step.aside.enable` is off. */
+  readonly staysWhenFull?: boolean
 }
 
 export class Leader {
@@ -187,12 +189,14 @@ export class Leader {
 
   /**
    * The smallest log start among the replicas that are alive or may be elected, as far as the leader
-   * knows. Throws LogError.
+   * knows. One that has stepped aside counts as down. Throws LogError.
    */
   get lowWatermark(): number {
     const { env, state } = this
     const awaited = state.followers.filter(
-      ({ nodeId }) => env.brokers.isActive(nodeId) || state.mayBeElected(nodeId),
+      ({ nodeId }) =>
+        (env.brokers.isActive(nodeId) && !state.hasSteppedAside(nodeId)) ||
+        state.mayBeElected(nodeId),
     )
     return Math.min(this.replica.log.logStart, ...awaited.map(({ logStart }) => logStart))
   }
@@ -254,7 +258,7 @@ export class Leader {
     const { env, state } = this
     // If the broker's settings disable fast failure detection of followers, leaders follow only
     // Apache Kafka's ISR rules, which have no handover.
-    if (!env.detector.timing.detectsFollowerFailures) return
+    if (!env.detector.timing.detectsFollowerFailures || env.staysWhenFull === true) return
     const nowMs = env.clock.monotonicMs()
     if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))
     // This controller does not support handovers, so the leader reports its log dir as offline

@@ -15,7 +15,7 @@ import type { CallerKind } from './admission.ts'
  * `reminders` marks notifications to partition leaders that a share group has dead letters pending.
  */
 const BROKER_CLIENT_ID =
-  /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/
+  /^broker-\d+($|-(backup|dead-letters|disks|fetcher|histories|lag|reminders|share-|transactions))/
 
 /**
  * Returns `follower` for a Fetch that has the sender's current broker epoch, `node` for any other

@@ -243,6 +243,11 @@ export class ClientConnection implements ResponseOwner {
     return this.#inFlight.length > 0
   }
 
+  /** The request for whose response all others of this connection wait. */
+  get oldestRequest(): InFlightRequest | undefined {
+    return this.#inFlight.first
+  }
+
   /**
    * While appends are paused, no request that appends records starts, nor does any request queued
    * behind one.

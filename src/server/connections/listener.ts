@@ -190,6 +190,14 @@ export class Listener {
     this.#setAppendsPaused(false)
   }
 
+  /** Closes the connections whose oldest request is still unanswered after `waitMs`. */
+  async closeStuckConnections(waitMs: number): Promise<void> {
+    const oldest = Array.from(this.#clients.keys(), (it) => [it, it.oldestRequest] as const)
+    await sleep(this.#options.io.clock, waitMs)
+    for (const [client, request] of oldest)
+      if (request !== undefined && client.oldestRequest === request) client.destroy()
+  }
+
   #setAppendsPaused(isPaused: boolean): void {
     this.#areAppendsPaused = isPaused
     for (const client of this.#clients.keys()) client.setAppendsPaused(isPaused)

@@ -29,6 +29,7 @@ import { metadata } from './metadata.ts'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts'
 import { offsetHandlers } from './offsets.ts'
 import { withLegacyEncodings } from './legacy-encodings.ts'
+import { probeDisks } from './probe-disks.ts'
 import { produce } from './produce.ts'
 import { quorumAdminHandlers, quorumForwarders, quorumHandlers } from './quorum.ts'
 import { restoreAppend } from './restore-append.ts'
@@ -42,7 +43,13 @@ import { transactionHandlers } from './transactions.ts'
 import { consumerGroupHandlers } from './consumer-groups.ts'
 import { unsupportedApiHandlers } from './unsupported.ts'
 
-const commonHandlers = [apiVersions, ...unexpectedSaslHandlers, describeAcls, describeConfigs]
+const commonHandlers = [
+  apiVersions,
+  ...unexpectedSaslHandlers,
+  describeAcls,
+  describeConfigs,
+  probeDisks,
+]
 /** The admin APIs that the controller executes, whichever node receives the request. */
 const controllerBoundHandlers = [...topicHandlers, ...clusterAdminHandlers]
 

@@ -63,7 +63,10 @@ export function nodeProperties(
           'advertised.listeners': `${listener}://${formatAddress(place)}`,
           'broker.rack': place.rack,
         }
+  const given = givenConfig(id, options, users)
   const own = readConfig({
+    // A test that slows a broker's disk wants to see its effect, unless it asks for the failure detector.
+    'disk.step.aside.enable': place === null || given.has('failure.detector.timeout.ms'),
     ...defaults(brokerIds(options).length),
     ...role,
     ...users?.nodeConfig,
@@ -75,7 +78,7 @@ export function nodeProperties(
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': voters.join(','),
   })
-  return new Map([...own, ...givenConfig(id, options, users)])
+  return new Map([...own, ...given])
 }
 
 /** src/testing/README.md lists these. */

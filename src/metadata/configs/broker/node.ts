@@ -58,6 +58,10 @@ export const nodeConfigs = {
     origin: 'Highwater',
     doc: 'Time after which the controller fences a broker that is wholly silent. A leader waits three times as long for a follower that the controller still hears. Both times grow up to eightfold while nodes are slow. Give all nodes the same value.',
   }),
+  'disk.step.aside.enable': bool(true, {
+    origin: 'Highwater',
+    doc: 'A node whose disk is full, hangs, or is much slower than those of its peers hands over what it leads and leaves the in-sync sets, where the others can do without it.',
+  }),
   'controlled.shutdown.enable': bool(true, {
     doc: 'Hands leaderships over to other brokers before the broker stops.',
   }),

@@ -1,0 +1,150 @@
+/**
+ * Judges the disk of one log dir: whether it hangs or is slow, whether that sets it apart from its
+ * peers, and when it is well again. Pure. Its measure is the probe, a flush of one byte, because a
+ * large flush may take seconds on a sound disk.
+ */
+import { HEARTBEAT_MS } from './timing.ts'
+
+/** A quicker probe does not matter, however quick the peers are. */
+const SLOW_MS = 100
+/** A peer is better if it is this many times as fast. */
+const SLOW_FACTOR = 5
+/** A disk is slow if it was so in most samples of the last ten seconds. */
+const RECENT_MS = 10_000
+const SLOW_SAMPLES_MIN = (0.8 * RECENT_MS) / HEARTBEAT_MS
+/** An overload hits the disks in turns. So a peer counts as better only if it was so for this long. */
+const HISTORY_MS = 30_000
+/** An operation hangs after this many timeouts, even if probes pass it. */
+const LONE_HANG_TIMEOUTS = 30
+/** How long a disk must be well. Each relapse doubles it. */
+const WELL_MS = 30_000
+const WELL_MS_MAX = 16 * 60_000
+const FORGIVEN_MS = 30 * 60_000
+
+export interface DiskSample {
+  readonly atMs: number
+  /** How long the oldest pending operation has waited. */
+  readonly oldestWaitMs: number
+  /** How long the pending probe has waited; 0 if there is none. */
+  readonly probeWaitMs: number
+  /** How long the last probe took; null if none has succeeded lately. */
+  readonly probeMs: number | null
+  /** See `FailureDetector.timeoutMultiplier`. A busy node learns late that a call has ended. */
+  readonly timeoutMultiplier: number
+}
+
+/** What a node tells its peers about a disk. */
+export interface DiskReport {
+  /** How long a probe takes now, or on average of late if that is more; -1 if unknown. */
+  readonly flushMs: number
+  /** The longest recent wait of any operation. */
+  readonly longestWaitMs: number
+  /** It hangs or is slow, whatever its peers do. */
+  readonly isSick: boolean
+}
+
+export interface DiskVerdict {
+  readonly cause: 'hanging' | 'slow'
+  /** Monotonic. */
+  readonly sinceMs: number
+}
+
+export class DiskHealth {
+  readonly #timeoutMs: number
+  /** Oldest first. A disk that nobody suspects gets no samples. */
+  #samples: DiskSample[] = []
+  #symptom: DiskVerdict['cause'] | null = null
+  #verdict: DiskVerdict | null = null
+  #lastSickMs = -Infinity
+  #lastHangMs = -Infinity
+  #wellMs = WELL_MS
+
+  /** @param timeoutMs the failure detector's: a disk may stand still for as long as a node may */
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** True if a disk with these waits is worth probing. */
+  static isSuspect(oldestWaitMs: number, recentFlushMs: number | null): boolean {
+    return oldestWaitMs >= HEARTBEAT_MS || (recentFlushMs ?? 0) >= SLOW_MS
+  }
+
+  /** What the disk does now, whatever its peers do. */
+  get symptom(): DiskVerdict['cause'] | null {
+    return this.#symptom
+  }
+
+  /** Set from when the disk is worse than a peer's, until it has been well for a while. */
+  get verdict(): DiskVerdict | null {
+    return this.#verdict
+  }
+
+  /** True if the peers' reports may soon be needed. */
+  get needsPeers(): boolean {
+    const last = this.#samples.at(-1)
+    return (this.#verdict ?? this.#symptom) !== null || (last !== undefined && isSlow(last))
+  }
+
+  /** Call it twice a second while the disk is probed, with the current reports of the peers. */
+  observe(sample: DiskSample, peers: readonly DiskReport[]): void {
+    const { atMs } = sample
+    this.#samples = [...this.#since(atMs - HISTORY_MS), sample]
+    const symptom = (this.#symptom = this.#symptomOf(sample))
+    const isWorse = peers.some((peer) => this.isWorseThan(peer))
+    if (this.#verdict === null) {
+      if (!isWorse) return
+      const isRelapse = atMs - this.#lastSickMs < FORGIVEN_MS
+      this.#wellMs = isRelapse ? Math.min(2 * this.#wellMs, WELL_MS_MAX) : WELL_MS
+      this.#lastHangMs = -Infinity
+    }
+    if (symptom === 'hanging') this.#lastHangMs = atMs
+    if (isWorse || symptom === 'hanging') this.#lastSickMs = atMs
+    const cause = atMs - this.#lastHangMs < this.#wellMs ? 'hanging' : 'slow'
+    const isWell = atMs - this.#lastSickMs >= this.#wellMs
+    this.#verdict = isWell ? null : { cause, sinceMs: this.#verdict?.sinceMs ?? atMs }
+  }
+
+  /** True if this disk hangs or is slow now, and the peer's is known to be much better. */
+  isWorseThan({ flushMs, longestWaitMs }: DiskReport): boolean {
+    const last = this.#samples.at(-1)
+    if (this.#symptom === null || last === undefined || flushMs < 0) return false
+    if (this.#symptom === 'hanging')
+      return SLOW_FACTOR * flushMs <= this.#timeoutMs && 2 * longestWaitMs <= last.oldestWaitMs
+    const timesMs = this.#since(last.atMs - RECENT_MS).map((it) => this.#flushMsOf(it))
+    return SLOW_FACTOR * flushMs <= (timesMs.sort((a, b) => a - b)[timesMs.length >> 1] ?? 0)
+  }
+
+  report(now: DiskSample): DiskReport {
+    const samples = this.#since(now.atMs - HISTORY_MS)
+    const sumMs = samples.reduce((sum, it) => sum + this.#flushMsOf(it), 0)
+    const flushMs = Math.max(this.#flushMsOf(now), (sumMs * HEARTBEAT_MS) / HISTORY_MS)
+    const longestWaitMs = Math.max(now.oldestWaitMs, ...samples.map((it) => it.oldestWaitMs))
+    return {
+      flushMs: now.probeMs === null ? -1 : Math.ceil(flushMs),
+      longestWaitMs: Math.min(Math.ceil(longestWaitMs), 2 ** 31 - 1),
+      isSick: this.#symptom !== null,
+    }
+  }
+
+  #symptomOf(sample: DiskSample): DiskVerdict['cause'] | null {
+    const { atMs, oldestWaitMs, probeWaitMs, timeoutMultiplier } = sample
+    const timeoutMs = this.#timeoutMs * timeoutMultiplier
+    // The probe began only when another operation had waited for a while.
+    const isProbeStuck = probeWaitMs >= (2 / 3) * timeoutMs
+    if (oldestWaitMs >= timeoutMs * (isProbeStuck ? 1 : LONE_HANG_TIMEOUTS)) return 'hanging'
+    const slowCount = this.#since(atMs - RECENT_MS).filter(isSlow).length
+    return isSlow(sample) && slowCount >= SLOW_SAMPLES_MIN ? 'slow' : null
+  }
+
+  #flushMsOf({ probeMs, probeWaitMs }: DiskSample): number {
+    return Math.min(Math.max(probeMs ?? 0, probeWaitMs), this.#timeoutMs)
+  }
+
+  #since(startMs: number): DiskSample[] {
+    return this.#samples.filter(({ atMs }) => atMs > startMs)
+  }
+}
+
+function isSlow({ probeMs, probeWaitMs, timeoutMultiplier }: DiskSample): boolean {
+  return Math.max(probeMs ?? 0, probeWaitMs) >= SLOW_MS * timeoutMultiplier
+}

@@ -1,0 +1,60 @@
+/** Times the probes of one log dir. One runs at a time, and none is ever given up. */
+import type { Clock } from '../../io/index.ts'
+import { DiskHealth } from '../../liveness/index.ts'
+import type { DiskSample, FailureDetector } from '../../liveness/index.ts'
+import type { LogDirStatus } from '../../log/index.ts'
+
+export class DiskProbe {
+  readonly dir: LogDirStatus
+  readonly health: DiskHealth
+  /** Resolves when no probe runs. */
+  idle: Promise<void> = Promise.resolve()
+  readonly #clock: Clock
+  readonly #detector: FailureDetector
+  #startedMs: number | null = null
+  #lastMs: number | null = null
+
+  constructor(dir: LogDirStatus, clock: Clock, detector: FailureDetector) {
+    this.dir = dir
+    this.health = new DiskHealth(detector.timing.timeoutMs)
+    this.#clock = clock
+    this.#detector = detector
+  }
+
+  /** True if the disk must be watched. It costs no disk call. */
+  get isSuspect(): boolean {
+    const { waits, failure } = this.dir
+    if (failure !== null) return false
+    return (
+      this.health.needsPeers || DiskHealth.isSuspect(waits.oldestWaitMs(), waits.recentFlushMs())
+    )
+  }
+
+  start(): void {
+    if (this.#startedMs !== null) return
+    this.#startedMs = this.#clock.monotonicMs()
+    this.idle = this.dir.probe().then((hasWorked) => {
+      this.#lastMs = hasWorked ? this.#waitMs : null
+      this.#startedMs = null
+    })
+  }
+
+  /** Call it after a time without probes, in which the disk may have changed. */
+  forget(): void {
+    this.#lastMs = null
+  }
+
+  sample(): DiskSample {
+    return {
+      atMs: this.#clock.monotonicMs(),
+      oldestWaitMs: this.dir.waits.oldestWaitMs(),
+      probeWaitMs: this.#waitMs,
+      probeMs: this.#lastMs,
+      timeoutMultiplier: this.#detector.timeoutMultiplier,
+    }
+  }
+
+  get #waitMs(): number {
+    return this.#startedMs === null ? 0 : this.#detector.elapsedExcludingPausesMs(this.#startedMs)
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * Takes a replica out of its in-sync replica set (ISR) when its disk holds up the others: it is
+ * full, hangs, or is much slower than theirs. If the replica leads, the controller elects another.
+ *
+ * Kafka's protocol has one way for a replica to remove itself: it tells the controller that its log
+ * dir is offline (KIP-858). It names a reserved directory id, which shows the cause. It goes on
+ * fetching, and no leader lets it rejoin until it has reported its real log dir again.
+ *
+ * - A full disk shows when an append fails, so a replica without new records stays. It reports its
+ *   real log dir again at once, because it cannot catch up without space.
+ * - A replica on a hanging or slow disk may well catch up. So it stays aside until the disk is well,
+ *   or the others need it.
+ */
+import { partitionKey, partitionName } from '../base/index.ts'
+import type { Uuid } from '../base/index.ts'
+import type { Clock, Telemetry, Timer } from '../io/index.ts'
+import type { DiskVerdict, FailureDetector } from '../liveness/index.ts'
+import type { LogManager } from '../log/index.ts'
+import { asideCauseOf, replicasToRemain } from '../metadata/index.ts'
+import type {
+  AsideCause,
+  BrokerSettings,
+  MetadataImage,
+  PartitionImage,
+  TopicImage,
+} from '../metadata/index.ts'
+import type { Partition } from './partition.ts'
+import type { EffectiveTopicConfig } from './policy.ts'
+
+/**
+ * Apache Kafka's controller does not check `min.insync.replicas` when a log dir is reported offline.
+ * So full replicas leave one after another, this far apart and the leader first, and each sees in
+ * the metadata whether an earlier one has already left.
+ */
+const STAGGER_MS = 150
+
+/** A disk of this node that hangs or is slow, or has not been well for long. */
+export interface SickDisk {
+  readonly cause: DiskVerdict['cause']
+  readonly hangsNow: boolean
+  /** How the disk of another replica compares with it. `unknown` if that broker does not answer. */
+  compare(brokerId: number, directoryId: Uuid | undefined): 'better' | 'sick' | 'alike' | 'unknown'
+}
+
+export interface StepAsideEnv {
+  readonly logs: LogManager
+  settings(): BrokerSettings
+  /** Null if the log dir is well. A log without one yet is sick if all log dirs are. */
+  sickDiskOf?(logDir: string | null): SickDisk | null
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly telemetry: Telemetry
+  readonly detector: FailureDetector
+  image(): MetadataImage
+  effectiveConfigOf(topic: string, partition: PartitionImage): EffectiveTopicConfig
+}
+
+/** What this handler needs from `Partitions`. */
+interface PartitionOwner {
+  /** Undefined unless the replica is open. */
+  getIfOpen(topicId: Uuid, index: number): Partition | undefined
+  /** True if the controller has recently acknowledged a heartbeat of this broker as unfenced. */
+  hasControllerLease(): boolean
+  /** Reports the replica's log dir as offline, which removes the replica from the ISR. */
+  reportAside(topicId: Uuid, index: number, cause: AsideCause): void
+  /** Applies the metadata again, which reports the real log dir unless {@link StepAside.staysAside}. */
+  refresh(topicId: Uuid, index: number): void
+}
+
+export class StepAside {
+  readonly #env: StepAsideEnv
+  readonly #owner: PartitionOwner
+  /** The timers of the replicas that are about to leave, by `partitionKey`. */
+  readonly #timers = new Map<string, Timer>()
+  /**
+   * The {@link #progressKeyOf} of each replica when it last left the ISR. If the replica has
+   * rejoined without appending anything, the other replicas could not commit without it either, and
+   * leaving again would only fill the metadata log.
+   */
+  readonly #progressAtLastExit = new Map<string, string>()
+
+  constructor(env: StepAsideEnv, owner: PartitionOwner) {
+    this.#env = env
+    this.#owner = owner
+  }
+
+  /**
+   * Call this whenever an append to the replica, or the creation of its log, fails on a full disk.
+   */
+  onDiskFull(topicId: Uuid, index: number): void {
+    const { nodeId, clock } = this.#env
+    const key = partitionKey(topicId, index)
+    const image = this.#timers.has(key) ? null : this.#partitionImageIfMayLeaveIsr(topicId, index)
+    if (image === null) return
+    const progress = this.#progressKeyOf(topicId, image)
+    if (this.#progressAtLastExit.get(key) === progress) return
+    const rank = [...new Set([image.leader, ...image.replicas])].indexOf(nodeId)
+    const timer = clock.after(rank * STAGGER_MS, () => {
+      this.#timers.delete(key)
+      this.#leaveIsr(topicId, index, progress)
+    })
+    this.#timers.set(key, timer)
+  }
+
+  /**
+   * Call this regularly while a disk is sick, and once more when it is well.
+   *
+   * @param mayLeave false unless the active controller is known to check the limits again
+   */
+  review(mayLeave: boolean): void {
+    const { nodeId } = this.#env
+    if (!this.#owner.hasControllerLease()) mayLeave = false
+    for (const topic of this.#env.image().topics) {
+      for (const image of topic.partitions) {
+        if (!image.replicas.includes(nodeId)) continue
+        const current = asideCauseOf(image, nodeId)
+        if (current !== null && !this.staysAside(topic.name, image)) {
+          this.#owner.refresh(topic.id, image.index)
+          continue
+        }
+        const cause = mayLeave ? this.#causeToLeave(topic, image) : null
+        if (cause !== null && cause !== current)
+          this.#owner.reportAside(topic.id, image.index, cause)
+      }
+    }
+  }
+
+  /** True if the replica has stepped aside, and must not report its real log dir yet. */
+  staysAside(topic: string, image: PartitionImage): boolean {
+    const { nodeId } = this.#env
+    if (asideCauseOf(image, nodeId) === null || image.isr.includes(nodeId)) return false
+    const disk = this.#sickDiskOf(topic, image)
+    if (disk === null || image.leader < 0) return false
+    const sound = this.#compareWithIsr(disk, image).filter((other) => other !== 'sick')
+    return disk.hangsNow || sound.length >= this.#replicasToRemain(disk.cause, topic, image)
+  }
+
+  /** Drops the state of a replica that is no longer on this node. */
+  onReplicaRemoved(topicId: Uuid, index: number): void {
+    if (this.#progressAtLastExit.size > 0)
+      this.#progressAtLastExit.delete(partitionKey(topicId, index))
+  }
+
+  close(): void {
+    for (const timer of this.#timers.values()) timer.cancel()
+  }
+
+  #causeToLeave({ name }: TopicImage, image: PartitionImage): AsideCause | null {
+    const disk = this.#sickDiskOf(name, image)
+    if (disk === null || image.leader < 0) return null
+    const others = this.#compareWithIsr(disk, image)
+    // That broker is dead, or runs software which would let this replica rejoin at once.
+    if (others.includes('unknown')) return null
+    const better = others.filter((other) => other === 'better')
+    return better.length >= this.#replicasToRemain(disk.cause, name, image) ? disk.cause : null
+  }
+
+  #sickDiskOf(topic: string, { index }: PartitionImage): SickDisk | null {
+    return this.#env.sickDiskOf?.(this.#env.logs.get(topic, index)?.logDir ?? null) ?? null
+  }
+
+  #compareWithIsr(disk: SickDisk, { isr, replicas, directories }: PartitionImage) {
+    const others = isr.filter((id) => id !== this.#env.nodeId)
+    return others.map((id) => disk.compare(id, directories[replicas.indexOf(id)]))
+  }
+
+  #replicasToRemain(cause: AsideCause, topic: string, image: PartitionImage): number {
+    return replicasToRemain(cause, this.#env.effectiveConfigOf(topic, image).minInsyncReplicas)
+  }
+
+  #leaveIsr(topicId: Uuid, index: number, progress: string): void {
+    const image = this.#partitionImageIfMayLeaveIsr(topicId, index)
+    if (image === null || this.#progressKeyOf(topicId, image) !== progress) return
+    this.#progressAtLastExit.set(partitionKey(topicId, index), progress)
+    this.#owner.reportAside(topicId, index, 'full')
+    const partition = partitionName(this.#env.image().topics.byId(topicId)?.name ?? '', index)
+    const message = `This broker is leaving the ISR of ${partition}: the disk is full`
+    this.#env.telemetry.log('info', 'replica.disk.full', message, { partition })
+  }
+
+  /**
+   * Returns the partition's metadata if this replica is in the ISR, and the ISR would still meet
+   * `min.insync.replicas` without it. Otherwise returns null.
+   */
+  #partitionImageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
+    const env = this.#env
+    if (!env.settings().get('disk.step.aside.enable')) return null
+    // Without `detectsFollowerFailures` (fast failure detection of followers), a leader lets a
+    // removed follower rejoin the ISR without any delay, so its high watermark would keep waiting
+    // for the replica that has left. Without a reachable controller, the report would take effect
+    // later, when the ISR may have changed.
+    if (!env.detector.timing.detectsFollowerFailures || !this.#owner.hasControllerLease())
+      return null
+    const topic = env.image().topics.byId(topicId)
+    const image = topic?.partitions[index]
+    if (topic === undefined || image === undefined) return null
+    if (image.leader < 0 || !image.isr.includes(env.nodeId)) return null
+    return image.isr.length > this.#replicasToRemain('full', topic.name, image) ? image : null
+  }
+
+  /** Returns a key that changes when the replica's log end or leader epoch changes. */
+  #progressKeyOf(topicId: Uuid, { index, leaderEpoch }: PartitionImage): string {
+    const partition = this.#owner.getIfOpen(topicId, index)
+    return `${leaderEpoch}/${partition?.isUsable === true ? partition.log.logEnd : -1}`
+  }
+}

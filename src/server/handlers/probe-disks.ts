@@ -1,0 +1,11 @@
+/** ProbeDisks, a private API of Highwater: how fast this node's disks are. It waits for none of them. */
+import { ProbeDisksApi } from '../../protocol/extensions/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { requireClusterAcl } from '../authorization.ts'
+import { defineHandler } from '../handler.ts'
+import type { NodeServices } from '../services.ts'
+
+export const probeDisks = defineHandler(ProbeDisksApi, {
+  authorize: requireClusterAcl('CLUSTER_ACTION'),
+  handle: (node: NodeServices) => ({ errorCode: errorCodes.NONE, dirs: node.probeDisks() }),
+})
