@@ -70,6 +70,7 @@ jobs:
           - shop-2
           - soak-libraries
           - soak-cluster
+          - soak-volumes
           - soak
           - apache-mixed
           - apache

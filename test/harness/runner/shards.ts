@@ -21,6 +21,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'shop', files: /^test\/package\/shop\/.*\.e2e/, parts: ['life of seed \\d*[02468] '] },
   { name: 'soak-libraries', files: /^test\/soak\/(job-queue|replicated-log|shared-node)\./ },
   { name: 'soak-cluster', files: /^test\/soak\/(grow|scale|silent-node|kill-cluster)\./ },
+  { name: 'soak-volumes', files: /^test\/soak\/sick-disk\./ },
   { name: 'soak', files: /^test\/soak\// },
   { name: 'apache-mixed', files: /^test\/apache\/(groups|mixed|newest)\// },
   { name: 'apache', files: /^test\/apache\// },
