@@ -34,7 +34,7 @@ export function Nodes() {
               columns={[
                 ['Node', (it) => it.id, undefined, (it) => it.id],
                 ['Path', (it) => it.path, 'code', (it) => it.path],
-                ['State', dirState, 'word', (it) => it.failure],
+                ['State', dirState, 'word', (it) => it.failure ?? it.stall?.text ?? null],
                 ['Free', (it) => size(it.freeBytes), 'number', (it) => it.freeBytes],
                 ['Flushes', (it) => number(it.flushes), 'number', (it) => it.flushes],
                 [
@@ -58,7 +58,8 @@ export function Nodes() {
   )
 }
 
-export function dirState({ failure }: NodeRow['logDirs'][number]) {
+export function dirState({ failure, stall }: NodeRow['logDirs'][number]) {
+  if (stall && !failure) return <Mark tone={stall.isHanging ? 'bad' : 'warn'}>{stall.text}</Mark>
   return <Mark tone={failure ? 'bad' : 'calm'}>{failure ?? 'works'}</Mark>
 }
 

@@ -146,6 +146,62 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: highwater_log_dir_oldest_wait_seconds{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 8x29 45+60x60
+    alert_rule_test:
+      - { alertname: HighwaterDiskHanging, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterDiskHanging
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+            exp_annotations:
+              summary: /data on a:9644 hangs. Its oldest operation has waited 45s.
+              runbook_url: docs/operations/runbook.md#highwaterdiskhanging
+
+  - interval: 1m
+    input_series:
+      - series: highwater_replication_commit_stall_seconds{job="highwater", instance="a:9644", topic="orders", partition="0"}
+        values: 7x29 45+60x60
+    alert_rule_test:
+      - { alertname: HighwaterCommitsStalled, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterCommitsStalled
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater, instance: 'a:9644', topic: 'orders', partition: '0' }
+            exp_annotations:
+              summary: orders-0 on a:9644 has committed nothing for 45s.
+              runbook_url: docs/operations/runbook.md#highwatercommitsstalled
+
+  - interval: 1m
+    input_series:
+      - series: highwater_replication_replicas_aside{job="highwater", instance="a:9644", cause="slow"}
+        values: _x30 6x60
+    alert_rule_test:
+      - { alertname: HighwaterReplicasAside, eval_time: 31m, exp_alerts: [] }
+      - alertname: HighwaterReplicasAside
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644', cause: 'slow' }
+            exp_annotations:
+              summary: 6 replicas on a:9644 have stepped aside for a slow disk.
+              runbook_url: docs/operations/runbook.md#highwaterreplicasaside
+
+  - interval: 1m
+    input_series:
+      - series: highwater_log_dir_recent_flush_seconds{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 0.005x20 2 0.005x7 0.3x60
+    alert_rule_test:
+      - { alertname: HighwaterDiskSlow, eval_time: 31m, exp_alerts: [] }
+      - alertname: HighwaterDiskSlow
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+            exp_annotations:
+              summary: Flushes in /data on a:9644 take 300ms.
+              runbook_url: docs/operations/runbook.md#highwaterdiskslow
+
+  - interval: 1m
+    input_series:
       - series: highwater_log_dir_free_bytes{job="highwater", instance="a:9644", logdirectory="/data"}
         values: 16x29 14x60
       - series: highwater_log_dir_total_bytes{job="highwater", instance="a:9644", logdirectory="/data"}

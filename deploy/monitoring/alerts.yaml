@@ -77,6 +77,36 @@ groups:
           summary: '{{ $labels.logdirectory }} on {{ $labels.instance }} has failed.'
           runbook_url: docs/operations/runbook.md#highwaterlogdirfailed
 
+      - alert: HighwaterDiskHanging
+        expr: highwater_log_dir_oldest_wait_seconds{job="highwater"} > 30
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.logdirectory }} on {{ $labels.instance }} hangs. Its oldest operation has waited {{ $value | humanizeDuration }}.'
+          runbook_url: docs/operations/runbook.md#highwaterdiskhanging
+
+      - alert: HighwaterCommitsStalled
+        expr: highwater_replication_commit_stall_seconds{job="highwater"} > 30
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} has committed nothing for {{ $value | humanizeDuration }}.'
+          runbook_url: docs/operations/runbook.md#highwatercommitsstalled
+
+      - alert: HighwaterReplicasAside
+        expr: highwater_replication_replicas_aside{job="highwater"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.instance }} have stepped aside for a {{ $labels.cause }} disk.'
+          runbook_url: docs/operations/runbook.md#highwaterreplicasaside
+
+      - alert: HighwaterDiskSlow
+        expr: quantile_over_time(0.5, highwater_log_dir_recent_flush_seconds{job="highwater"}[5m]) > 0.1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Flushes in {{ $labels.logdirectory }} on {{ $labels.instance }} take {{ $value | humanizeDuration }}.'
+          runbook_url: docs/operations/runbook.md#highwaterdiskslow
+
       - alert: HighwaterDiskSpaceLow
         expr: highwater_log_dir_free_bytes{job="highwater"} / highwater_log_dir_total_bytes{job="highwater"} < 0.15
         for: 10m

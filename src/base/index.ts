@@ -69,3 +69,5 @@ export {
 export type { Uuid } from './uuid.ts'
 export * as varint from './varint.ts'
 export * as wasm from './wasm.ts'
+export { diskStateText, stalledCommitsText } from './stalls.ts'
+export type { DiskReading, DiskState, StalledCommits } from './stalls.ts'

@@ -37,9 +37,9 @@ export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeRe
 }
 
 function logDirDurability(dir: LogDirStatus): LogDirDurability {
-  const { path, failure, flushTimes, strays } = dir
+  const { path, failure, flushTimes, strays, diskReading: disk } = dir
   const { count, sumMs, lastAtMs } = flushTimes
-  return { path, failure: failure?.message ?? null, flushes: { count, sumMs, lastAtMs }, strays }
+  return { path, failure: failure?.message ?? null, disk, flushes: { count, sumMs, lastAtMs }, strays }
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The JSON under `/api`: figures for which Kafka's protocol has no fields. `client/http` reads it. */
+import type { DiskReading } from '../base/index.ts'
 import type { LogFields, LogLevel } from '../io/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
 
@@ -50,6 +51,8 @@ export interface LogDirDurability {
   readonly path: string
   /** Why the directory failed, or null if it works. */
   readonly failure: string | null
+  /** Whether its disk hangs or is slow. Older nodes do not send this field. */
+  readonly disk?: DiskReading
   /** Flushes of data since the node started. */
   readonly flushes: {
     readonly count: number

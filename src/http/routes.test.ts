@@ -141,6 +141,7 @@ describe('the routes', () => {
         failure: null,
         flushTimes,
         waits: { oldestWaitMs: () => 0, recentFlushMs: () => null },
+        diskReading: { state: 'ok', oldestWaitMs: 0, recentFlushMs: null },
         journalStats: null,
         strays: [],
       },

@@ -19,8 +19,6 @@ export interface Clock {
   soon(callback: () => void): void
   /** How long the event loop has waited for events so far. It stays 0 where that is not measured. */
   idleMs?(): number
-  /** Set on a test cluster's `Io.storageClock`, whose monotonic time jumps: it measures real waits. */
-  readonly withoutJumps?: Clock
 }
 
 export interface Timer {
@@ -48,4 +46,14 @@ export function within<T>(
     const timer = clock.after(waitMs, () => resolve(null))
     void work.then(resolve, () => resolve(null)).finally(() => timer.cancel())
   })
+}
+
+/** A test cluster's `Io.storageClock`, whose monotonic time jumps. */
+export interface JumpingClock extends Clock {
+  readonly withoutJumps: Clock
+}
+
+/** The clock with which to measure a real wait. */
+export function withoutJumps(clock: Clock | JumpingClock): Clock {
+  return 'withoutJumps' in clock ? clock.withoutJumps : clock
 }

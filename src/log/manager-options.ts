@@ -1,5 +1,5 @@
 /** The options of a LogManager, and the status that it reports for its log dirs. */
-import type { BufferPool, TopicPartition, Uuid } from '../base/index.ts'
+import type { BufferPool, DiskReading, TopicPartition, Uuid } from '../base/index.ts'
 import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { DiskWaits } from './disk/waits.ts'
@@ -180,6 +180,8 @@ export interface LogDirStatus {
   readonly waits: DiskWaits
   /** Flushes one byte; false if that fails. It must have ended before the logs are closed. */
   probe(): Promise<boolean>
+  /** What operators are told of those waits. */
+  readonly diskReading: DiskReading
   /** Null when the commit journal is disabled. */
   readonly journalStats: JournalStats | null
   /** Names of directories that look like partitions but are not replicas of this node. */

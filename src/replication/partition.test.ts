@@ -39,6 +39,7 @@ const env: LeaderEnv = {
   lastFetchMsOf: () => -Infinity,
   lagMsMax: () => 30_000,
   leaseMs: 6_000,
+  commitWatch: { add() {} },
   lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
   submitIsrProposal: () => {},

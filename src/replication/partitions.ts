@@ -22,6 +22,7 @@ import type {
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
+import { CommitWatch } from './commit-watch.ts'
 import { awaitsNewLog, wasAddedBetween } from './added-replicas.ts'
 import { flushDependents } from './flush-dependents.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
@@ -92,6 +93,7 @@ export interface PartitionsOptions extends Pick<StepAsideEnv, 'sickDiskOf'> {
 }
 
 export class Partitions {
+  readonly commitWatch: CommitWatch
   readonly #options: PartitionsOptions
   readonly #byTopic = new Map<Uuid, Map<number, Partition>>()
   readonly #traffic = new Map<Uuid, BrokerTopicMetrics>()
@@ -178,7 +180,9 @@ export class Partitions {
       },
     })
     const epochOf = (id: number): number | null => options.image().cluster.broker(id)?.epoch ?? null
+    this.commitWatch = new CommitWatch(options)
     this.#leaderEnv = {
+      commitWatch: this.commitWatch,
       nodeId,
       clock,
       brokers: {

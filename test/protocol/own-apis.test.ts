@@ -64,6 +64,7 @@ const CASES = {
     needs: 'READ GROUP',
     answers: ['GROUP_AUTHORIZATION_FAILED', ''],
   },
+  DescribeStalls: { request: {}, needs: 'DESCRIBE CLUSTER', answers: [REFUSED, ''] },
 } as const
 
 async function answerTo(node: NodeConnection, key: number, request: unknown): Promise<string> {

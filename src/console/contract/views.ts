@@ -182,6 +182,8 @@ export interface NodeRow {
   logDirs: ReadonlyArray<{
     path: string
     failure: string | null
+    /** Null unless its disk hangs or is slow. */
+    stall: { isHanging: boolean; text: string } | null
     freeBytes: number | null
     flushes: number
     flushSumMs: number

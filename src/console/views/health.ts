@@ -1,5 +1,6 @@
 /** The state of the cluster and of its nodes. The findings are those of `highwater doctor`. */
 import * as v from 'valibot'
+import { diskStateText } from '../../base/index.ts'
 import { formatAddress } from '../../client/index.ts'
 import { describeLogDirs } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -72,9 +73,10 @@ export const nodes: Endpoint<Views['nodes']> = {
 async function logDirsOf(client: ClusterClient, { report }: HttpNode): Promise<NodeRow['logDirs']> {
   // If the node has just died, its free space is shown as unknown.
   const volumes = await describeLogDirs(client, report.nodeId, []).catch(() => [])
-  return report.logDirs.map(({ path, failure, flushes }) => ({
+  return report.logDirs.map(({ path, failure, flushes, disk }) => ({
     path,
     failure,
+    stall: disk && disk.state !== 'ok' ? { isHanging: disk.state === 'hanging', text: diskStateText(disk) } : null,
     freeBytes: volumes.find((it) => it.path === path)?.usableBytes ?? null,
     flushes: flushes.count,
     flushSumMs: flushes.sumMs,

@@ -43,6 +43,7 @@ const GOOD: ClusterFacts = {
       minIsr: new Map(),
     }),
   },
+  stalls: { hangingDisks: [], slowDisks: [], steppedAside: [], stalledPartitions: [] },
   voters: [1, 2, 3],
   brokers: [broker(1), broker(2), broker(3)],
   nodes: { found: new Map(), missing: new Map() },

@@ -7,6 +7,7 @@ import { checkDisks } from './disk-checks.ts'
 import { checkLoad } from './load-checks.ts'
 import { checkLogs } from './log-checks.ts'
 import { checkRecords } from './record-checks.ts'
+import { checkStalls } from './stall-checks.ts'
 import { bySeverity } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkTopics } from './topic-checks.ts'
@@ -15,6 +16,7 @@ import { checkTopics } from './topic-checks.ts'
 export function diagnose(facts: ClusterFacts): Finding[] {
   const topics = facts.topics.map(({ topic }) => topic)
   return [
+    ...checkStalls(facts),
     ...checkCluster(facts),
     ...checkTopics(facts),
     ...checkRecords(facts),

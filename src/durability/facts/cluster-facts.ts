@@ -1,4 +1,4 @@
-import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/admin/index.ts'
+import type { Broker, GroupLag, Health, LogDir, Settings, Stalls } from '../../client/admin/index.ts'
 import type { Diagnosis } from '../../client/groups/index.ts'
 import type { HttpNode, HttpNodes } from '../../client/http/index.ts'
 import type { HangingTransaction } from '../../client/transactions/index.ts'
@@ -39,6 +39,7 @@ export interface Deletion {
 /** The input of the doctor's checks. */
 export interface ClusterFacts {
   readonly health: Health
+  readonly stalls: Stalls
   /** The controllers' ids; null if the cluster does not report them. */
   readonly voters: readonly number[] | null
   readonly brokers: readonly BrokerFacts[]

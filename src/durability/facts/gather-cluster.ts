@@ -5,6 +5,7 @@ import {
   brokerSettings,
   deadLetterCounts,
   describeLogDirs,
+  findStalls,
   healthOf,
   lagOfAll,
   lookAtCluster,
@@ -106,6 +107,7 @@ export async function gatherSetup(
     knownTopics ?? (await attempt('Topics', unknown, () => gatherTopics(client, null))) ?? []
   return {
     health: healthOf(view),
+    stalls: await findStalls(client, view),
     voters: quorum?.voters.map(({ id }) => id) ?? null,
     brokers: await Promise.all(
       brokers.map((broker) => brokerFacts(client, broker, nodes.found.get(broker.id), unknown)),

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path'
 import { randomUuid, Semaphore } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
+import type { DiskReading, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
 import { DirWriter } from '../disk/dir-writer.ts'
@@ -12,6 +12,7 @@ import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { DiskReserve } from '../disk/reserve.ts'
 import { withDeviceLimits } from '../disk/device.ts'
 import type { DiskWaits } from '../disk/waits.ts'
+import { DiskWatch } from '../disk/watch.ts'
 import { LogError } from '../errors.ts'
 import { GroupCommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
@@ -102,6 +103,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
   readonly #options: LogDirOptions
   readonly #rawDisk: Disk
   readonly #flusher: Flusher
+  readonly #diskWatch: DiskWatch
   readonly #directorySync = new CoalescingTask(() => this.disk.syncDirectory(this.path))
   /**
    * The names of stray directories: those that look like partitions, but are not replicas of this
@@ -138,6 +140,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     this.reserve = reserve
     this.writer = new DirWriter({ ...options, disk: retryingDisk, clock, path, reserve, onFailure })
     this.disk = withDeviceLimits(retryingDisk, this.writer.device)
+    this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.isEmbedded)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
@@ -212,16 +215,21 @@ export class LogDir implements LogDirContext, LogDirStatus {
     return probeDisk(this)
   }
 
+  get diskReading(): DiskReading {
+    return this.#diskWatch.reading
+  }
+
   get journalStats(): JournalStats | null {
     return this.journal?.stats ?? null
   }
 
   /**
    * The names of the stray directories. Checks that each still exists, because operators may remove
-   * them while the node runs.
+   * them while the node runs. It does not ask a device that has stalled.
    */
   get strays(): readonly string[] {
     if (this.failure !== null) return []
+    if (this.writer.device.isStalled(this.clock.monotonicMs())) return [...this.#strays].sort()
     return [...this.#strays].filter((name) => this.disk.exists(`${this.path}/${name}`)).sort()
   }
 
@@ -327,6 +335,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       await this.reserve?.stop()
       this.journal?.close()
       this.trash.close()
+      this.#diskWatch.close()
       // Nobody has closed the logs of a failed log dir.
       this.writer.files.closeUnused()
       this.#unlock?.()

@@ -80,7 +80,9 @@ export class StorageDevice {
   recordWrite(startedMs: number, sizeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()
     const waitedMs = nowMs - startedMs - sizeBytes / COPIED_BYTES_PER_MS
-    if (waitedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
+    if (waitedMs <= THROTTLED_WRITE_MS) return
+    this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
+    this.waits.recordBlocked(waitedMs)
   }
 
   /**

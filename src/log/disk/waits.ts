@@ -2,6 +2,7 @@
  * Measures how long the operations of one log dir wait for its device. It makes no disk call and
  * has no timer, so it knows nothing about a device that nobody uses.
  */
+import { withoutJumps } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
 /** The recent flushes are the last one, and those that ended at most this long before it. */
@@ -21,22 +22,27 @@ export interface DiskWaits {
 }
 
 export class WaitTracker implements DiskWaits {
+  /** How many flushes have ended. */
+  flushCount = 0
+  /** Is called when there is something new to look at. */
+  onUse: (() => void) | null = null
   readonly #clock: Clock
   /** When each pending operation began, oldest first. The device's permits keep them few. */
   readonly #pendingSinceMs: number[] = []
   /** Two rings, with an entry for each of the last flushes. */
   readonly #flushEndsMs: number[] = []
   readonly #flushTimesMs: number[] = []
-  #nextIndex = 0
+  #blocked = { sumMs: 0, longestMs: 0 }
 
   constructor(clock: Clock) {
-    this.#clock = clock.withoutJumps ?? clock
+    this.#clock = withoutJumps(clock)
   }
 
   /** Notes that an operation begins. Pass the result to {@link end} or {@link endFlush}. */
   begin(): number {
     const startedMs = this.#clock.monotonicMs()
     this.#pendingSinceMs.push(startedMs)
+    this.onUse?.()
     return startedMs
   }
 
@@ -46,12 +52,14 @@ export class WaitTracker implements DiskWaits {
     else pending.splice(pending.indexOf(startedMs), 1)
   }
 
-  endFlush(startedMs: number): void {
+  /** Returns how long it took. */
+  endFlush(startedMs: number): number {
     this.end(startedMs)
     const nowMs = this.#clock.monotonicMs()
-    this.#flushEndsMs[this.#nextIndex] = nowMs
-    this.#flushTimesMs[this.#nextIndex] = nowMs - startedMs
-    this.#nextIndex = (this.#nextIndex + 1) % FLUSHES_MAX
+    const index = this.flushCount++ % FLUSHES_MAX
+    this.#flushEndsMs[index] = nowMs
+    this.#flushTimesMs[index] = nowMs - startedMs
+    return nowMs - startedMs
   }
 
   /** Counts an operation that has just begun as pending until it settles, and returns it. */
@@ -62,8 +70,31 @@ export class WaitTracker implements DiskWaits {
     return operation
   }
 
+  /** Like {@link endFlush}, for one that ran on the event loop. */
+  endBlockingFlush(startedMs: number): void {
+    this.recordBlocked(this.endFlush(startedMs))
+  }
+
+  /** Notes that a call on the event loop has waited for the device. */
+  recordBlocked(durationMs: number): void {
+    this.#blocked.sumMs += durationMs
+    this.#blocked.longestMs = Math.max(this.#blocked.longestMs, durationMs)
+    this.onUse?.()
+  }
+
+  /** How long the event loop was blocked since the last call. */
+  takeBlocked(): { readonly sumMs: number; readonly longestMs: number } {
+    const blocked = this.#blocked
+    this.#blocked = { sumMs: 0, longestMs: 0 }
+    return blocked
+  }
+
+  get oldestSinceMs(): number | undefined {
+    return this.#pendingSinceMs[0]
+  }
+
   oldestWaitMs(): number {
-    const startedMs = this.#pendingSinceMs[0]
+    const startedMs = this.oldestSinceMs
     return startedMs === undefined ? 0 : this.#clock.monotonicMs() - startedMs
   }
 

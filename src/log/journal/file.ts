@@ -142,6 +142,16 @@ export class JournalFile {
   }
 
   #writeBlocking(frame: Buffer, position: number): void {
+    const { waits } = this.#writer.device
+    const startedMs = waits.begin()
+    try {
+      this.#writeAndSyncNow(frame, position)
+    } finally {
+      waits.endBlockingFlush(startedMs)
+    }
+  }
+
+  #writeAndSyncNow(frame: Buffer, position: number): void {
     const { file, direct } = this.#openHandles()
     if (direct !== null) return direct.write(frame, position)
     file.write([frame], position)

@@ -8,6 +8,7 @@ import { AppendAtEndApi } from './32006-append-at-end.ts'
 import { EraseRecordsApi } from './32007-erase-records.ts'
 import { ProbeDisksApi } from './32008-probe-disks.ts'
 import { FlushGroupApi } from './32009-flush-group.ts'
+import { DescribeStallsApi } from './32010-describe-stalls.ts'
 
 /** The `clientSoftwareName` of our nodes and commands. ApiVersions lists our own APIs only to them. */
 export const HIGHWATER_SOFTWARE_NAME = 'highwater'
@@ -24,5 +25,6 @@ export const highwaterApis: ReadonlyMap<number, Api> = new Map(
     EraseRecordsApi,
     ProbeDisksApi,
     FlushGroupApi,
+    DescribeStallsApi,
   ].map((api: Api) => [api.key, api]),
 )

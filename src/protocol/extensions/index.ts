@@ -8,6 +8,7 @@ export * from './32006-append-at-end.ts'
 export * from './32007-erase-records.ts'
 export * from './32008-probe-disks.ts'
 export * from './32009-flush-group.ts'
+export * from './32010-describe-stalls.ts'
 export { HIGHWATER_SOFTWARE_NAME, highwaterApis } from './apis.ts'
 export {
   actAsUserInSasl,

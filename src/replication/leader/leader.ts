@@ -30,6 +30,8 @@ export interface LeaderEnv extends FollowerMonitorEnv {
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
+  /** Is told of each leader with uncommitted records. */
+  readonly commitWatch: { add(leader: Leader): void }
   /** Queues an AlterPartition request. {@link Leader.handleIsrResponse} receives the response. */
   submitIsrProposal(leader: Leader, proposal: IsrProposal): void
   /**
@@ -328,6 +330,7 @@ export class Leader {
     replica.localWriteWaiters.advance(ackedEnd)
     const oldHighWatermark = replica.highWatermark
     if (oldHighWatermark < logEnd) this.followerMonitor.start()
+    if (oldHighWatermark < logEnd) this.env.commitWatch.add(this)
     if (ackedEnd <= oldHighWatermark) return
     // The time and the lag limit matter only for followers outside the ISR, so skip the clock read
     // if there are none.

@@ -1,12 +1,15 @@
 /** DescribeLogDirs (35): the replicas and the free space in each log dir (KIP-113, KIP-827). */
 import type { TopicPartition, Uuid } from '../../base/index.ts'
-import { DiskError } from '../../io/index.ts'
+import { within } from '../../io/index.ts'
+import type { DiskSpace } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { FutureLog, LogDirStatus, StoredLog } from '../../log/index.ts'
 import { directoryIds } from '../../metadata/index.ts'
 import { DescribeLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { spaceOf } from '../metrics/log-dir-metrics.ts'
+import { AsyncGauge } from '../metrics/stateful-values.ts'
 import { sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { requireClusterAcl } from '../authorization.ts'
@@ -155,7 +158,7 @@ async function describeLogDir(
     logDir: dir.path,
     topics,
     isCordoned: dir.isCordoned,
-    ...diskSpaceOf(broker, dir),
+    ...(await diskSpaceOf(broker, dir)),
   }
 }
 
@@ -179,15 +182,16 @@ function futureLogResponse({ partition, sizeBytes, offsetLag }: FutureLog): Part
   return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: true }
 }
 
-function diskSpaceOf(
-  broker: Broker,
+/** A file system that does not answer by then is reported with its last answer. */
+const SPACE_MS_MAX = 2_000
+const spaces = new WeakMap<LogDirStatus, AsyncGauge<DiskSpace>>()
+
+async function diskSpaceOf(
+  { io }: Broker,
   dir: LogDirStatus,
-): { totalBytes: number; usableBytes: number } {
-  try {
-    const { totalBytes, freeBytes } = broker.io.disk.space(dir.path)
-    return { totalBytes, usableBytes: freeBytes }
-  } catch (error) {
-    if (error instanceof DiskError) return { totalBytes: -1, usableBytes: -1 }
-    throw error
-  }
+): Promise<{ totalBytes: number; usableBytes: number }> {
+  const space = spaces.get(dir) ?? new AsyncGauge(() => spaceOf(io.disk, dir))
+  spaces.set(dir, space)
+  if (dir.diskReading.state !== 'hanging') await within(io.clock, SPACE_MS_MAX, space.refresh())
+  return { totalBytes: space.value?.totalBytes ?? -1, usableBytes: space.value?.freeBytes ?? -1 }
 }

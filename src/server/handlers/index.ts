@@ -20,6 +20,7 @@ import { envelope } from './envelope.ts'
 import { fetch } from './fetch.ts'
 import { findCoordinator } from './find-coordinator.ts'
 import { groupHandlers } from './groups.ts'
+import { describeStalls } from './describe-stalls.ts'
 import { eraseRecords } from './erase-records.ts'
 import { flushGroup } from './flush-group.ts'
 import { holdTransactions } from './hold-transactions.ts'
@@ -90,6 +91,7 @@ export const handlers = brokerHandlerList([
   appendAtEnd, // A compare-and-swap append, conditional on the log end offset.
   eraseRecords, // Removes deleted records from the disks.
   flushGroup, // Puts a group's offsets on the disks.
+  describeStalls, // Names slow disks, and commits that stand still.
   holdTransactions, // Briefly pauses transaction state changes, for a consistent backup.
 ])
 

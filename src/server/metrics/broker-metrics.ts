@@ -15,6 +15,7 @@ import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
 import { registerMachineMetrics } from './machine-metrics.ts'
 import { registerShareMetrics } from './share-metrics.ts'
+import { registerStallMetrics } from './stall-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
 
@@ -29,6 +30,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerShareMetrics(broker)
   registerMachineMetrics(broker)
   registerReplicationMetrics(broker)
+  registerStallMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)
   registerCleanerMetrics(broker)

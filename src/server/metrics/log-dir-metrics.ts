@@ -37,6 +37,28 @@ export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly Log
   })
 }
 
+/** Registers the metrics of how long each log dir waits for its disk. Call once. */
+export function registerDiskWaitMetrics(metrics: Metrics, dirs: readonly LogDirStatus[]): void {
+  const byDir = (valueOf: (dir: LogDirStatus) => number): Sample[] =>
+    dirs
+      .filter(({ failure }) => failure === null)
+      .map((dir) => ({ labels: { logdirectory: dir.path }, value: valueOf(dir) }))
+  metrics.register({
+    name: 'highwater_log_dir_oldest_wait_seconds',
+    help: 'How long the oldest pending read, write or flush of a log directory has waited; 0 if there is none',
+    kind: 'gauge',
+    labels: ['logdirectory'],
+    collect: () => byDir(({ waits }) => waits.oldestWaitMs() / 1000),
+  })
+  metrics.register({
+    name: 'highwater_log_dir_recent_flush_seconds',
+    help: 'The median time of the last flushes in a log directory; 0 after ten seconds without one',
+    kind: 'gauge',
+    labels: ['logdirectory'],
+    collect: () => byDir(({ waits }) => (waits.recentFlushMs() ?? 0) / 1000),
+  })
+}
+
 /** Registers the metrics of each log dir's free and total disk space. Call once. */
 export function registerDiskSpaceMetrics(
   { disk, telemetry }: Io,
@@ -71,7 +93,7 @@ export function registerDiskSpaceMetrics(
   })
 }
 
-async function spaceOf(disk: Disk, { path, failure }: LogDirStatus): Promise<DiskSpace | null> {
+export async function spaceOf(disk: Disk, { path, failure }: LogDirStatus): Promise<DiskSpace | null> {
   try {
     return failure === null ? await disk.spaceAsync(path) : null
   } catch (error) {

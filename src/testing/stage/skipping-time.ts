@@ -4,7 +4,7 @@
  * A jump moves every wall clock. It moves the monotonic clock and the timers only for stored logs,
  * so that records age while no request, session or election times out.
  */
-import type { Clock, Timer } from '../../io/index.ts'
+import type { Clock, JumpingClock, Timer } from '../../io/index.ts'
 import type { SimProcess } from '../../world/index.ts'
 
 export class SkippingTime {
@@ -48,7 +48,7 @@ export class SkippingTime {
   }
 }
 
-class StorageClock implements Clock {
+class StorageClock implements JumpingClock {
   readonly #clock: Clock
   /** For each pending timer, a function that sets it again for its remaining time. */
   readonly #rearms = new Set<() => void>()

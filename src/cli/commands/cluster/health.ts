@@ -1,7 +1,8 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
-import type { Health as ClusterHealth } from '../../../client/admin/index.ts'
+import { someOf, stalledCommitsText } from '../../../base/index.ts'
+import { findStalls, healthOf, lookAtCluster, problemsOf, sickDiskText, steppedAsideText } from '../../../client/admin/index.ts'
+import type { Health as ClusterHealth, Stalls } from '../../../client/admin/index.ts'
 import { isRetriable, UnreachableError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { within } from '../../../io/index.ts'
@@ -22,7 +23,7 @@ import { missingLogin } from '../../security/advice.ts'
 import { findFullDisks, fullDiskText } from './full-disks.ts'
 import type { FullDisk } from './full-disks.ts'
 
-type Health = ClusterHealth & { readonly fullDisks: readonly FullDisk[] }
+type Health = ClusterHealth & Stalls & { readonly fullDisks: readonly FullDisk[] }
 
 interface HealthOptions extends CommonOptions {
   /** Milliseconds to wait; true means no limit. */
@@ -44,7 +45,7 @@ export function register(cluster: Command): void {
     cluster
       .command('health')
       .description(
-        'Exit with 0 when the cluster is healthy (a controller, every broker serving and answering, every voter fetching, every partition led and in sync, no disk full), else 1',
+        'Exit with 0 when the cluster is healthy (a controller, every broker serving and answering, every voter fetching, every partition led and in sync, no disk full or hanging), else 1',
       ),
   )
     .addOption(
@@ -55,7 +56,7 @@ export function register(cluster: Command): void {
     .option('--nodes <count>', 'with fewer brokers it is not healthy', countArgument(1), 1)
     .addHelpText(
       'after',
-      '\nIt also names the state machines that have stopped. They do not change the exit code.',
+      '\nIt also names slow disks, commits that stand still, and state machines that have stopped. They do not change the exit code.',
     )
     .addHelpText(
       'after',
@@ -98,7 +99,7 @@ async function health(
     const found = await look(client, nodes, isLast)
     if (client.isEnded) return null
     if (found?.isHealthy === true || isLast) return found
-    const reason = found === null ? 'it does not answer' : allProblemsOf(found).join(' ')
+    const reason = found === null ? 'it does not answer' : reasonToWait(found)
     if (reason !== told) note(`waiting: ${reason}`)
     told = reason
     await client.sleep(Math.min(POLL_MS, Math.max(endMs - client.nowMs(), 0)))
@@ -112,12 +113,11 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
     const found = healthOf(view, nodes)
     const ids = view.metadata.brokers.map(({ nodeId }) => nodeId)
     const answering = ids.filter((id) => !found.unreachable.includes(id))
-    const fullDisks = await findFullDisks(
-      client,
-      answering,
-      found.isHealthy ? client.timeoutMs : DISKS_MS,
-    )
-    return { ...found, isHealthy: found.isHealthy && fullDisks.length === 0, fullDisks }
+    const waitMs = found.isHealthy ? client.timeoutMs : DISKS_MS
+    const stalls = await findStalls(client, view, waitMs)
+    const fullDisks = await findFullDisks(client, answering, waitMs)
+    const faults = [...fullDisks, ...stalls.hangingDisks, ...stalls.steppedAside]
+    return { ...found, isHealthy: found.isHealthy && faults.length === 0, fullDisks, ...stalls }
   } catch (error) {
     if (isLast || !isRetriable(error)) throw error
     // A missing login looks like a lost connection, but waiting does not help.
@@ -128,7 +128,22 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
 }
 
 function allProblemsOf(found: Health): string[] {
-  return [...found.fullDisks.map(fullDiskText), ...problemsOf(found)]
+  const aside = found.steppedAside.map((it) => `Stepped aside: ${oneLine(steppedAsideText(it))}.`)
+  return [...found.fullDisks.map(fullDiskText), ...aside, ...problemsOf(found)]
+}
+
+/** These have times, which differ at each look. */
+function waitsOf({ hangingDisks, slowDisks, stalledPartitions }: Health): string[] {
+  const stalled = someOf(stalledPartitions.map(stalledCommitsText))
+  return [
+    ...[...hangingDisks, ...slowDisks].map((it) => `The disk ${sickDiskText(it)}.`),
+    ...(stalled === '' ? [] : [`Commits stand still: ${stalled}.`]),
+  ].map((line) => oneLine(line))
+}
+
+function reasonToWait(found: Health): string {
+  const hanging = found.hangingDisks.map(({ broker }) => `A disk of broker ${broker} hangs.`)
+  return [...hanging, ...allProblemsOf(found)].join(' ')
 }
 
 async function readLogs(client: ClusterClient) {
@@ -152,8 +167,8 @@ async function report(
   )
   const areMachinesChecked = logs?.every(({ state }) => state !== 'unknown') ?? false
   if (format === 'json') return printJson({ ...health, stoppedMachines, areMachinesChecked })
-  if (health.isHealthy) printText(`Healthy: ${health.nodes} nodes, ${health.partitions} partitions`)
-  else printText(['Not healthy.', ...allProblemsOf(health)].join('\n'))
+  const verdict = health.isHealthy ? `Healthy: ${health.nodes} nodes, ${health.partitions} partitions` : 'Not healthy.'
+  printText([verdict, ...waitsOf(health), ...allProblemsOf(health)].join('\n'))
   for (const { log, offset, code, message } of stoppedMachines) {
     const what = `the state machine of log '${log}' has stopped at offset ${offset} with ${code}`
     printText(`${health.isHealthy ? 'But' : 'Also,'} ${what}: ${oneLine(message)}`)

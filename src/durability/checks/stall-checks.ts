@@ -1,0 +1,36 @@
+/** Disks that hang or are slow, and what follows from that. Pure. */
+import { manualPage, stalledCommitsText } from '../../base/index.ts'
+import { sickDiskText, steppedAsideText } from '../../client/admin/index.ts'
+import type { ClusterFacts } from '../facts/cluster-facts.ts'
+import { findingOf } from './finding.ts'
+import type { Finding } from './finding.ts'
+
+export function checkStalls({ stalls }: ClusterFacts): Finding[] {
+  const page = manualPage('docs/operations/disks.md', 'A slow or hanging disk')
+  return [
+    ...findingOf(stalls.hangingDisks.map(sickDiskText), {
+      check: 'disk-hanging',
+      severity: 'critical',
+      problem: 'A disk does not answer: what only it holds cannot be written',
+      advice: `Look at the volume and the kernel's log, and stop no other node (${page})`,
+    }),
+    ...findingOf(stalls.stalledPartitions.map(stalledCommitsText), {
+      check: 'commits-stalled',
+      severity: 'critical',
+      problem: 'Commits stand still: producers wait, and consumers get nothing new',
+      advice: 'Look at the disk and the network of the broker that they wait for, and bring back the replicas that are out of sync',
+    }),
+    ...findingOf(stalls.steppedAside.map(steppedAsideText), {
+      check: 'stepped-aside',
+      severity: 'warning',
+      problem: 'Replicas have left the in-sync sets, because their disk held up the others',
+      advice: `Mend or replace the disk. They come back by themselves once it has worked for a while (${page})`,
+    }),
+    ...findingOf(stalls.slowDisks.map(sickDiskText), {
+      check: 'disk-slow',
+      severity: 'note',
+      problem: 'A disk is slow now, and so are the writes that wait for it',
+      advice: `Compare the load with the volume's limits, and see who else uses it (${page})`,
+    }),
+  ]
+}

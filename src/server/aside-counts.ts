@@ -1,0 +1,34 @@
+/** Counts the replicas that have stepped aside, once for each version of the topics' metadata. */
+import { asideCauseOf } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+
+interface AsideCount {
+  readonly broker: number
+  readonly cause: string
+  replicas: number
+}
+
+const known = new WeakMap<MetadataImage['topics'], readonly AsideCount[]>()
+
+export function asideCounts({ topics }: MetadataImage): readonly AsideCount[] {
+  const counts = known.get(topics) ?? count(topics)
+  known.set(topics, counts)
+  return counts
+}
+
+function count(topics: MetadataImage['topics']): AsideCount[] {
+  const counts: AsideCount[] = []
+  for (const { partitions } of topics) {
+    for (const partition of partitions) {
+      if (partition.isr.length === partition.replicas.length) continue
+      for (const broker of partition.replicas) {
+        const cause = asideCauseOf(partition, broker)
+        if (cause === null) continue
+        const same = counts.find((it) => it.broker === broker && it.cause === cause)
+        if (same === undefined) counts.push({ broker, cause, replicas: 1 })
+        else same.replicas += 1
+      }
+    }
+  }
+  return counts
+}
