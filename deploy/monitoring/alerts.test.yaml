@@ -153,7 +153,8 @@ tests:
       - alertname: HighwaterDiskHanging
         eval_time: 30m
         exp_alerts:
-          - exp_labels: { severity: critical, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+          - exp_labels:
+              { severity: critical, job: highwater, instance: 'a:9644', logdirectory: '/data' }
             exp_annotations:
               summary: /data on a:9644 hangs. Its oldest operation has waited 45s.
               runbook_url: docs/operations/runbook.md#highwaterdiskhanging
@@ -167,7 +168,14 @@ tests:
       - alertname: HighwaterCommitsStalled
         eval_time: 30m
         exp_alerts:
-          - exp_labels: { severity: critical, job: highwater, instance: 'a:9644', topic: 'orders', partition: '0' }
+          - exp_labels:
+              {
+                severity: critical,
+                job: highwater,
+                instance: 'a:9644',
+                topic: 'orders',
+                partition: '0',
+              }
             exp_annotations:
               summary: orders-0 on a:9644 has committed nothing for 45s.
               runbook_url: docs/operations/runbook.md#highwatercommitsstalled
@@ -195,7 +203,8 @@ tests:
       - alertname: HighwaterDiskSlow
         eval_time: 36m
         exp_alerts:
-          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+          - exp_labels:
+              { severity: warning, job: highwater, instance: 'a:9644', logdirectory: '/data' }
             exp_annotations:
               summary: Flushes in /data on a:9644 take 300ms.
               runbook_url: docs/operations/runbook.md#highwaterdiskslow

@@ -29,7 +29,12 @@ export interface StalledCommits {
   readonly waitsFor: readonly number[]
 }
 
-export function stalledCommitsText({ topic, partition, stalledMs, waitsFor }: StalledCommits): string {
+export function stalledCommitsText({
+  topic,
+  partition,
+  stalledMs,
+  waitsFor,
+}: StalledCommits): string {
   const cause = waitsFor.length > 0 ? ` (waiting for broker ${waitsFor.join(' and ')})` : ''
   return `${topic}-${partition} for ${formatAgo(stalledMs)}${cause}`
 }

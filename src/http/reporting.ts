@@ -39,7 +39,13 @@ export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeRe
 function logDirDurability(dir: LogDirStatus): LogDirDurability {
   const { path, failure, flushTimes, strays, diskReading: disk } = dir
   const { count, sumMs, lastAtMs } = flushTimes
-  return { path, failure: failure?.message ?? null, disk, flushes: { count, sumMs, lastAtMs }, strays }
+  return {
+    path,
+    failure: failure?.message ?? null,
+    disk,
+    flushes: { count, sumMs, lastAtMs },
+    strays,
+  }
 }
 
 /**

@@ -6,7 +6,15 @@
  * Linux, root, loop devices, FUSE and gcc, and installs Debian's `libfuse3-dev`.
  */
 import { spawnSync } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from './eventually.ts'
 import { installFromDebian, required } from './install.ts'
@@ -25,7 +33,14 @@ export interface VolumeLimits {
 export const CLOUD_LIMITS = { latencyMs: 1, iops: 3000, mbPerSecond: 125 } as const
 
 /** The 64-bit numbers of `struct control` in `volume.c`. */
-const CONTROL = ['latencyUs', 'iops', 'bytesPerSecond', 'hangsUntilUs', 'operations', 'bytes'] as const
+const CONTROL = [
+  'latencyUs',
+  'iops',
+  'bytesPerSecond',
+  'hangsUntilUs',
+  'operations',
+  'bytes',
+] as const
 type Field = (typeof CONTROL)[number]
 
 const HANG_MS_MAX = 120_000
@@ -58,7 +73,10 @@ export class Volume {
     const volume = new Volume(path, await buildServer(), sizeMib)
     const blocks = join(volume.#fuse, 'blocks')
     const server = volume.#server
-    await eventually('the blocks of a volume', () => !server.running || existsSync(blocks) || undefined)
+    await eventually(
+      'the blocks of a volume',
+      () => !server.running || existsSync(blocks) || undefined,
+    )
     if (!server.running) throw new Error(`Cannot serve a volume: ${server.lastWords()}`)
     const { stdout } = await runOk('losetup', ['--find', '--show', '--direct-io=on', blocks])
     const device = stdout.trim()

@@ -54,7 +54,9 @@ export async function saturateVolumes(
     await note(`${load.stdout.trim()}. The volumes used ${Math.round(100 * use)}% of their limit`)
     await note(`Leaders and epochs before: ${before}\nand after: ${after}`)
     const events = cluster.eventsBetween(startMs, Date.now())
-    await note(events.filter((it) => / (broker|isr|log\.dir|partition|quorum)\./.test(it)).join('\n'))
+    await note(
+      events.filter((it) => / (broker|isr|log\.dir|partition|quorum)\./.test(it)).join('\n'),
+    )
     if (after !== before) throw new Error('A leader has changed')
     if (load.code !== 0) throw new Error(`The load has failed: ${load.stderr.slice(-2_000)}`)
     if (use < USE_MIN) throw new Error('The load has not saturated the volumes')

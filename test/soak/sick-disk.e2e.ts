@@ -7,8 +7,9 @@ import { FAULTS, ROLES, sickDisk } from './sick-disk.ts'
 for (const role of ROLES) {
   for (const fault of FAULTS) {
     const what = fault === 'hang' ? 'hangs' : 'is slow'
-    test(`all clients go on and lose nothing while the volume of a ${role} ${what}`, ({ annotate }) =>
-      sickDisk({ role, fault }, annotate))
+    test(`all clients go on and lose nothing while the volume of a ${role} ${what}`, ({
+      annotate,
+    }) => sickDisk({ role, fault }, annotate))
   }
 }
 

@@ -72,14 +72,18 @@ async function play(
   if (fault === 'hang') volume.hang(FAULT_MS + 15_000)
   else volume.limit({ ...CLOUD_LIMITS, latencyMs: SLOW_MS })
   await sleep(FAULT_MS)
-  const speeds = [...clients.writes].map(([name, writes]) => ({ name, ...speedOf(writes, startMs) }))
+  const speeds = [...clients.writes].map(([name, writes]) => ({
+    name,
+    ...speedOf(writes, startMs),
+  }))
   const told = await run(process.execPath, health)
   volume.hang(0)
   volume.limit(CLOUD_LIMITS)
   const endMs = Date.now()
 
   const rows = speeds.map(
-    (it) => `| ${it.name} | ${(it.recoveryMs / 1000).toFixed(1)} s | ${it.beforeMs} ms | ${it.afterMs} ms |`,
+    (it) =>
+      `| ${it.name} | ${(it.recoveryMs / 1000).toFixed(1)} s | ${it.beforeMs} ms | ${it.afterMs} ms |`,
   )
   const head = `| ${role} (node ${victim}), ${fault} | usual speed after | median before | at the end |`
   await note([head, '|---|---|---|---|', ...rows, '', told.stdout + told.stderr].join('\n'))
@@ -103,7 +107,9 @@ async function leadAll(client: TestClient, leader: number): Promise<void> {
   await eventually(`node ${leader} as the leader of all`, async () => {
     const others = (await client.metadata(null)).topics.flatMap(({ name, partitions }) =>
       partitions
-        .filter(({ leaderId, isrNodes }) => leaderId !== leader || isrNodes.length < replicas.length)
+        .filter(
+          ({ leaderId, isrNodes }) => leaderId !== leader || isrNodes.length < replicas.length,
+        )
         .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex, replicas })),
     )
     if (others.length === 0) return true
@@ -149,10 +155,12 @@ if (import.meta.main) {
   })
   for (const role of values.role.split(',').map((it) => choiceOf('role', it, ROLES))) {
     for (const fault of values.fault.split(',').map((it) => choiceOf('fault', it, FAULTS))) {
-      await sickDisk({ role, fault, notesEvents: values.events }, console.log).catch((error: unknown) => {
-        console.error(error)
-        process.exitCode = 1
-      })
+      await sickDisk({ role, fault, notesEvents: values.events }, console.log).catch(
+        (error: unknown) => {
+          console.error(error)
+          process.exitCode = 1
+        },
+      )
     }
   }
 }

@@ -16,7 +16,10 @@ async function startScene(ids: readonly number[]) {
   const kafka = await startTestCluster({ brokers: ids.length, http: true })
   const bootstrap = kafka.addresses.join()
   const client = new TestClient(bootstrap)
-  await client.createTopic('orders', { assignments: [ids], configs: { 'flush.before.ack': 'true' } })
+  await client.createTopic('orders', {
+    assignments: [ids],
+    configs: { 'flush.before.ack': 'true' },
+  })
   await client.mustWrite('orders', 'first')
   const writing = (async () => {
     while (!client.isEnded) await Promise.allSettled([client.write('orders', 'next'), sleep(200)])
@@ -44,11 +47,15 @@ async function startScene(ids: readonly number[]) {
   }
 }
 
-test.concurrent('a single node names its hanging disk and the partition that waits for it', async ({ expect, onTestFinished }) => {
+test.concurrent('a single node names its hanging disk and the partition that waits for it', async ({
+  expect,
+  onTestFinished,
+}) => {
   const scene = await startScene([1])
   onTestFinished(() => scene.close())
   scene.disk.slow({ flushMs: 600_000 })
-  const both = /\/\S+ of broker 1 hangs: its oldest operation has waited \d.*orders-0 for \S+ s \(waiting for broker 1\)/s
+  const both =
+    /\/\S+ of broker 1 hangs: its oldest operation has waited \d.*orders-0 for \S+ s \(waiting for broker 1\)/s
   await expect.poll(scene.health, PATIENT).toMatch(both)
   expect(await scene.health()).toMatch(/^1 Not healthy/)
   expect(await scene.doctor()).toMatch(both)
@@ -62,11 +69,18 @@ test.concurrent('a single node names its hanging disk and the partition that wai
   expect(metrics).toMatch(/^highwater_replication_commit_stall_seconds\{topic="orders".*\} [1-9]/m)
 })
 
-test.concurrent('a slow disk is named, and changes no exit code', async ({ expect, onTestFinished }) => {
+test.concurrent('a slow disk is named, and changes no exit code', async ({
+  expect,
+  onTestFinished,
+}) => {
   const scene = await startScene([1])
   onTestFinished(() => scene.close())
   scene.disk.slow({ flushMs: 300 })
-  await expect.poll(scene.health, PATIENT).toMatch(/^0 Healthy.*\nThe disk \S+ of broker 1 is slow: flushes take \d+ ms.*\n$/)
+  await expect
+    .poll(scene.health, PATIENT)
+    .toMatch(/^0 Healthy.*\nThe disk \S+ of broker 1 is slow: flushes take \d+ ms.*\n$/)
   expect(await scene.doctor()).toContain('of broker 1 is slow')
-  expect(await scene.get('/metrics')).toMatch(/^highwater_log_dir_recent_flush_seconds\{.*\} (0\.)?[1-9]/m)
+  expect(await scene.get('/metrics')).toMatch(
+    /^highwater_log_dir_recent_flush_seconds\{.*\} (0\.)?[1-9]/m,
+  )
 })

@@ -219,7 +219,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     `Wait for \`log.repaired\`, and check the disk. Without another replica, see ${RECOVERY}.`,
   ],
   'log.deleted': ['The node deletes the partitions of topics that were deleted while it was down.'],
-  'log.dir.blocked': ['A write has waited for the disk on the event loop, for 2 s or more. The node was silent meanwhile.','See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).'],
+  'log.dir.blocked': [
+    'A write has waited for the disk on the event loop, for 2 s or more. The node was silent meanwhile.',
+    'See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).',
+  ],
   'log.dir.cordoned': [
     'These log directories take no new replicas, or none is cordoned any more. Logged at each start, and when `cordoned.log.dirs` changes.',
   ],
@@ -227,9 +230,15 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A write, a flush or an assertion failed. The log directory is offline until a restart, and nothing on it is acknowledged.',
     'Repair or replace the disk, or report the bug if the message names one. Then restart the node.',
   ],
-  'log.dir.hanging': ['An operation has waited for the disk for 5 s in which no flush has ended, or for 30 s. Repeated each minute.','See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).'],
+  'log.dir.hanging': [
+    'An operation has waited for the disk for 5 s in which no flush has ended, or for 30 s. Repeated each minute.',
+    'See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).',
+  ],
   'log.dir.recovered': ['The disk no longer hangs, and has no slow flushes.'],
-  'log.dir.slow': ['Most flushes have taken 100 ms or more, for 5 s. An embedded log reports it at level info.','See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).'],
+  'log.dir.slow': [
+    'Most flushes have taken 100 ms or more, for 5 s. An embedded log reports it at level info.',
+    'See [a slow or hanging disk](../operations/disks.md#a-slow-or-hanging-disk).',
+  ],
   'log.flush.weak': [
     "This runtime's flush leaves records in the drive's cache, as Bun's does on macOS. A power cut can take flushed records.",
     'Use Node.js for data that must survive a power cut.',
@@ -367,7 +376,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A partition goes on without records that it once had, because no replica that answers has them.',
     `Check the disks, and restore the records from a backup: see ${RECOVERY}.`,
   ],
-  'partition.stalled': ['Partitions that this node leads have uncommitted records, and have committed none for 5 s.','See [the runbook](../operations/runbook.md#highwatercommitsstalled).'],
+  'partition.stalled': [
+    'Partitions that this node leads have uncommitted records, and have committed none for 5 s.',
+    'See [the runbook](../operations/runbook.md#highwatercommitsstalled).',
+  ],
   'partition.waiting': [
     'The replica that should lead knows that it lacks records, and waits for the replicas that may have them.',
     `Start the brokers that the message names, or accept the loss: see ${RECOVERY}.`,

@@ -57,7 +57,13 @@ export async function findStalls(
     answers.flatMap(({ brokerId: broker, dirs }) =>
       dirs
         .filter((dir) => dir.state === state)
-        .map(({ path, oldestWaitMs, recentFlushMs: flushMs }) => ({ broker, path, state, oldestWaitMs, recentFlushMs: flushMs < 0 ? null : flushMs })),
+        .map(({ path, oldestWaitMs, recentFlushMs: flushMs }) => ({
+          broker,
+          path,
+          state,
+          oldestWaitMs,
+          recentFlushMs: flushMs < 0 ? null : flushMs,
+        })),
     )
   return {
     hangingDisks: disksThatAre('hanging'),

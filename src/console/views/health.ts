@@ -76,7 +76,10 @@ async function logDirsOf(client: ClusterClient, { report }: HttpNode): Promise<N
   return report.logDirs.map(({ path, failure, flushes, disk }) => ({
     path,
     failure,
-    stall: disk && disk.state !== 'ok' ? { isHanging: disk.state === 'hanging', text: diskStateText(disk) } : null,
+    stall:
+      disk && disk.state !== 'ok'
+        ? { isHanging: disk.state === 'hanging', text: diskStateText(disk) }
+        : null,
     freeBytes: volumes.find((it) => it.path === path)?.usableBytes ?? null,
     flushes: flushes.count,
     flushSumMs: flushes.sumMs,

@@ -18,7 +18,8 @@ export function checkStalls({ stalls }: ClusterFacts): Finding[] {
       check: 'commits-stalled',
       severity: 'critical',
       problem: 'Commits stand still: producers wait, and consumers get nothing new',
-      advice: 'Look at the disk and the network of the broker that they wait for, and bring back the replicas that are out of sync',
+      advice:
+        'Look at the disk and the network of the broker that they wait for, and bring back the replicas that are out of sync',
     }),
     ...findingOf(stalls.steppedAside.map(steppedAsideText), {
       check: 'stepped-aside',

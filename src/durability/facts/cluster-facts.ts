@@ -1,4 +1,11 @@
-import type { Broker, GroupLag, Health, LogDir, Settings, Stalls } from '../../client/admin/index.ts'
+import type {
+  Broker,
+  GroupLag,
+  Health,
+  LogDir,
+  Settings,
+  Stalls,
+} from '../../client/admin/index.ts'
 import type { Diagnosis } from '../../client/groups/index.ts'
 import type { HttpNode, HttpNodes } from '../../client/http/index.ts'
 import type { HangingTransaction } from '../../client/transactions/index.ts'

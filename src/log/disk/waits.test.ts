@@ -45,7 +45,7 @@ test('the recent flush time ignores one slow flush, follows a lasting change, an
 test('time that a test cluster skips is no wait for the disk', () => {
   const [real, skipping] = [tracker(), tracker()]
   const clock = { ...skipping.clock, withoutJumps: real.clock }
-const waits = new WaitTracker(clock)
+  const waits = new WaitTracker(clock)
   waits.begin()
   real.time.nowMs += 5
   skipping.time.nowMs += 86_400_000

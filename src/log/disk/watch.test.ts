@@ -16,7 +16,10 @@ function watched({ isLoopBusy = false } = {}) {
     },
   }
   const events: string[] = []
-  const telemetry = { ...realIo.telemetry, log: (_: string, event: string) => void events.push(event) }
+  const telemetry = {
+    ...realIo.telemetry,
+    log: (_: string, event: string) => void events.push(event),
+  }
   const device = new StorageDevice(clock)
   const watch = new DiskWatch({ path: '/d', clock, telemetry }, device.waits)
   const pass = (forMs: number, stepMs = 10): void => {

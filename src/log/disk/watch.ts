@@ -92,7 +92,8 @@ export class DiskWatch {
 
     const flushMs = this.#waits.recentFlushMs()
     const hasRested = idleMs === 0 || idleMs - last.idleMs + blockedMs >= RESTED_MS_MIN
-    if (flushMs === null || flushMs < SLOW_FLUSH_MS) this.#slowness = Math.max(0, this.#slowness - 1)
+    if (flushMs === null || flushMs < SLOW_FLUSH_MS)
+      this.#slowness = Math.max(0, this.#slowness - 1)
     else if (hasFlushed && hasRested) this.#slowness = Math.min(SLOW_LOOKS, this.#slowness + 1)
   }
 
@@ -107,9 +108,15 @@ export class DiskWatch {
     const { path: dir, telemetry } = this.#dir
     const message = `The disk of ${dir} ${diskStateText({ state, oldestWaitMs, recentFlushMs })}`
     if (state === 'ok') telemetry.log('info', 'log.dir.recovered', `${message} again`, { dir })
-    else if (state === 'hanging') telemetry.log('warn', 'log.dir.hanging', message, { dir, oldestWaitMs })
+    else if (state === 'hanging')
+      telemetry.log('warn', 'log.dir.hanging', message, { dir, oldestWaitMs })
     // A program on a disk that is always slow must not print warnings for that.
-    else telemetry.log(this.#isEmbedded ? 'info' : 'warn', 'log.dir.slow', message, { dir, oldestWaitMs, recentFlushMs })
+    else
+      telemetry.log(this.#isEmbedded ? 'info' : 'warn', 'log.dir.slow', message, {
+        dir,
+        oldestWaitMs,
+        recentFlushMs,
+      })
   }
 
   #logBlocked(blockedMs: number): void {

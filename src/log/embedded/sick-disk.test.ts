@@ -9,7 +9,10 @@ test('an embedded log tells its program of a hanging and a slow disk, and its co
   const { io } = machine.process('program')
   const lines: string[] = []
   const program = async (): Promise<void> => {
-    const log = await openLog('/wal', { io, onEvent: (it) => void lines.push(`${it.level}: ${it.message}`) })
+    const log = await openLog('/wal', {
+      io,
+      onEvent: (it) => void lines.push(`${it.level}: ${it.message}`),
+    })
     machine.volume.stall(10_000)
     await log.commit('waits')
     await sleep(io.clock, 20_000)

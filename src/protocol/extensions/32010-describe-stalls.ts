@@ -26,7 +26,12 @@ export const DescribeStallsResponse = message(
       recentFlushMs: int64,
     }),
     /** Of the partitions that it leads and the user may describe: the 1,000 longest stalls. */
-    partitions: array({ topic: string, partition: int32, stalledMs: int64, waitsFor: array(int32) }),
+    partitions: array({
+      topic: string,
+      partition: int32,
+      stalledMs: int64,
+      waitsFor: array(int32),
+    }),
     /** How many replicas of any broker have stepped aside, by its metadata. */
     aside: array({ broker: int32, cause: string, replicas: int32 }),
   },

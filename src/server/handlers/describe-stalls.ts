@@ -10,7 +10,9 @@ export const describeStalls = defineHandler(DescribeStallsApi, {
   authorize(request, { access, runHandler, refuse }) {
     const errorCode = access.check('DESCRIBE', 'CLUSTER')
     const authorizeTopic = (name: string): number =>
-      access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
+      access.isAuthorizedUnaudited('DESCRIBE', 'TOPIC', name)
+        ? 0
+        : errorCodes.TOPIC_AUTHORIZATION_FAILED
     return errorCode === 0 ? runHandler(request, { authorizeTopic }) : refuse(request, errorCode)
   },
   handle: (broker, _request, { authorizeTopic }) => ({
@@ -18,7 +20,11 @@ export const describeStalls = defineHandler(DescribeStallsApi, {
     brokerId: broker.nodeId,
     dirs: broker.logs.dirs
       .filter(({ failure }) => failure === null)
-      .map(({ path, diskReading }) => ({ path, ...diskReading, recentFlushMs: diskReading.recentFlushMs ?? -1 })),
+      .map(({ path, diskReading }) => ({
+        path,
+        ...diskReading,
+        recentFlushMs: diskReading.recentFlushMs ?? -1,
+      })),
     partitions: broker.partitions.commitWatch
       .stalled()
       .filter(({ topic }) => !authorizeTopic?.(topic))

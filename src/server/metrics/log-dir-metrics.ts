@@ -93,7 +93,10 @@ export function registerDiskSpaceMetrics(
   })
 }
 
-export async function spaceOf(disk: Disk, { path, failure }: LogDirStatus): Promise<DiskSpace | null> {
+export async function spaceOf(
+  disk: Disk,
+  { path, failure }: LogDirStatus,
+): Promise<DiskSpace | null> {
   try {
     return failure === null ? await disk.spaceAsync(path) : null
   } catch (error) {

@@ -5,7 +5,11 @@ import type { LogManager } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
 import { registerControllerMetrics } from './controller-metrics.ts'
-import { registerLogDirMetrics, registerDiskSpaceMetrics, registerDiskWaitMetrics } from './log-dir-metrics.ts'
+import {
+  registerLogDirMetrics,
+  registerDiskSpaceMetrics,
+  registerDiskWaitMetrics,
+} from './log-dir-metrics.ts'
 import { registerProcessMetrics } from './process-metrics.ts'
 import { registerQuorumMetrics } from './quorum-metrics.ts'
 

@@ -88,7 +88,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Replication',
     text: 'On brokers. Each counts the partitions that it leads, so add up the brokers for the cluster.',
-    files: ['server/metrics/replication-metrics.ts'],
+    files: ['server/metrics/replication-metrics.ts', 'server/metrics/stall-metrics.ts'],
   },
   {
     title: 'Durability',

@@ -1,7 +1,14 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { someOf, stalledCommitsText } from '../../../base/index.ts'
-import { findStalls, healthOf, lookAtCluster, problemsOf, sickDiskText, steppedAsideText } from '../../../client/admin/index.ts'
+import {
+  findStalls,
+  healthOf,
+  lookAtCluster,
+  problemsOf,
+  sickDiskText,
+  steppedAsideText,
+} from '../../../client/admin/index.ts'
 import type { Health as ClusterHealth, Stalls } from '../../../client/admin/index.ts'
 import { isRetriable, UnreachableError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
@@ -167,7 +174,9 @@ async function report(
   )
   const areMachinesChecked = logs?.every(({ state }) => state !== 'unknown') ?? false
   if (format === 'json') return printJson({ ...health, stoppedMachines, areMachinesChecked })
-  const verdict = health.isHealthy ? `Healthy: ${health.nodes} nodes, ${health.partitions} partitions` : 'Not healthy.'
+  const verdict = health.isHealthy
+    ? `Healthy: ${health.nodes} nodes, ${health.partitions} partitions`
+    : 'Not healthy.'
   printText([verdict, ...waitsOf(health), ...allProblemsOf(health)].join('\n'))
   for (const { log, offset, code, message } of stoppedMachines) {
     const what = `the state machine of log '${log}' has stopped at offset ${offset} with ${code}`
