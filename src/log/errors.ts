@@ -48,6 +48,12 @@
  * - CONFLICT: a conditional write failed, because the log end offset differs from its `ifEnd`
  *   option. Or another program has removed a named reader, or moved it back.
  *
+ * With a store:
+ *
+ * - NOT_FOUND: also when a store is missing, and `create` is false.
+ * - UNSUITABLE: a store was opened as a state machine, or another log as a store.
+ * - OUT_OF_RANGE: also when a projection cannot go on from its position.
+ *
  * Only in the replicated log:
  *
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.

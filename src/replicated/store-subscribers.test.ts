@@ -37,8 +37,8 @@ describe.each(BOTH_LOGS)('%s', (_, run) => {
         tx.set('things', 'b', null)
       })
       const position = positionOf(store)
-      await world.sleep(100)
       await store.close()
+      expect(got).toHaveLength(1)
       await open({ subscribers })
       await world.sleep(100)
       const id = expect.stringMatching(/^[0-9a-f]{32}$/) as string
@@ -131,7 +131,8 @@ describe.each(BOTH_LOGS)('%s', (_, run) => {
       await addAll(store, 1)
       expect(await answerOf(follow(all[2]?.position ?? ''))).toBe('OUT_OF_RANGE')
       expect(valuesOf(await follow(all[3]?.position ?? ''))).toEqual([5])
-      expect(await answerOf(follow(undefined as never))).toBe('INVALID')
+      expect(await answerOf(follow(undefined as never))).toBe('OUT_OF_RANGE')
+      expect(await answerOf(follow(first.slice(0, 32)))).toBe('INVALID')
     }),
   )
 

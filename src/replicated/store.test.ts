@@ -420,6 +420,20 @@ describe('the instances of a replicated store', () => {
   )
 
   test(
+    'repeat a durable answer in an outage, and end all other calls',
+    replicated(async ({ open, world }) => {
+      const store = await open()
+      await store.transact(add('a', 1), { id: 'x' })
+      world.node(1).kill()
+      await world.sleep(100)
+      const others = [add('a', 1), look('a'), look('b')].map((it) => answerOf(store.transact(it)))
+      await world.sleep(100)
+      expect(await Promise.race([store.transact(add('a', 1), { id: 'x' }), ...others])).toBe(1)
+      expect(await Promise.all(others)).toEqual(['UNAVAILABLE', 'UNAVAILABLE', 'UNAVAILABLE'])
+    }),
+  )
+
+  test(
     'refuse Apache Kafka',
     replicated(async ({ open }) => {
       actAsApacheKafka()

@@ -4,7 +4,7 @@ import { libraryPage } from '../libraries/page.ts'
 export function render(): string {
   return libraryPage(
     libraryNamed('log/replicated'),
-    'A log and a state machine that several programs share through a cluster. The guide is [Replicated log](../guides/replicated-log.md).',
-    ['openLog', 'Log', 'openStateMachine', 'StateMachine'],
+    'A store, a log and a state machine that several programs share through a cluster. The guides are [Store](../guides/store.md) and [Replicated log](../guides/replicated-log.md).',
+    ['openStore', 'Store', 'Transaction', 'openLog', 'Log', 'openStateMachine', 'StateMachine'],
   )
 }

@@ -24,8 +24,9 @@ export interface Outcome {
    * - own: the batch is stored, which has this transaction or the first with its id.
    * - others: the batch is stored, because it has read the writes of others.
    * - state: the state on which it ran was current at some moment of the call.
+   * - nothing: it repeats a durable answer.
    */
-  readonly restsOn: 'own' | 'others' | 'state'
+  readonly restsOn: 'own' | 'others' | 'state' | 'nothing'
   readonly isError: boolean
   readonly value: unknown
 }
@@ -103,6 +104,14 @@ export class Batch implements RunContext {
   }
 }
 
+/** Null unless the state has the answer to this very request. */
+export function knownOutcome({ answers }: StoreState, { hashes }: Request): Outcome | null {
+  const answer = hashes === null ? undefined : answers.get(hashes.id)
+  return hashes !== null && answer?.startsWith(hashes.request)
+    ? repeat(answer, hashes.request, true)
+    : null
+}
+
 function basisOf(run: Run): Outcome['restsOn'] {
   return run.hasReadPending ? 'others' : 'state'
 }
@@ -130,5 +139,5 @@ function repeat(answer: string, askedFor: string, isDurable: boolean): Outcome {
   }
   const result = resultOf(text)
   const value = isRefusal ? new TransactionError('REFUSED', result as string) : result
-  return { restsOn: isDurable ? 'state' : 'own', isError: isRefusal, value }
+  return { restsOn: isDurable ? 'nothing' : 'own', isError: isRefusal, value }
 }

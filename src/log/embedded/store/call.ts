@@ -61,6 +61,7 @@ export class Call implements Request {
     // The function itself may fire the signal.
     this.outcome = UNDECIDED
     this.outcome = this.#context.runInAsyncScope(() => batch.decide(this, veto))
+    if (this.outcome.restsOn === 'nothing') this.answer()
   }
 
   /** Tells the caller its outcome. */

@@ -115,7 +115,7 @@ export interface StoredTransaction<Tables, Event = unknown> {
 /**
  * Gets one transaction at a time, in order and at least once. If it throws or rejects, the event
  * `log.subscriber.failed` reports that, and it gets the same transaction again. The signal fires when
- * the subscription or the store closes.
+ * its deliveries end in this instance.
  */
 export type Subscriber<Tables, Event = unknown> = (
   transaction: StoredTransaction<Tables, Event>,
@@ -128,7 +128,11 @@ export interface SubscribeOptions {
    * called again after each failure of the subscriber, which then goes on from there. So it may throw
    * whenever its position is not `previous`. A failure after which it is further is not reported.
    */
-  readonly after: string | (() => string | Promise<string>)
+  readonly after:
+    | string
+    | null
+    | undefined
+    | (() => string | null | undefined | Promise<string | null | undefined>)
 }
 
 export interface Subscription extends AsyncDisposable {
@@ -168,8 +172,8 @@ export interface StoreSettings<Tables, Event = unknown> {
 
 export interface StoreEraseOptions extends EraseOptions {
   /**
-   * First drops all remembered answers. Their ids stay, and a repeat rejects with TransactionError
-   * ANSWER_ERASED. Default false.
+   * First drops all remembered answers, even if the erasure then fails. Their ids stay, and a repeat
+   * rejects with TransactionError ANSWER_ERASED. Default false.
    */
   readonly dropAnswers?: boolean | undefined
 }
@@ -196,7 +200,7 @@ export interface ReadableStore<Tables, Event = unknown> extends AsyncDisposable 
   sync(options?: CallOptions): Promise<void>
   /**
    * Starts a subscriber that keeps its own position, as a projection does. Rejects with LogError
-   * OUT_OF_RANGE if the store cannot go on from there, as after a restore. Then begin again with the rows
+   * OUT_OF_RANGE if the store has lost that position, or there is none yet. Then begin with the rows
    * and the position of `read`: the log keeps what comes meanwhile. Rejects with BUSY if this instance
    * runs that name already, and with INVALID in a directory that is opened with `readOnly`.
    */
@@ -207,7 +211,7 @@ export interface ReadableStore<Tables, Event = unknown> extends AsyncDisposable 
   ): Promise<Subscription>
   /** How full the store is. */
   stats(): StoreStats
-  /** Finishes the transactions that were called, gives running subscribers 5 s, and closes the log. */
+  /** Finishes the transactions that were called, gives the subscribers 5 s to catch up, and closes. */
   close(): Promise<void>
   /** `await using store = await openStore(...)` closes it. */
   [Symbol.asyncDispose](): Promise<void>
@@ -222,7 +226,8 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
    * never after it was stored.
    *
    * Rejects with what the function throws, and nothing changes then. Also rejects with TransactionError
-   * and LogError: see their `mayBeStored`. After FAILED, close the store and open it again.
+   * and LogError: their `mayBeStored` speaks of this call, and not of an earlier one with its id. After
+   * FAILED, close the store and open it again.
    */
   transact<Result>(
     work: (tx: Transaction<Tables, Event>) => Result,

@@ -45,6 +45,8 @@ export class Delivery {
   #offset: number
   #position: string
   #storedOffset: number
+  /** Closing sets where it stops. */
+  #offsetEnd = Infinity
   /** Set until the offset is stored. */
   #timer: Timer | null = null
   #failureCount = 0
@@ -66,11 +68,13 @@ export class Delivery {
   }
 
   /** It never rejects. A handler that hangs, or that calls this itself, only delays it. */
-  close(): Promise<void> {
+  close({ catchesUp = false } = {}): Promise<void> {
     return (this.#closing ??= withProcessKeptAlive(async () => {
+      this.#offsetEnd = catchesUp && this.#failureCount === 0 ? this.#context.machine.appliedEnd : 0
+      if (this.#offset >= this.#offsetEnd) this.#stop.abort()
+      await within(this.#context.io.clock, CLOSE_WAIT_MS, this.#ended)
       this.#stop.abort()
       this.#timer?.cancel()
-      await within(this.#context.io.clock, CLOSE_WAIT_MS, this.#ended)
       await this.#storeOffset()
     }))
   }
@@ -102,6 +106,7 @@ export class Delivery {
       const message = `${this.#subject} has failed at offset ${this.#offset}, and tries again in ${delayMs} ms. The log grows until it succeeds or is removed: ${describe(error)}`
       report({ level: 'error', event: 'log.subscriber.failed', message })
     }
+    if (this.#closing !== null) this.#stop.abort()
     await sleepUnlessAborted(io.clock, delayMs, this.#stop.signal)
   }
 
@@ -172,6 +177,7 @@ export class Delivery {
 
   #moveTo(offset: number): void {
     this.#offset = offset
+    if (offset >= this.#offsetEnd) this.#stop.abort()
     if (this.isStopped || offset === this.#storedOffset) return
     this.#timer ??= this.#context.io.clock.after(STORE_DELAY_MS, () => {
       void this.#storeOffset().then(() => {

@@ -52,6 +52,12 @@ export async function offsetAfter(context: StoreContext, position: string): Prom
   await machine.sync()
   const { appliedEnd, state } = machine
   if (position === state.position) return appliedEnd
+  const step = 'Begin with the rows and the position of read'
+  if (position === '')
+    throw new LogError(
+      'OUT_OF_RANGE',
+      `Cannot subscribe to ${settings.label}: after gives no position. ${step}`,
+    )
   const own = offsetOf(position)
   let next = own
   search: while ((next = Math.max(next, log.start)) < appliedEnd) {
@@ -72,6 +78,6 @@ export async function offsetAfter(context: StoreContext, position: string): Prom
     own < log.start
       ? 'no longer has the transactions after it, or was restored'
       : 'has no such position, so it was restored or replaced'
-  const message = `Cannot go on after ${position}: ${settings.label} ${cause}. Begin again with the rows and the position of read`
+  const message = `Cannot go on after ${position}: ${settings.label} ${cause}. ${step}`
   throw new LogError('OUT_OF_RANGE', message)
 }

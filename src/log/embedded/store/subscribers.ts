@@ -72,10 +72,10 @@ export class Subscribers {
     const given = options?.after
     const readPosition = async (): Promise<string> => {
       const position = (typeof given === 'function' ? await given() : given) ?? ''
-      if (!Number.isNaN(offsetOf(position))) return position
+      if (position === '' || !Number.isNaN(offsetOf(position))) return position
       throw invalid(
         action,
-        'after gives no position. A new projection takes it from read, with its rows',
+        'after gives no position. Store the whole string that the store has given you',
       )
     }
     const after = await readPosition()
@@ -111,7 +111,9 @@ export class Subscribers {
   /** It never rejects. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all(Array.from(this.#deliveries.values(), async (it) => it?.close()))
+    await Promise.all(
+      Array.from(this.#deliveries.values(), async (it) => it?.close({ catchesUp: true })),
+    )
   }
 
   #start(start: DeliveryStart): Delivery {

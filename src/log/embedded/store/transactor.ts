@@ -3,11 +3,11 @@
  * outcome rests on is proven. The README says why that is strictly serializable.
  */
 import { Fifo } from '../../../base/index.ts'
-import { nextTurn, repeat } from '../../../io/index.ts'
+import { nextTurn, repeat, within } from '../../../io/index.ts'
 import type { Timer } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
 import { Appender, notStored } from './appender.ts'
-import { Batch } from './batch.ts'
+import { Batch, knownOutcome } from './batch.ts'
 import { Call } from './call.ts'
 import type { TransactOptions } from './contracts.ts'
 import type { StoreRecord } from './format.ts'
@@ -21,6 +21,8 @@ const BATCH_CALLS = 1024
 const BATCH_BYTES = 256 * 1024
 /** How often the store's time advances: with a record that is written anyway, and by one of its own. */
 const ADVANCE_MS = { busy: 1000, idleMin: 250, idleMax: 60_000 }
+/** A full cluster retries a record until its timeout. Batches go on after this, and risk a conflict. */
+const CHORE_WAIT_MS = 1000
 /** Shares of `sizeBytesMax`: where a warning comes, and below which it may come again. */
 const FILLING = { warns: 0.8, resets: 0.7 }
 
@@ -40,6 +42,7 @@ export class Transactor {
   /** The first record always advances the time, so that short-lived programs age the ids too. */
   #advanceAfterMs = 0
   readonly #idleAdvanceMs: number
+  #isAdvancing = false
   #hasWarned = false
   /** Set by a bug of the store. */
   #failure: LogError | null = null
@@ -59,6 +62,16 @@ export class Transactor {
     const { io, timeoutMs } = this.#context
     const deadlineMs = timeoutMs === Infinity ? timeoutMs : io.clock.monotonicMs() + timeoutMs
     const call = new Call(work, options, deadlineMs)
+    try {
+      call.outcome = knownOutcome(this.#context.machine.state, call)
+    } catch (error) {
+      call.reject(notStored(error))
+    }
+    if (call.outcome !== null) {
+      // A repeat waits for no batch, so it works in an outage. But a caller's loop must let others run.
+      call.answer()
+      return call.promise.finally(() => nextTurn(io.clock))
+    }
     this.#waiting.push(call)
     this.#draining ??= this.#drain()
     return call.promise
@@ -87,22 +100,25 @@ export class Transactor {
   #advanceIfIdle(): void {
     const stopwatch = this.#stopwatch
     const isDue = (): boolean => stopwatch.runningMs >= this.#idleAdvanceMs / 2
-    if (this.#chores.length > 0 || !isDue()) return
+    if (this.#isAdvancing || !isDue()) return
+    this.#isAdvancing = true
     const { machine } = this.#context
     // If it fails, ids only last longer.
-    this.write(() =>
+    void this.write(() =>
       isDue() && machine.state.answers.count > 0 ? { elapsedMs: stopwatch.elapsedMs } : null,
-    ).catch(notStored)
+    )
+      .catch(notStored)
+      .finally(() => (this.#isAdvancing = false))
   }
 
   async #drain(): Promise<void> {
+    const { io, timeoutMs } = this.#context
     do {
       // Callers that the last batch has woken get to join the next.
-      await nextTurn(this.#context.io.clock)
+      await nextTurn(io.clock)
       await this.#runBatch()
-      if (this.#chores.length === 0) continue
-      await this.#chores[0]?.()
-      this.#chores.shift()
+      const chore = this.#chores.shift()?.()
+      if (chore) await (timeoutMs === Infinity ? chore : within(io.clock, CHORE_WAIT_MS, chore))
     } while (this.#waiting.length + this.#again.length + this.#chores.length > 0)
     this.#draining = null
     this.#appender.passTurn()
