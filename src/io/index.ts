@@ -4,7 +4,11 @@ export { nextTurn, sleep, within, withoutJumps } from './clock.ts'
 export type { Clock, JumpingClock, Timer } from './clock.ts'
 export { contain } from './contain.ts'
 export { DIRECT_PAGE_BYTES, DiskError } from './disk.ts'
-export { diskFencedByLocks, diskRelativeTo, workingDirectory } from './guest-disk.ts'
+export { diskRelativeTo, workingDirectory } from './anchored-disk.ts'
+export { DirLock } from './lock/dir-lock.ts'
+export type { LockChecks } from './lock/dir-lock.ts'
+export { HOLDER_FILE, LOCK_FILE } from './lock/file-lock.ts'
+export type { FileLock, Stamp } from './lock/file-lock.ts'
 export type {
   DirectoryEntry,
   Disk,
@@ -69,6 +73,7 @@ export type { Usage } from './usage.ts'
 export { aborted, sleepUnlessAborted, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {
   createPrivateFile,
+  diskAtRealPath,
   fileIdOf,
   isFileLocked,
   withProcessKeptAlive,

@@ -19,6 +19,8 @@ export interface Io {
   readonly telemetry: Telemetry
   /** The process's own figures, which telemetry reports. If absent, a node has no metrics of them. */
   readonly usage?: Usage
+  /** Wraps `disk` so that `dir` stays where its symbolic links lead now. Absent in the simulator. */
+  readonly diskAtRealPath?: (disk: Disk, dir: string) => Disk
   /** Runs PBKDF2 on the thread pool. If absent, as in the simulator, callers compute it at once. */
   readonly pbkdf2?: (
     password: string,

@@ -138,6 +138,11 @@ export class LogManager {
     return this.#dirAt(path).disk
   }
 
+  /** False if another process may have taken the log dir. It asks the disk. */
+  holdsLockOf(path: string): Promise<boolean> {
+    return this.#dirAt(path).lock.check()
+  }
+
   /**
    * For the simulation tests. Throws AssertionError if an open log breaks a rule of invariants.ts.
    */

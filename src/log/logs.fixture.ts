@@ -320,7 +320,7 @@ export function crashCopy(from: string): string {
 function copyTree(from: string, to: string): void {
   realDisk.makeDirectory(to)
   for (const { name, kind } of realDisk.list(from)) {
-    if (name === '.lock') continue
+    if (name === '.lock' || name === 'highwater.holder') continue
     if (kind === 'directory') copyTree(`${from}/${name}`, `${to}/${name}`)
     else realDisk.writeFile(`${to}/${name}`, realDisk.readFile(`${from}/${name}`))
   }

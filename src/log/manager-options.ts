@@ -1,6 +1,6 @@
 /** The options of a LogManager, and the status that it reports for its log dirs. */
 import type { BufferPool, DiskReading, TopicPartition, Uuid } from '../base/index.ts'
-import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
+import type { Clock, DirLock, Disk, Entropy, LockChecks, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { DiskWaits } from './disk/waits.ts'
 import type { LogError } from './errors.ts'
@@ -37,6 +37,10 @@ export interface LogManagerOptions {
   readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => number | null
   /** The log dir is an embedded log's: no broker ever writes there, and no client repeats a write. */
   readonly isEmbedded?: boolean
+  /** Default `blocking`, which a running node must not use. */
+  readonly lockChecks?: LockChecks
+  /** The lock of the only log dir, not yet acquired, if the given disk already goes through it. */
+  readonly lock?: DirLock
   /** Runs when a log dir is locked, and still unchanged. It may refuse with LogError. */
   readonly beforeRecovery?: () => Promise<void>
   readonly clusterId: string

@@ -6,6 +6,8 @@
 import { INT32_MAX, partitionName } from '../base/index.ts'
 import type { TopicPartition } from '../base/index.ts'
 
+export { LOCK_FILE } from '../io/index.ts'
+
 export const LOG_SUFFIX = '.log'
 export const INDEX_SUFFIX = '.index'
 export const TIME_INDEX_SUFFIX = '.timeindex'
@@ -23,7 +25,6 @@ export const METADATA_PARTITION = '__cluster_metadata-0'
 export const PARTITION_METADATA = 'partition.metadata'
 export const LEADER_EPOCH_CHECKPOINT_FILE = 'leader-epoch-checkpoint'
 export const META_PROPERTIES = 'meta.properties'
-export const LOCK_FILE = '.lock'
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown'
 export const RECOVERY_POINT_CHECKPOINT_FILE = 'recovery-point-offset-checkpoint'
 export const LOG_START_CHECKPOINT_FILE = 'log-start-offset-checkpoint'

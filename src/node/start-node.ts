@@ -57,7 +57,7 @@ import { openRegistryPort } from './registry-port.ts'
 import { startBroker } from './start-broker.ts'
 import { checkEvidence, forgetRestore } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
-import { establishIdentity } from './storage/identity.ts'
+import { allDirectories, establishIdentity } from './storage/identity.ts'
 import { LastRun } from './storage/last-run.ts'
 import { openLogs } from './storage/open-logs.ts'
 import { checkRestoredCluster } from './storage/restored-cluster.ts'
@@ -92,7 +92,11 @@ export async function startNode(
   teardown.push(() => allowances.flush())
   try {
     const refusal = givenUp.then((): Error => new StartGivenUp())
-    return await assemble(io, await withOwnName(io, config), {
+    const disk = allDirectories(config).reduce(
+      (inner, dir) => io.diskAtRealPath?.(inner, dir) ?? inner,
+      io.disk,
+    )
+    return await assemble({ ...io, disk }, await withOwnName(io, config), {
       teardown,
       events,
       startedMs,
@@ -125,7 +129,7 @@ export interface StartHooks {
 }
 
 /** Resolves with a function that the node calls before it unlocks its log dirs. */
-export type OnLocked = (node: LockedNode) => Promise<() => void>
+export type OnLocked = (node: LockedNode) => Promise<() => Promise<void>>
 export type LockedNode = Pick<NodeCore, 'config' | 'identity' | 'logs'>
 
 interface StartContext extends StartHooks {

@@ -176,12 +176,42 @@ describe('on a full ext4', { tags: 'ci' }, () =>
   ),
 )
 
-test('a log on a large disk gets its reserve once it has something to free', async () => {
-  const world = new World({ seed: 1 })
-  const { io } = world.machine('a').process('shop')
-  const log = await world.settle(openLog('/log', { io }))
-  await world.settle(log.commit(SALE))
-  expect(io.disk.exists('/log/highwater.reserve')).toBe(false)
-  await world.settle(log.commit(SALE.repeat(5)))
-  expect(io.disk.exists('/log/highwater.reserve')).toBe(true)
+describe.each([8, 8192])('on a disk of %i MiB', (sizeMib) => {
+  const RESERVE = '/log/highwater.reserve'
+  const on = (story: (io: Io) => Promise<void>) => () => {
+    const world = new World({ seed: 1 })
+    const disk = { capacityBytes: sizeMib * 2 ** 20, mayStopLoops: true }
+    return world.settle(story(world.machine('a', { disk }).process('shop').io))
+  }
+
+  test(
+    'a log gets its reserve once it has something to free, and gives it up when it opens small',
+    on(async (io) => {
+      const log = await openLog('/log', { io })
+      await log.commit(SALE)
+      expect(io.disk.exists(RESERVE)).toBe(false)
+      await log.commit(SALE.repeat(5))
+      expect(io.disk.exists(RESERVE)).toBe(true)
+      await log.truncateFrom(1)
+      await log.close()
+      await openLog('/log', { io })
+      expect(io.disk.exists(RESERVE)).toBe(false)
+    }),
+  )
+
+  test(
+    'the snapshots that a log keeps count toward its reserve',
+    on(async (io) => {
+      const log = await openLog('/log', { io })
+      const save = async (sizeBytes: number) =>
+        log.saveSnapshot({ offset: (await log.commit('a')) + 1, data: Buffer.alloc(sizeBytes) })
+      for (let count = 0; count < 8; count++) await save(50_000)
+      expect(io.disk.exists(RESERVE)).toBe(false)
+      await save(250_000)
+      expect(io.disk.exists(RESERVE)).toBe(true)
+      await log.close()
+      await openLog('/log', { io })
+      expect(io.disk.exists(RESERVE)).toBe(true)
+    }),
+  )
 })

@@ -1,6 +1,6 @@
 /** Writes a log's directory from a point. A marker is written first and removed last. */
 import { randomUuid } from '../../base/index.ts'
-import { writeDurably } from '../../io/index.ts'
+import { DirLock, HOLDER_FILE, writeDurably } from '../../io/index.ts'
 import type { Disk, Entropy } from '../../io/index.ts'
 import { ioOf } from '../../log/embedded/machine/index.ts'
 import {
@@ -32,7 +32,7 @@ import { withHeldArchive } from './reading.ts'
 
 /** A marker begins with this, which tells it from that of a cluster's restore. */
 const MARKER = 'an embedded log\n'
-const NO_DATA = new Set(['lost+found', LOCK_FILE, `${RESTORING_MARKER_FILE}.tmp`])
+const NO_DATA = new Set(['lost+found', LOCK_FILE, HOLDER_FILE, `${RESTORING_MARKER_FILE}.tmp`])
 
 /** What is restored of a point. */
 interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
@@ -52,7 +52,9 @@ interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
 export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
   warnOfUnknownOptions('restoreLog', options)
-  const { disk, entropy } = ioOf(options, path)
+  const { disk: unlockedDisk, entropy } = ioOf(options, path)
+  const lock = new DirLock(unlockedDisk, path)
+  const { disk } = lock
   const wish = { id: options.point, timeMs: timeOf(options), mayBeInexact: options.allowInexact }
   return withHeldArchive(options, async (reader) => {
     if (disk.exists(path)) leftoversIn(disk, path)
@@ -65,7 +67,7 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
 
     disk.makeDirectory(path)
     await syncAncestors(disk, path)
-    const unlock = disk.lock(`${path}/${LOCK_FILE}`)
+    await lock.acquire()
     try {
       await begin(disk, path, reader.identity.id, content)
       await writeLog({ disk, entropy, path }, reader, content, options.onProgress).catch(
@@ -74,7 +76,7 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
       await disk.removeAsync(`${path}/${RESTORING_MARKER_FILE}`)
       await disk.syncDirectory(path)
     } finally {
-      unlock()
+      await lock.release()
     }
     const { missing, missingSnapshots } = content
     return { ...backupPointOf(point), missing, missingSnapshots }

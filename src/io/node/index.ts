@@ -2,11 +2,12 @@
 import { pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
-import { diskRelativeTo, workingDirectory } from '../guest-disk.ts'
+import { diskRelativeTo, workingDirectory } from '../anchored-disk.ts'
 import { LogLimiter } from '../log-limiter.ts'
 import type { OpenStore } from '../object-store.ts'
 import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
+import { diskAtRealPath } from './disk/real-path.ts'
 import { nodeEntropy } from './entropy.ts'
 import { nodeFetchJson, nodeFetchText } from './fetch.ts'
 import { ThreadPool } from './jobs/job-pool.ts'
@@ -22,6 +23,7 @@ export { NodeDiskFile } from './disk/disk-file.ts'
 export { nodeDisk } from './disk/disk.ts'
 export { isFileLocked } from './disk/lock.ts'
 export { createPrivateFile } from './disk/private-file.ts'
+export { diskAtRealPath } from './disk/real-path.ts'
 export { nodeEntropy } from './entropy.ts'
 export { serveHttp, servePlainHttp } from './network/http.ts'
 export type { HttpHandler, HttpServer } from './network/http.ts'
@@ -69,6 +71,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
   return {
     clock: nodeClock,
     disk: nodeDisk,
+    diskAtRealPath,
     network,
     entropy: nodeEntropy,
     telemetry,

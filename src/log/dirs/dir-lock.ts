@@ -1,24 +1,28 @@
 /**
  * The `.lock` file of a log dir. A process must hold this lock before it writes to the log dir, and
- * must not rely on anything that it read before it got the lock.
+ * must not rely on anything that it read before it got the lock. Whoever opens its logs takes a
+ * `DirLock`, which also notices a loss of the lock.
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { LOCK_FILE } from '../names.ts'
 
-/**
- * Makes the directory if it is missing, and locks it. Returns a function that releases the lock.
- *
- * @throws LogError LOCKED, DiskError
- */
-export function lockLogDir(disk: Disk, path: string): () => void {
+/** Throws the error of an attempt to lock `path`; as LogError if it is LOCKED. */
+export function throwLockError(error: unknown, path: string, isEmbedded = false): never {
+  if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
+  const reason = isEmbedded
+    ? `another process has locked it, or this one has it open already. A log has one writer: run one instance (pm2: fork mode, without -i), or open the others with readOnly: true. If several must write, use highwater/log/replicated`
+    : 'another process has locked it'
+  throw new LogError('LOCKED', `Cannot use log dir ${path}: ${reason}`, error)
+}
+
+function lockLogDir(disk: Disk, path: string): () => void {
   disk.makeDirectory(path)
   try {
     return disk.lock(`${path}/${LOCK_FILE}`)
   } catch (error) {
-    if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
-    throw new LogError('LOCKED', `Cannot use log dir ${path}: another process has locked it`, error)
+    return throwLockError(error, path)
   }
 }
 

@@ -5,7 +5,7 @@
 import { dirname } from 'node:path'
 import { randomUuid, Semaphore } from '../../base/index.ts'
 import type { DiskReading, Uuid } from '../../base/index.ts'
-import { DiskError } from '../../io/index.ts'
+import { DirLock, DiskError } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
 import { DirWriter } from '../disk/dir-writer.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
@@ -32,7 +32,7 @@ import { checkNoUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
 import { CoalescingTask } from '../tasks/coalescing-task.ts'
 import { Checkpoints } from './checkpoints.ts'
-import { lockLogDir } from './dir-lock.ts'
+import { throwLockError } from './dir-lock.ts'
 import { DirHealth } from './dir-health.ts'
 import {
   readCleanShutdown,
@@ -66,6 +66,7 @@ export interface LogDirOptions extends LogManagerOptions {
 
 export class LogDir implements LogDirContext, LogDirStatus {
   readonly path: string
+  readonly lock: DirLock
   readonly writer: DirWriter
   readonly disk: AsyncDisk
   readonly clock: Clock
@@ -110,11 +111,14 @@ export class LogDir implements LogDirContext, LogDirStatus {
    * node.
    */
   readonly #strays = new Set<string>()
-  #unlock: (() => void) | null = null
 
-  constructor({ disk, clock, entropy, telemetry }: LogDeps, options: LogDirOptions, path: string) {
+  constructor(deps: LogDeps, options: LogDirOptions, path: string) {
+    const { clock, entropy, telemetry } = deps
+    const lock = options.lock ?? new DirLock(deps.disk, path, options.lockChecks)
+    const disk = options.lock === undefined ? lock.disk : deps.disk
     const { journalBytes = 0, highWatermarkIntervalMs = 5_000 } = options
     this.path = path
+    this.lock = lock
     this.clock = clock
     this.entropy = entropy
     this.telemetry = telemetry
@@ -138,7 +142,15 @@ export class LogDir implements LogDirContext, LogDirStatus {
     const retryingDisk =
       reserve === null || sizeBytesMax === 0 ? disk : diskWithReserve(disk, reserve)
     this.reserve = reserve
-    this.writer = new DirWriter({ ...options, disk: retryingDisk, clock, path, reserve, onFailure })
+    this.writer = new DirWriter({
+      ...options,
+      disk: retryingDisk,
+      clock,
+      path,
+      lock,
+      reserve,
+      onFailure,
+    })
     this.disk = withDeviceLimits(retryingDisk, this.writer.device)
     this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.isEmbedded)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
@@ -157,7 +169,9 @@ export class LogDir implements LogDirContext, LogDirStatus {
     const { disk } = this
     checkNoUnfinishedRestore(disk, this.path)
     try {
-      this.#unlock = lockLogDir(this.#rawDisk, this.path)
+      await this.lock
+        .acquire()
+        .catch((error: unknown) => throwLockError(error, this.path, this.#options.isEmbedded))
       this.reserve?.open()
       if (this.#options.beforeRecovery) await this.#options.beforeRecovery()
       this.directoryId = await this.#checkOrWriteMetaProperties()
@@ -183,7 +197,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       if (error instanceof LogError && error.code === 'LOCKED') throw error
       const failure = this.health.handleError(error)
       if (failure.code === 'FAILED') return
-      this.#unlock?.()
+      await this.lock.release()
       throw failure
     }
   }
@@ -327,6 +341,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
 
   async #unlockAfter(finalWrites: () => Promise<void>): Promise<void> {
     try {
+      await this.lock.check()
       if (this.failure === null) await finalWrites()
     } catch (error) {
       this.health.handleError(error)
@@ -338,8 +353,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       this.#diskWatch.close()
       // Nobody has closed the logs of a failed log dir.
       this.writer.files.closeUnused()
-      this.#unlock?.()
-      this.#unlock = null
+      await this.lock.release()
     }
   }
 

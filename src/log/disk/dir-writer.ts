@@ -18,7 +18,7 @@
  */
 import { BufferPool } from '../../base/index.ts'
 import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
-import type { Clock, Disk } from '../../io/index.ts'
+import type { Clock, DirLock, Disk } from '../../io/index.ts'
 import { StorageDevice } from './device.ts'
 import { FileCache } from './file-cache.ts'
 import type { DiskReserve } from './reserve.ts'
@@ -30,6 +30,8 @@ export interface DirWriterOptions {
   readonly clock: Clock
   /** Path of the log dir. */
   readonly path: string
+  /** While it has no lease, changes are queued, and wait for its check there. */
+  readonly lock?: DirLock
   readonly openFilesMax: number
   /**
    * Never queue: every change has reached the page cache on return, even if the event loop blocks.
@@ -74,6 +76,7 @@ export class DirWriter {
   readonly buffers: BufferPool
   readonly clock: Clock
   readonly #disk: Disk
+  readonly #lock: DirLock | undefined
   readonly #synchronousWrites: boolean
   /** How many of the queued changes are coalesced appends. */
   #coalescedCount = 0
@@ -99,12 +102,13 @@ export class DirWriter {
     this.buffers = options.buffers ?? new BufferPool(0)
     this.clock = clock
     this.#disk = disk
+    this.#lock = options.lock
     this.#synchronousWrites = options.synchronousWrites ?? false
   }
 
   /** True when a change must be queued instead of being made synchronously. */
   mustQueue(nowMs = this.clock.monotonicMs()): boolean {
-    return !this.#synchronousWrites && (!this.queue.isEmpty || this.device.isBusy(nowMs))
+    return !this.#synchronousWrites && (!this.queue.isEmpty || this.#mustLeaveLoop(nowMs))
   }
 
   /**
@@ -115,7 +119,7 @@ export class DirWriter {
     const { addedCount, doneCount } = this.queue
     return (
       !this.#synchronousWrites &&
-      (addedCount - doneCount > this.#coalescedCount || this.device.isBusy(nowMs))
+      (addedCount - doneCount > this.#coalescedCount || this.#mustLeaveLoop(nowMs))
     )
   }
 
@@ -162,7 +166,7 @@ export class DirWriter {
     // Return to synchronous writes as soon as the device is no longer busy: under load, the slower
     // thread pool would never drain the queue.
     const run = (): unknown =>
-      device.isBusy(clock.monotonicMs()) ? device.waits.track(runAsync()) : runSync()
+      this.#mustLeaveLoop(clock.monotonicMs()) ? device.waits.track(runAsync()) : runSync()
     queue.add(run, () => {
       if (isCoalesced) this.#coalescedCount -= 1
       onDone?.()
@@ -248,6 +252,10 @@ export class DirWriter {
       await file.sync().finally(() => file.close())
     }
     await this.device.sync(sync).catch(ignoreMissing)
+  }
+
+  #mustLeaveLoop(nowMs: number): boolean {
+    return this.device.isBusy(nowMs) || this.#lock?.hasLease() === false
   }
 
   #apply(change: FileChange): void {

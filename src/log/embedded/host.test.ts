@@ -152,3 +152,33 @@ test(
     expect(found).toEqual([['kept', 'logs', 'server.properties'], []])
   },
 )
+
+/** Opens a directory outside the program's folder in three ways, and closes it after a deploy. */
+function deployUnder(opening: string): void {
+  runAndLeave(`
+    const { rmSync, statSync, symlinkSync } = await import('node:fs')
+    const home = process.cwd()
+    symlinkSync('../store', 'link')
+    const opened = []
+    for (const data of ['../store/a', 'link/b', home + '/link/c']) opened.push(${opening})
+    rmSync(home, { recursive: true })
+    for (const it of opened) {
+      await it.commit?.('after')
+      await it.close()
+    }
+    mkdirSync(home)
+    for (const name of 'abc') statSync(home + '/../store/' + name + '/.kafka_cleanshutdown')`)
+}
+
+test("a log outlives a deploy that removes the program's folder", () => {
+  expect(() => deployUnder("await (await load('log/embedded')).openLog(data)")).not.toThrow()
+})
+
+test("a node outlives a deploy that removes the program's folder", { tags: 'long' }, () => {
+  expect(() => deployUnder("await (await load('node/embedded')).startNode({ data })")).not.toThrow()
+})
+
+test('LOCKED names the ways to run several instances of a program', async () => {
+  await open()
+  await expect(open()).rejects.toThrow(/pm2.*readOnly: true.*highwater\/log\/replicated/)
+})

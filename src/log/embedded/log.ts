@@ -553,6 +553,7 @@ export class OpenedLog implements Log {
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
     // which would be mistaken for new ones.
     if (this.#partition.isTruncationIncomplete) await this.#partition.truncateTo(this.end)
+    this.reserve.noteSnapshot(bytes.length)
     let isStored = false
     try {
       await this.#snapshots.write(offset, bytes, { isPending: true })

@@ -4,12 +4,11 @@
  */
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { diskFencedByLocks } from '../../io/index.ts'
+import { DirLock } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
-import { LOCK_FILE } from '../names.ts'
 import type { Log } from './contracts.ts'
 import { retentionFile } from './history/file.ts'
 import { Retention } from './history/retention.ts'
@@ -104,7 +103,7 @@ export function ioOf(options: Pick<OpenLogOptions, 'io' | 'onEvent'>, path: stri
     emitOrWarn({ level: 'warn', event: 'config.ignored', message }, options.onEvent),
   )
   const anchored = anchorDisk(disk, path, io.disk === machineIo.disk)
-  return { clock: io.clock, entropy: io.entropy, disk: diskFencedByLocks(anchored, LOCK_FILE) }
+  return { clock: io.clock, entropy: io.entropy, disk: anchored }
 }
 
 export async function openForReading(
@@ -144,7 +143,9 @@ export async function openIgnoringMoveMarker(
   { isMachine = false } = {},
 ): Promise<OpenedLog> {
   const programIo = ioOf(options, path)
-  const reserve = new Reserve(programIo, path)
+  const lock = new DirLock(programIo.disk, path)
+  const snapshots = new SnapshotStore(lock.disk, path, options.onEvent)
+  const reserve = new Reserve({ ...programIo, disk: lock.disk }, path)
   const io = { clock: programIo.clock, entropy: programIo.entropy, disk: reserve.disk }
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)
@@ -152,7 +153,6 @@ export async function openIgnoringMoveMarker(
   warnOfWeakFlush(io, options)
   warnOfLargeSegments(config, options)
   const changeWaiters = new ChangeWaiters()
-  const snapshots = new SnapshotStore(programIo.disk, path, options.onEvent)
   let acceptedLoss: Loss | null = null
   const manager = await LogManager.open(
     { ...io, telemetry },
@@ -161,6 +161,7 @@ export async function openIgnoringMoveMarker(
       ...EMBEDDED_IDENTITY,
       format: true,
       isEmbedded: true,
+      lock,
       async beforeRecovery() {
         checkMachineRetention(io.disk, path, config)
         acceptedLoss = await checkBeforeRecovery(io.disk, path, options, isMachine)
@@ -226,7 +227,7 @@ async function openPartition(
   )
   const retention = new Retention(storage)
   if (retention.hasReaders) await retention.rewindToEnd()
-  parts.reserve.open(partition.sizeBytes)
+  parts.reserve.open(() => partition.sizeBytes + snapshots.sizeBytes())
   return new OpenedLog({
     ...parts,
     partition,

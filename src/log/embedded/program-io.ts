@@ -4,6 +4,7 @@
  */
 import { isAbsolute } from 'node:path'
 import {
+  diskAtRealPath,
   diskRelativeTo,
   ForwardingDisk,
   ForwardingFile,
@@ -101,12 +102,12 @@ function isOverridden(target: object, name: string): boolean {
   return [name, formerNameOf(name)].some((key) => originOf(target, key, name) === PROGRAMS)
 }
 
-/** Lets `path` keep the meaning that it has now, whatever `process.chdir` does later. */
+/** Lets `path` keep the meaning that it has now, whatever `process.chdir` or a deploy does later. */
 export function anchorDisk(disk: Disk, path: string, isMachineDisk: boolean): Disk {
   const base = isAbsolute(path) ? null : workingDirectory()
+  const anchored = base === null ? disk : diskRelativeTo(disk, base)
+  if (isMachineDisk) return diskAtRealPath(anchored, path)
   if (base === null) return disk
-  const anchored = diskRelativeTo(disk, base)
-  if (isMachineDisk) return anchored
   // A program's own disk may know no working directory, and gets the paths that it expects.
   return diskRelativeTo(disk, base, () => workingDirectory() !== base && anchored.exists(path))
 }

@@ -3,6 +3,9 @@
  * all write small files, so the file `highwater.reserve` holds room for them. Records never get that
  * room: appends are refused until the file is whole again.
  *
+ * A log gets its reserve only once its records and snapshots are larger than that, because a program
+ * may keep thousands of small logs.
+ *
  * Unlike a broker's reserve (`disk/reserve.ts`), it has no timer, and no append waits for statfs.
  */
 import { DiskError, ForwardingDisk } from '../../io/index.ts'
@@ -16,8 +19,6 @@ import type { LogIo } from './options.ts'
 
 const RESERVE_BYTES = 256 * 1024
 const DISK_FRACTION_MAX = 1 / 16
-/** On a larger disk, a log gets its reserve only when it has more than that to free. */
-const SMALL_DISK_BYTES = 1024 ** 3
 const NEARLY_FULL_BYTES = 16 * 1024 * 1024
 /** How long released space is left to the write that has asked for it. */
 const REFILL_PAUSE_MS = 1_000
@@ -32,7 +33,9 @@ export class Reserve {
   #targetBytes = 0
   #isShort = false
   #refillDueMs = 0
-  #logBytes = 0
+  #measureLog = (): number => 0
+  /** How much a log without a reserve may grow before it is measured again. */
+  #headroomBytes = Infinity
 
   constructor(io: LogIo, path: string) {
     this.#io = io
@@ -48,13 +51,21 @@ export class Reserve {
     })
   }
 
-  /** Call it under the directory's lock. */
-  open(logBytes: number): void {
-    this.#logBytes = logBytes
-    const { totalBytes } = this.#space()
-    if (logBytes < RESERVE_BYTES && totalBytes >= SMALL_DISK_BYTES && !this.#isShort) return
-    this.#targetBytes = Math.min(RESERVE_BYTES, Math.floor(totalBytes * DISK_FRACTION_MAX))
-    this.#refill()
+  /**
+   * Call it under the directory's lock. A small log gives up the reserve that it has from earlier.
+   *
+   * @param measureLog returns the size of the records and snapshots, or throws DiskError
+   */
+  open(measureLog: () => number): void {
+    this.#measureLog = measureLog
+    this.#takeIfLarge(0)
+    if (this.#targetBytes > 0) return
+    this.#isShort = false
+    try {
+      if (this.#io.disk.exists(this.#file)) this.#io.disk.removeFile(this.#file)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+    }
   }
 
   /** Infinity if unknown, or if the log is too small to matter. */
@@ -67,13 +78,14 @@ export class Reserve {
   }
 
   /** The disk for a snapshot. Only a small one may take from the reserve, because several are kept. */
-  readonly diskFor = (sizeBytes: number): Disk =>
-    sizeBytes <= this.#targetBytes / 8 ? this.disk : this.#io.disk
+  readonly diskFor = (sizeBytes: number): Disk => {
+    this.noteSnapshot(sizeBytes)
+    return sizeBytes <= this.#targetBytes / 8 ? this.disk : this.#io.disk
+  }
 
   /** Call it before each append. Throws LogError NO_SPACE. */
   admitAppend(partition: PartitionLog): void {
-    if (!this.#isShort || !partition.isUsable) return
-    if (this.#targetBytes === 0) this.open(this.#logBytes)
+    if (!this.#isShort || this.#targetBytes === 0 || !partition.isUsable) return
     // With less, this could take back what was just released for a write that is still under way.
     // But the figure leaves out the blocks that only root may use, so it can stay at 0 for good.
     if (this.freeBytes > this.#targetBytes || this.#io.clock.monotonicMs() >= this.#refillDueMs)
@@ -84,9 +96,12 @@ export class Reserve {
   }
 
   noteAppended(sizeBytes: number): void {
-    if (this.#logBytes >= RESERVE_BYTES) return
-    this.#logBytes += sizeBytes
-    if (this.#logBytes >= RESERVE_BYTES) this.open(this.#logBytes)
+    if ((this.#headroomBytes -= sizeBytes) < 0) this.#takeIfLarge(0)
+  }
+
+  /** Call it before the snapshot is written, which may fill the disk. */
+  noteSnapshot(sizeBytes: number): void {
+    if ((this.#headroomBytes -= sizeBytes) < 0) this.#takeIfLarge(sizeBytes)
   }
 
   /**
@@ -105,6 +120,20 @@ export class Reserve {
     if (partition.isUsable) await removeDeletedFiles(partition.state)
     this.#refillDueMs = 0
     return start
+  }
+
+  #takeIfLarge(comingBytes: number): void {
+    const { totalBytes } = this.#space()
+    const targetBytes = Math.min(RESERVE_BYTES, Math.floor(totalBytes * DISK_FRACTION_MAX))
+    try {
+      this.#headroomBytes = targetBytes - this.#measureLog() - comingBytes
+      if (this.#headroomBytes >= 0) return
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+    }
+    this.#headroomBytes = Infinity
+    this.#targetBytes = targetBytes
+    this.#refill()
   }
 
   /** Some file systems cannot tell, and fail or report a size of 0. */

@@ -78,6 +78,12 @@ export class SnapshotStore {
     return this.#offsets
   }
 
+  /** Of all snapshots. It asks the disk, and throws DiskError. */
+  sizeBytes(): number {
+    const sizeOf = (offset: number): number => this.#disk.stat(this.#pathOf(offset))?.sizeBytes ?? 0
+    return [...this.#offsets, ...this.#copiedOffsets].reduce((sum, it) => sum + sizeOf(it), 0)
+  }
+
   /** The offset of the newest snapshot; null when there is none. */
   get latest(): number | null {
     return this.#offsets[0] ?? null

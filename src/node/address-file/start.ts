@@ -85,14 +85,16 @@ class AddressWriter {
       this.#unlock ??= await this.#lock()
     } catch (error) {
       this.#warn(error)
-      this.close()
+      await this.close()
     }
   }
 
   /** A shared node leaves its ports in the file for the next one, but no hash of a setting. */
-  close(): void {
+  async close(): Promise<void> {
+    const isOurs = await this.#node.logs.holdsLockOf(this.#dir)
     this.#unlock?.()
     this.#unlock = null
+    if (!isOurs) return
     const names = [ADDRESS_LOCK, `${ADDRESS_FILE}.part`, ...(this.#sharing ? [] : [ADDRESS_FILE])]
     try {
       for (const name of names) this.#io.disk.removeFile(`${this.#dir}/${name}`)

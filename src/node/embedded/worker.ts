@@ -1,8 +1,7 @@
 /** The entry of an embedded node's thread. It runs the node until the program says "stop". */
-import { diskFencedByLocks, diskRelativeTo, nodeIo } from '../../io/index.ts'
+import { diskRelativeTo, nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { joinParent } from '../../io/node/worker-threads/index.ts'
-import { LOCK_FILE } from '../../log/index.ts'
 import { addressesOf, portsOf, startWithAddressFile } from '../address-file/start.ts'
 import { isAlone, readNodeConfig } from '../config/node-config.ts'
 import { readServerProperties } from '../config/properties-file.ts'
@@ -56,6 +55,9 @@ async function run(
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
     const error = caught as NodeJS.ErrnoException
+    if (error.code === 'LOCKED' && !setup.sharing && !error.message.includes('shared: true'))
+      error.message +=
+        '. If several instances of a program run, as under pm2 -i, start each with shared: true'
     return { code: REFUSALS.find((code) => code === error.code) ?? 'FAILED', error }
   }
   program.serving({ at: addressesOf(node), ports: portsOf(node) })
@@ -87,8 +89,7 @@ function ioOf({ wantsLog, cwd }: Setup, program: ProgramSide): Io {
       },
     },
   })
-  const disk = cwd === null ? io.disk : diskRelativeTo(io.disk, cwd)
-  return { ...io, disk: diskFencedByLocks(disk, LOCK_FILE) }
+  return cwd === null ? io : { ...io, disk: diskRelativeTo(io.disk, cwd) }
 }
 
 /** Reports each once, also one that has been offline since the start. */

@@ -36,6 +36,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     cordonedDirs: () => cordonedDirs(metadata, config.logDirs),
     ...identity,
     format: false,
+    lockChecks: 'background',
     isOnlyMetadataCopy: () => isOnlyVoter(io.disk, config),
     buffers,
     configOf: (topic) => {

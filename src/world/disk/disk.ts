@@ -7,9 +7,9 @@ import type {
   FileStat,
   OpenMode,
 } from '../../io/index.ts'
-import type { Owned } from '../core/timeline.ts'
 import { SimDiskFile } from './disk-file.ts'
 import type { DiskGate } from './disk-gate.ts'
+import { lockFile } from './lock.ts'
 import type { FileNode } from './names.ts'
 import { Violation } from '../violation.ts'
 import type { Place, Volume } from './volume.ts'
@@ -172,25 +172,10 @@ class SimDisk implements Disk {
     })
   }
 
-  lock(path: string): () => void {
-    return this.#gate.now('lock', 'lock', path, () => {
-      const { process } = this.#gate
-      const node = this.#openNode(path, 'create')
-      if (this.#volume.locks.has(node)) {
-        throw new DiskError('LOCKED', 'lock', path, new Error('another process holds it'))
-      }
-      const held: Owned = {
-        die: () => {
-          if (this.#volume.locks.get(node) === held) this.#volume.locks.delete(node)
-        },
-      }
-      this.#volume.locks.set(node, held)
-      process.own(held)
-      return () => {
-        held.die(false)
-        process.disown(held)
-      }
-    })
+  lock(path: string): ReturnType<Disk['lock']> {
+    return this.#gate.now('lock', 'lock', path, () =>
+      lockFile(this.#gate, path, this.#openNode(path, 'create')),
+    )
   }
 
   space(path: string): DiskSpace {

@@ -62,6 +62,10 @@ export class Volume {
   liesAboutSyncs: boolean | RegExp = false
   /** Every sync takes this much longer. */
   extraSyncMs = 0
+  /** False for a mount that gives a lock to everybody who asks. */
+  hasFileLocks = true
+  /** How long the check of a lock takes off the event loop. */
+  lockCheckMs = 0
   /** The locked files, each with its holder's token. */
   readonly locks = new Map<FileNode, object>()
   readonly prng: Prng

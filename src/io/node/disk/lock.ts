@@ -5,14 +5,15 @@
  * Node has no file locks of its own. The lock is taken by an addon (`lock-addon.ts`), or by SQLite
  * where that is missing, as in a bundle and on Deno (`lock-sqlite.ts`). The two keep each other out.
  */
-import { closeSync, existsSync, fchmodSync, fchownSync, openSync, statSync } from 'node:fs'
+import { closeSync, existsSync, fchmodSync, fchownSync, openSync, stat, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DiskError } from '../../disk.ts'
-import type { Disk } from '../../disk.ts'
-import { absolutePath, workingDirectory } from '../../guest-disk.ts'
+import type { FileLock } from '../../lock/file-lock.ts'
+import { absolutePath, workingDirectory } from '../../anchored-disk.ts'
 import { diskError } from '../errors.ts'
 import { lockByAddon } from './lock-addon.ts'
 import { lockBySqlite } from './lock-sqlite.ts'
+import { StampFile } from './stamp.ts'
 
 /**
  * Each returns what releases the lock, or the reason why it cannot lock here. On Windows every lock
@@ -21,34 +22,34 @@ import { lockBySqlite } from './lock-sqlite.ts'
 const METHODS =
   process.platform === 'win32' ? [lockBySqlite, lockByAddon] : [lockByAddon, lockBySqlite]
 
-/** A burst of writes shares one `stat`. No other process can lock and recover a log in this time. */
-const CHECK_INTERVAL_SECONDS = 0.0002
-
 /**
  * Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what
  * releases it.
  */
-export function lockFile(path: string): ReturnType<Disk['lock']> {
+export function lockFile(path: string): FileLock {
   createIfMissing(path)
   const unlock = releasedAtThreadExit(takeLock(path, true))
-  const absolute = absolutePath(workingDirectory(), path)
+  const base = workingDirectory()
+  // A relative path stays right when somebody renames the working directory.
+  const pathNow = (): string => (workingDirectory() === base ? path : absolutePath(base, path))
   // We keep the file open, so no other file can get its number.
-  const inode = inodeOf(absolute)
+  let inode = inodeOf(path)
   let isLost = false
-  let nextCheckSeconds = inode === null ? Infinity : 0
-  const isHeld = (): boolean => {
-    // The fake timers of test runners leave this clock alone.
-    const nowSeconds = process.uptime()
-    if (nowSeconds < nextCheckSeconds) return !isLost
-    nextCheckSeconds = nowSeconds + CHECK_INTERVAL_SECONDS
-    isLost ||= (inodeOf(absolute) ?? inode) !== inode
+  const isHeldWith = (found: number | null): boolean => {
+    isLost ||= inode !== null && found !== null && found !== inode
     return !isLost
   }
   const release = (): void => {
-    nextCheckSeconds = Infinity
+    inode = null
     unlock()
   }
-  return Object.assign(release, { isHeld })
+  return Object.assign(release, {
+    isHeld: () => isHeldWith(inodeOf(pathNow())),
+    stamp: new StampFile(
+      () => dirname(pathNow()),
+      () => inodeOfAsync(pathNow()).then(isHeldWith),
+    ),
+  })
 }
 
 /** -1 if the file is missing; null if the disk cannot tell. */
@@ -58,6 +59,15 @@ function inodeOf(path: string): number | null {
   } catch {
     return null
   }
+}
+
+function inodeOfAsync(path: string): Promise<number | null> {
+  return new Promise((resolve) => {
+    stat(path, (error, stats) => {
+      if (error) resolve(error.code === 'ENOENT' ? -1 : null)
+      else resolve(stats.ino)
+    })
+  })
 }
 
 /**
