@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { seeds } from '../../test/harness/depth.ts'
+import { unflushed } from '../world/disk/unflushed.fixture.ts'
 import { World } from '../world/index.ts'
 import { folderStore } from './folder-store.ts'
 
@@ -42,6 +43,12 @@ describe('a folder store', () => {
       for (const key of keys) expect((await world.settle(after.get(key)))?.equals(BYTES)).toBe(true)
       expect(await world.settle(after.get('a/old'))).toBeNull()
     }
+  })
+
+  it('has flushed the folders that it has made for an object', async () => {
+    const { world, machine, store } = await mounted()
+    await world.settle(store.put('a/1', [BYTES]))
+    expect(unflushed(machine.volume)).toEqual([])
   })
 
   it('asks the file system nothing on the event loop, where a mount that hangs would stop it', async () => {

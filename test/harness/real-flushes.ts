@@ -8,7 +8,8 @@ import { vi } from 'vitest'
 export async function unflushedBy(root: string, work: () => unknown): Promise<string[]> {
   const below = (): string[] =>
     fs.readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => join(root, name))
-  const flushed = new Map([root, ...below()].map((path) => [inodeOf(path), contentOf(path)]))
+  const before = below()
+  const flushed = new Map([root, ...before].map((path) => [inodeOf(path), contentOf(path)]))
   const spies = (['fsync', 'fsyncSync', 'fdatasync', 'fdatasyncSync'] as const).map((name) => {
     const flush = fs[name] as (...args: unknown[]) => void
     return vi.spyOn(fs, name).mockImplementation((descriptor: number, ...rest: unknown[]) => {
@@ -25,9 +26,11 @@ export async function unflushedBy(root: string, work: () => unknown): Promise<st
     for (const spy of spies) spy.mockRestore()
     syncBuiltinESMExports()
   }
-  return below().flatMap((path) => {
-    if (!flushed.get(inodeOf(dirname(path)))?.includes(entryOf(path)))
-      return `the name ${relative(root, path)}`
+  return [...new Set([...before, ...below()])].flatMap((path) => {
+    const names = flushed.get(inodeOf(dirname(path)))
+    if (!fs.existsSync(path))
+      return names?.includes(`/${basename(path)}=`) ? `the removal of ${relative(root, path)}` : []
+    if (!names?.includes(entryOf(path))) return `the name ${relative(root, path)}`
     const isLost =
       fs.statSync(path).isFile() && (flushed.get(inodeOf(path)) ?? '') !== contentOf(path)
     return isLost ? `the content of ${relative(root, path)}` : []

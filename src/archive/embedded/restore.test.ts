@@ -3,9 +3,11 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
+import { unflushedBy } from '../../../test/harness/real-flushes.ts'
+import { nodeIo } from '../../io/node/index.ts'
 import { openLog, openStateMachine } from '../../log/embedded/index.ts'
 import { restoreLog, startBackup, verifyArchive } from './index.ts'
 
@@ -42,6 +44,24 @@ async function contentOf(path: string): Promise<unknown[]> {
   await log.close()
   return found
 }
+
+it('a restore flushes the removal of leftovers before its marker, and everything at its end', async () => {
+  const { options, path } = await archived()
+  const root = dirname(path)
+  const io = nodeIo()
+  const restoreUntil = (call: 'removeAsync' | 'renameAsync') => () => {
+    const disk = { ...io.disk, [call]: () => Promise.reject(new Error('interrupted')) }
+    return expect(restoreLog(path, { ...options, io: { ...io, disk } })).rejects.toThrow(
+      'interrupted',
+    )
+  }
+  // The first stops before it removes its marker, and the second before it replaces that.
+  expect(await unflushedBy(root, restoreUntil('removeAsync'))).toEqual([])
+  expect(await unflushedBy(root, restoreUntil('renameAsync'))).toEqual([
+    expect.stringMatching(/^the name .*\.tmp$/),
+  ])
+  expect(await unflushedBy(root, () => restoreLog(path, options))).toEqual([])
+})
 
 it('a restored state machine has its readers, and keeps changes as before', async () => {
   const root = mkdtempSync(join(tmpdir(), 'highwater-restore-'))

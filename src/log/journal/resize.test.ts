@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'
+import { unflushedBefore } from '../../world/disk/unflushed.fixture.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -125,6 +126,14 @@ test('a journal grows without flushing any segment, and the new file has the rec
   // These do not fit the old ring.
   await run.commitMore(30)
   await run.expectAllAfterPowerCut()
+})
+
+test('the larger journal is on disk before it replaces the old one', async () => {
+  const run = new Run()
+  await run.begin()
+  const early = unflushedBefore(run.machine.volume, 'rename', /part$/, /^content .*part$/)
+  await run.until(() => run.hasGrown)
+  expect(early()).toEqual([])
 })
 
 test('commits continue while the larger journal is written', async () => {

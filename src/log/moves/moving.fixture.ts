@@ -123,3 +123,18 @@ export async function contentsOf(log: PartitionLog): Promise<object> {
   const sequences = log.activeProducers().map(({ lastSequence }) => lastSequence)
   return { logStart, logEnd, damage, batches, epochs, sequences }
 }
+
+/** Makes a test of a scenario that begins with six unflushed batches in a new log. */
+export function withScene(
+  scenario: (scene: Scene, log: PartitionLog, volume: Machine['volume']) => Promise<void>,
+): () => Promise<void> {
+  return () => {
+    const scene = new Scene()
+    return scene.run(async () => {
+      await scene.start()
+      const log = await scene.log()
+      scene.append(log, 6)
+      await scenario(scene, log, scene.machine.volume)
+    })
+  }
+}

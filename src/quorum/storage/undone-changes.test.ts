@@ -6,6 +6,7 @@ import { seeds } from '../../../test/harness/depth.ts'
 import type { Io } from '../../io/index.ts'
 import { Lives } from '../../log/flush/processes.fixture.ts'
 import type { PartitionLog } from '../../log/index.ts'
+import { unflushed } from '../../world/disk/unflushed.fixture.ts'
 import { encodeSnapshot, snapshotFileName } from '../snapshots/snapshot-file.ts'
 import { readElection, replaceFile, writeElection } from './files-driver.ts'
 import { noControlState } from './metadata-batch.ts'
@@ -101,4 +102,12 @@ test('a vote that the quorum has read at startup survives a power cut', () =>
     expect(readElection(ioOn(machine).disk, log.dir)).toEqual(vote)
     await lives.reopenAfter('powerCut')
     expect(readElection(ioOn(machine).disk, log.dir)).toEqual(vote)
+  }))
+
+test('a vote that a killed process renamed is on disk once the files are loaded', () =>
+  eachSeed([1], async ({ machine, world }, log) => {
+    const io = ioOn(machine)
+    io.disk.writeFile(`${log.dir}/quorum-state`, Buffer.alloc(0))
+    await world.settle(loadQuorumFiles(io, log))
+    expect(unflushed(machine.volume, /quorum-state/)).toEqual([])
   }))

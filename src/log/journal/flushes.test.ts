@@ -1,0 +1,38 @@
+/** A journal file is on disk before it counts, and goes only when its records are elsewhere. */
+import { expect, test } from 'vitest'
+import { unflushed, unflushedBefore } from '../../world/disk/unflushed.fixture.ts'
+import { Lives } from '../flush/processes.fixture.ts'
+import { TOPIC_ID, withScene } from '../moves/moving.fixture.ts'
+import { journalPath, writeEmptyJournal } from './file.ts'
+
+test(
+  'a new journal is on disk in its whole length',
+  withScene(async ({ disk }, _, volume) => {
+    await writeEmptyJournal(disk, '/b/new', { id: TOPIC_ID, ringBytes: 8192 })
+    expect(volume.durableBytes('/b/new')).toHaveLength(4096 + 8192)
+  }),
+)
+
+async function withJournal(): Promise<Lives> {
+  const lives = new Lives(1, { hasJournal: true })
+  await lives.commit(await lives.open(), 30)
+  expect(unflushed(lives.machine.volume, /\.log$/)).not.toEqual([])
+  return lives
+}
+
+test('a replay flushes the segments before it removes the journal, and then the removal', async () => {
+  const lives = await withJournal()
+  const { volume } = lives.machine
+  const segments = unflushedBefore(volume, 'remove', /journal$/, /\.log$/)
+  const removal = unflushedBefore(volume, 'readFile', /recovery-point/, /journal$/)
+  expect((await lives.reopenAfter('powerCut')).logEnd).toBe(30)
+  expect([segments(), removal()]).toEqual([[], []])
+})
+
+test("a start flushes a killed process's removal of the journal", async () => {
+  const lives = await withJournal()
+  lives.machine.process('killed').io.disk.removeFile(journalPath('/d/log'))
+  const removal = unflushedBefore(lives.machine.volume, 'readFile', /recovery-point/, /journal$/)
+  await lives.reopenAfter('kill')
+  expect(removal()).toEqual([])
+})
