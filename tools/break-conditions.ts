@@ -1,5 +1,6 @@
 /**
  * node tools/break-conditions.ts [--rooms NAME,...] [--seed N] [--count N] [--only N,...] [--minutes N] [--list]
+ * node tools/break-conditions.ts --flushes [--only PATH,...] [--resume] [--list] [TEST_FILE...]
  *
  * Measures how many mistakes the tests notice. It picks `if` statements of the rooms at random, and
  * makes one condition at a time always true or always false.
@@ -8,9 +9,13 @@
  * Only these run with the mistake, the nearest and quickest first, until one fails. For the mistakes that are
  * left, it does the same with the tests outside the rooms. All run as deep as `TEST_DEPTH` says.
  *
+ * With `--flushes` it deletes each flush of the product instead, or those below the paths of `--only`.
+ * It exits with 1 unless each fails a test, or follows a comment that begins "No test can see this flush".
+ * `--resume` keeps what the last run has found, and leaves out the tests that it has finished.
+ *
  * It changes the sources in place and restores them, so use a checkout in which nobody else works.
  */
-import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { projectRoot, temporaryFolder } from '../test/harness/processes.ts'
@@ -19,6 +24,10 @@ import type { Mistake } from './conditions/mistakes.ts'
 import type { Result } from './conditions/reporter.ts'
 import { linesOf, runTests } from './conditions/run-tests.ts'
 import type { Run, Selection } from './conditions/run-tests.ts'
+import { findFlushes } from './flushes/flushes.ts'
+import { describeFlush, measureFlushes } from './flushes/measure.ts'
+import { PROGRESS } from './flushes/progress.ts'
+import { SLOW_FAILURE_MS } from './flushes/search.ts'
 
 const SEEDS = 'sim/seeds'
 const QUEUE_USERS = ['test/{queue,samples}/*', 'test/**/*{queue,owners}*']
@@ -41,11 +50,11 @@ const ROOMS: Partial<Record<string, { profile?: string; users?: readonly string[
   client: { users: [...CLIENT_USERS, ...LOG_USERS, ...QUEUE_USERS] },
 }
 
-/** A test that fails after this long may only have given up waiting on a busy machine. */
-const SLOW_FAILURE_MS = 20_000
-
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
+    flushes: { type: 'boolean', default: false },
+    resume: { type: 'boolean', default: false },
     rooms: { type: 'string', default: 'log,replication,quorum,controller,coordinators' },
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: '40' },
@@ -63,8 +72,18 @@ for (const room of rooms) {
 const chosen = pickMistakes(rooms, Number(values.seed), Number(values.count)).filter(
   ({ number }) => values.only?.split(',').includes(String(number)) ?? true,
 )
-if (values.list) for (const mistake of chosen) console.log(titleOf(mistake))
+if (values.flushes) await deleteFlushes()
+else if (values.list) for (const mistake of chosen) console.log(titleOf(mistake))
 else await measure()
+
+async function deleteFlushes(): Promise<void> {
+  const flushes = findFlushes().filter(
+    ({ file }) => values.only?.split(',').some((path) => file.startsWith(path)) ?? true,
+  )
+  if (values.list) return console.log(flushes.map(describeFlush).join('\n'))
+  if (!values.resume) rmSync(PROGRESS, { force: true })
+  if (!(await measureFlushes(flushes, positionals))) process.exitCode = 1
+}
 
 async function measure(): Promise<void> {
   const own = testFiles(rooms.map((room) => `src/${room}/**/*`))

@@ -56,7 +56,7 @@ function closingBracket(text: string, start: number): number {
   throw new Error(`The condition at ${start} has no end`)
 }
 
-function textOf(file: string): string {
+export function textOf(file: string): string {
   return readFileSync(join(projectRoot, file), 'utf8')
 }
 
@@ -94,7 +94,7 @@ export function whileWatched<T>(
   return whileChanged(insertions, work)
 }
 
-async function whileChanged<T>(insertions: Insertion[], work: () => Promise<T>): Promise<T> {
+export async function whileChanged<T>(insertions: Insertion[], work: () => Promise<T>): Promise<T> {
   const originals = new Map(insertions.map(({ file }) => [file, textOf(file)]))
   const restore = (): void => {
     for (const [file, text] of originals) writeFileSync(join(projectRoot, file), text)
