@@ -17,7 +17,7 @@ test(
 
     const { logs } = world.node(1).running
     for (const log of logs.opened()) {
-      if (log.name.startsWith(OFFSETS_TOPIC))
+      if (log.topic === OFFSETS_TOPIC)
         log.flush = () => Promise.reject(new LogError('FAILED', 'broken'))
     }
     expect(await move()).toEqual(moves)
