@@ -114,6 +114,7 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bMath\.random\(/, 'Entropy'],
   [/\brandomUUID\(|\b(random|generateKey).* from 'node:crypto'/, 'Entropy'],
   [/(?<![.\w])(setTimeout|setInterval|setImmediate)\(/, 'Clock'],
+  [/\bqueueMicrotask\(|process\.nextTick\(/, 'inMicrotask'],
   [/AbortSignal\.timeout|timers\/promises|\bWeakRef\b|FinalizationRegistry/, 'Clock'],
   [
     /from 'node:(fs|fs\/promises|net|tls|dgram|dns|http|https|worker_threads|child_process|timers)'/,

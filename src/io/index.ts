@@ -107,3 +107,4 @@ export type {
   NodeTelemetryOptions,
   ProcessIdentity,
 } from './node/index.ts'
+export { inMicrotask } from './node/timers/index.ts'

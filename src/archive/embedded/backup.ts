@@ -1,4 +1,5 @@
 /** Implements {@link Backup}, where the members are documented. */
+import { inMicrotask } from '../../io/index.ts'
 import type { ObjectStore, Timer } from '../../io/index.ts'
 import type { Log } from '../../log/embedded/index.ts'
 import { BACKUP_STATE_FILE, LOG_INTERNALS, snapshotOffsetOf } from '../../log/index.ts'
@@ -254,6 +255,6 @@ class RunningBackup implements Backup {
 
   #tell(level: 'info' | 'warn' | 'error', event: string, message: string): void {
     // In a step of its own, so that a listener that throws does not stop the archiver.
-    queueMicrotask(() => tell(this.#parts.options, { level, event, message }))
+    inMicrotask(() => tell(this.#parts.options, { level, event, message }))
   }
 }

@@ -1,5 +1,5 @@
 /** What all calls of a program share. */
-import { withProcessKeptAlive, nodeOpenStore } from '../../io/index.ts'
+import { inMicrotask, nodeOpenStore, withProcessKeptAlive } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import type { LogEvent } from '../../log/embedded/index.ts'
 import { EMBEDDED_TOPIC } from '../../log/index.ts'
@@ -23,7 +23,7 @@ export async function call<T>(work: () => Promise<T>): Promise<T> {
 export function openStore(options: StoreOptions): Promise<ObjectStore> {
   const { url, s3 = {} } = options
   if (typeof url !== 'string') throw invalid('url', typeof url, 'text')
-  return nodeOpenStore({ url, s3 }, (message) => queueMicrotask(() => warn(options, message)))
+  return nodeOpenStore({ url, s3 }, (message) => inMicrotask(() => warn(options, message)))
 }
 
 export function keyOf({ encryptionKey }: StoreOptions): Buffer | undefined {

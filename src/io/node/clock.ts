@@ -1,14 +1,23 @@
 import type { Clock, Timer } from '../clock.ts'
 import { Histogram, LATENCY_BUCKETS_MS } from '../histogram.ts'
-
-/** The longest delay that `setTimeout` takes; it runs longer ones at once. */
-const DELAY_MS_MAX = 2 ** 31 - 1
+import { DELAY_MS_MAX, isGenuine, realImmediate, realTimeout } from './timers/index.ts'
 
 /** A delay from here on gets one more millisecond, which saves the second wake-up after an early one. */
 const LONG_MS = 100
 
 /** How late the timers of this thread have run. */
 export const timerDelays = new Histogram(LATENCY_BUCKETS_MS)
+
+function saveTimers() {
+  const areFake = !isGenuine(setTimeout, 'setTimeout')
+  return { setTimeout, clearTimeout, now: performance.now.bind(performance), areFake }
+}
+
+let savedTimers: ReturnType<typeof saveTimers> | null = null
+
+function currentTimers(): ReturnType<typeof saveTimers> {
+  return savedTimers?.setTimeout === setTimeout ? savedTimers : (savedTimers = saveTimers())
+}
 
 /**
  * A timer that never fires early: Node's own may, by up to a millisecond, because it counts from
@@ -17,18 +26,21 @@ export const timerDelays = new Histogram(LATENCY_BUCKETS_MS)
 class NodeTimer implements Timer {
   readonly #dueMs: number
   readonly #callback: () => void
+  /** A test may install or remove fake timers while this one runs. */
+  readonly #timers = currentTimers()
   #handle: NodeJS.Timeout
 
   constructor(delayMs: number, callback: () => void) {
-    this.#dueMs = performance.now() + Math.max(0, delayMs)
+    this.#dueMs = this.#timers.now() + Math.max(0, delayMs)
     this.#callback = callback
     this.#handle = this.#arm(delayMs < LONG_MS ? delayMs : delayMs + 1)
   }
 
   #arm(delayMs: number): NodeJS.Timeout {
+    const { setTimeout, now } = this.#timers
     return setTimeout(
       () => {
-        const leftMs = this.#dueMs - performance.now()
+        const leftMs = this.#dueMs - now()
         if (leftMs > 0) this.#handle = this.#arm(leftMs)
         else this.#run(-leftMs)
       },
@@ -42,16 +54,32 @@ class NodeTimer implements Timer {
   }
 
   cancel(): void {
+    const { clearTimeout } = this.#timers
     clearTimeout(this.#handle)
   }
+}
+
+/** A test may advance its fake timers to skip a wait. If it does not, the wait must end all the same. */
+function afterFakeOrRealTime(delayMs: number, callback: () => void): Timer {
+  const cancel = (): void => timers.forEach((timer) => timer.cancel())
+  const run = (): void => {
+    cancel()
+    callback()
+  }
+  const timers: Timer[] = [new NodeTimer(delayMs, run)]
+  if (delayMs < DELAY_MS_MAX) timers.push(realTimeout(delayMs + 1, run, false))
+  return { cancel }
 }
 
 export const nodeClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
-  after: (delayMs, callback) => new NodeTimer(delayMs, callback),
+  after: (delayMs, callback) =>
+    currentTimers().areFake
+      ? afterFakeOrRealTime(delayMs, callback)
+      : new NodeTimer(delayMs, callback),
   soon: (callback) => {
-    setImmediate(callback)
+    realImmediate(callback)
   },
   idleMs: () => {
     // The console's tests are checked with the browser's types, where the global has no `nodeTiming`.
@@ -67,10 +95,11 @@ export function machineMs(): number {
 
 /** Keeps the process alive while `work` runs, which a timer of the clock does not. */
 export async function withProcessKeptAlive<T>(work: () => Promise<T>): Promise<T> {
-  const handle = setInterval(() => {}, DELAY_MS_MAX)
+  const hold = (): Timer => realTimeout(DELAY_MS_MAX, () => (timer = hold()), true)
+  let timer = hold()
   try {
     return await work()
   } finally {
-    clearInterval(handle)
+    timer.cancel()
   }
 }

@@ -4,7 +4,7 @@
  */
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { DirLock } from '../../io/index.ts'
+import { DirLock, inMicrotask } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
@@ -223,7 +223,7 @@ async function openPartition(
     notes.push(`set aside the snapshot at ${offset}, beyond the log end`)
   // What the listener throws must not interrupt a trim.
   const storage = retentionFile({ ...parts, partition }, (event) =>
-    queueMicrotask(() => emitOrWarn(event, options.onEvent)),
+    inMicrotask(() => emitOrWarn(event, options.onEvent)),
   )
   const retention = new Retention(storage)
   if (retention.hasReaders) await retention.rewindToEnd()

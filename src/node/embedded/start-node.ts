@@ -1,4 +1,5 @@
 /** `startNode` of `highwater/node`, and the life of a node that is not shared. */
+import { inMicrotask } from '../../io/index.ts'
 import type { EmbeddedNode, NodeOptions } from './api.ts'
 import { aborted } from './errors.ts'
 import type { NodeError } from './errors.ts'
@@ -19,7 +20,7 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   const { onLog, onError = raise, signal } = options
   if (signal?.aborted) throw aborted(signal)
   // What the program's function throws must not become a rejection that somebody swallows.
-  const report = (error: NodeError): void => queueMicrotask(() => onError(error))
+  const report = (error: NodeError): void => inMicrotask(() => onError(error))
   if (options.shared) return joinSharedNode({ setup, onLog, onError: report }, signal)
   const thread = startNodeThread(setup, { onLog, onDegraded: report })
   const { at } = await untilServing(thread, signal)

@@ -2,7 +2,7 @@ import { indexesByTopic, partitionName, retryDelayMs } from '../../base/index.ts
 import type { TopicPartition } from '../../base/index.ts'
 import { without } from '../../coordinators/transactions/index.ts'
 import type { MarkerJob, PartitionErrors } from '../../coordinators/transactions/index.ts'
-import { contain, LogLimiter } from '../../io/index.ts'
+import { contain, inMicrotask, LogLimiter } from '../../io/index.ts'
 import {
   errorCodes,
   errorName,
@@ -43,7 +43,7 @@ export class MarkerSender {
 
   send(job: MarkerJob): void {
     // The coordinator calls this during a commit. Do not append or call back until that is over.
-    queueMicrotask(() => this.#route(job, job.partitions, 0))
+    inMicrotask(() => this.#route(job, job.partitions, 0))
   }
 
   close(): void {

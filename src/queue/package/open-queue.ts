@@ -1,7 +1,7 @@
 /** The public entry points. They run a queue with the real clock and network. */
 import { CONNECTION_OPTIONS } from '../../client/options/index.ts'
 import type { ConnectionOptions } from '../../client/options/index.ts'
-import { withProcessKeptAlive } from '../../io/index.ts'
+import { inMicrotask, withProcessKeptAlive } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { deleteQueue as deleteFromCluster } from '../admin/queues.ts'
 import type { Queue, QueueOptions } from '../api.ts'
@@ -69,5 +69,5 @@ function throttledWarnings(clock: Clock): (error: QueueError) => void {
  * and does not fail a job.
  */
 function deferToMicrotask(onError: (error: QueueError) => void): (error: QueueError) => void {
-  return (error) => queueMicrotask(() => onError(error))
+  return (error) => inMicrotask(() => onError(error))
 }

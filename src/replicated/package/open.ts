@@ -2,7 +2,7 @@
 import type { ClusterClient } from '../../client/index.ts'
 import { sharedClient, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
-import { withProcessKeptAlive, nodeClientIo } from '../../io/index.ts'
+import { inMicrotask, nodeClientIo, withProcessKeptAlive } from '../../io/index.ts'
 import { emitOrWarn, instrumentCommits, LogError } from '../../log/embedded/machine/index.ts'
 import type { MachineCheck, StateOf } from '../../log/embedded/machine/index.ts'
 import { refuseUnknown } from '../../log/embedded/store/index.ts'
@@ -189,7 +189,7 @@ function clientFor(options: (OpenLogOptions | ReadOnlyOptions) & WithTestClock):
     const settings = { io: { ...io, clock }, clientId: 'highwater-log', timeoutMs }
     const client = sharedClient('open a log', options, settings)
     client.onWarning = (message) =>
-      queueMicrotask(() =>
+      inMicrotask(() =>
         emitOrWarn({ level: 'warn', event: 'log.cluster.warning', message }, options.onEvent),
       )
     return client

@@ -1,6 +1,7 @@
 /** Opens what a log has in the cluster. */
 import { CONNECT_MS, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { inMicrotask } from '../../io/index.ts'
 import { DEFAULTS, emitOrWarn, LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
 import type { LogEvent, OptionCheck, Retention } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -129,7 +130,7 @@ async function open(
   }
   await (settings.exclusive && !readOnly ? fenceOthers() : sync(records))
   // What the program's function throws is an uncaught exception, as in any callback.
-  const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
+  const report = (event: LogEvent): void => inMicrotask(() => emitOrWarn(event, onEvent))
   const unflushed = readOnly ? null : flushWarning(topics)
   if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }

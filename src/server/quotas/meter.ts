@@ -1,6 +1,7 @@
 /**
  * Charges one request to its client's quotas, and computes the `throttle_time_ms` of its response.
  */
+import { inMicrotask } from '../../io/index.ts'
 import type { Clock, TimeSliceSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { AppendAtEndRequest } from '../../protocol/extensions/index.ts'
@@ -192,7 +193,7 @@ class RequestTimer implements TimeSliceSource {
    */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
-    if (this.#lastTickMs === null) queueMicrotask(() => (this.#lastTickMs = null))
+    if (this.#lastTickMs === null) inMicrotask(() => (this.#lastTickMs = null))
     else this.spentMs += nowMs - this.#lastTickMs
     this.#lastTickMs = nowMs
   }

@@ -7,6 +7,7 @@
  */
 import { performance } from 'node:perf_hooks'
 import type { Job, JobDone, JobProgram } from '../../jobs.ts'
+import { inMicrotask, realImmediate } from '../timers/index.ts'
 import { joinParent, startThread } from '../worker-threads/index.ts'
 import type { Thread } from '../worker-threads/index.ts'
 import { RingReader, RingWriter } from './job-ring.ts'
@@ -73,7 +74,7 @@ export class JobThread {
     if (bytes.length >= WAKE_BYTES) this.#ring.wake()
     else if (!this.#isWakeDue) {
       this.#isWakeDue = true
-      queueMicrotask(this.#wake)
+      inMicrotask(this.#wake)
     }
     return true
   }
@@ -101,7 +102,7 @@ export class JobThread {
     if (this.#isVisitDue) return
     this.#isVisitDue = true
     this.#ring.awaitReport(false)
-    setImmediate(this.#visit)
+    realImmediate(this.#visit)
   }
 
   readonly #visit = (): void => {
@@ -140,7 +141,7 @@ function work(job: Job, ring: RingReader, tell: () => void): void {
       // A job that went wrong may have left something behind, such as a decoder with an error.
       if (ring.work(job, tell) === null || performance.now() >= endMs) break
     }
-    setImmediate(turn)
+    realImmediate(turn)
   }
   tell()
   turn()

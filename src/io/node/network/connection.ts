@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { Connection, NetworkError } from '../../network.ts'
 import { networkError } from '../errors.ts'
+import { realTick } from '../timers/index.ts'
 import { PieceSize } from './piece-size.ts'
 import type { ByteSink } from './receive.ts'
 import { ThreadedWrites } from './threaded-writes.ts'
@@ -144,7 +145,7 @@ export class NodeConnection implements Connection {
     if (!this.#isSending) {
       this.#isSending = true
       if (isLast || this.#queuedBytes >= AT_ONCE_BYTES_MIN) this.#send()
-      else process.nextTick(() => this.#send())
+      else realTick(() => this.#send())
     }
     if (this.bufferedBytes < HIGH_WATER_BYTES) return true
     this.#wantsDrain = true

@@ -2,6 +2,7 @@ import { createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
 import type { Connection, Listener, ListenOptions, Network } from '../../network.ts'
 import type { NetworkError } from '../../network.ts'
+import { realImmediate } from '../timers/index.ts'
 import { bindAll } from './bind.ts'
 import type { Bound } from './bind.ts'
 import { NodeConnection, remoteHostOf } from './connection.ts'
@@ -76,7 +77,7 @@ function listenerOf({ host, port, isLocal, servers }: Bound): Listener {
     close: () => {
       // The port is free at once. The callback of `close` would also wait for open connections.
       for (const server of servers) server.close()
-      return new Promise((resolve) => setImmediate(resolve))
+      return new Promise((resolve) => realImmediate(resolve))
     },
   }
 }

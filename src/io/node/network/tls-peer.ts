@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { TlsFailure, TlsPeer, TlsPeerEvents, TlsServerOptions } from '../../tls.ts'
 import { isTlsError, tlsReason } from '../errors.ts'
+import { realImmediate } from '../timers/index.ts'
 import { remoteHostOf, TlsConnection } from './connection.ts'
 import { newSink, receiveDecrypted } from './receive.ts'
 import { usesReservedFd } from './refuse.ts'
@@ -73,7 +74,7 @@ export class NodeTlsPeer implements TlsPeer {
     this.#events = null
     // This may run inside a callback of OpenSSL. If the TCP socket closed before the TLS socket
     // there, Node would free the TLS session while OpenSSL uses it, and the process would crash.
-    setImmediate(() => this.#raw.destroy())
+    realImmediate(() => this.#raw.destroy())
   }
 
   #fail(failure: TlsFailure | null): void {

@@ -8,6 +8,7 @@ import type { Server, TLSSocket } from 'node:tls'
 import { imitatesNode } from '../../../base/index.ts'
 import type { TlsClientOptions, TlsFailure, TlsServerOptions } from '../../tls.ts'
 import { tlsReason } from '../errors.ts'
+import { realImmediate } from '../timers/index.ts'
 import { ClientTrust } from './client-trust.ts'
 import { ALERTS, canSendAlerts, noteSecret, sendAlert } from './tls-alert.ts'
 import type { AlertChannel } from './tls-alert.ts'
@@ -215,7 +216,7 @@ function streamPair(): [Duplex, Duplex] {
     new streams.Duplex({
       read() {},
       write(chunk: Buffer, _encoding, done) {
-        setImmediate(() => other().push(chunk))
+        realImmediate(() => other().push(chunk))
         done()
       },
     })

@@ -7,7 +7,7 @@
  * together in one synchronous step, and neither changes while a snapshot is encoded.
  */
 import type { StopKind } from '../../../base/index.ts'
-import { nextTurn } from '../../../io/index.ts'
+import { inMicrotask, nextTurn } from '../../../io/index.ts'
 import type { Clock, Disk } from '../../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { isDiskFull, LogError } from '../../errors.ts'
@@ -282,7 +282,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       if (ifEnd !== undefined && ifEnd !== this.log.end) return void this.#refuseConflict(commit)
     } catch (error) {
       // A log that is closed or has failed does not tell its end. The queue expects its answer later.
-      return queueMicrotask(() => this.#commits.reject(commit, error))
+      return inMicrotask(() => this.#commits.reject(commit, error))
     }
     this.#storingCount += 1
     const storing = this.#storing.add(commit, change)

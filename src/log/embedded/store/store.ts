@@ -1,4 +1,5 @@
 /** Implements {@link AnyStore}, where the members are documented, on either log. */
+import { inMicrotask } from '../../../io/index.ts'
 import { abortable, disableWriteMethods, ERASE_OPTIONS } from '../machine/calls.ts'
 import { missingStore } from '../machine/definition.ts'
 import type { CallOptions } from '../machine/interface.ts'
@@ -61,7 +62,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
       ...parts,
       machine: parts.machine as StoreMachine,
       // What the listener throws must not interrupt a batch or a delivery.
-      report: (event) => queueMicrotask(() => emitOrWarn(event, host.onEvent)),
+      report: (event) => inMicrotask(() => emitOrWarn(event, host.onEvent)),
     }
     const store = new OpenedStore(context, new Transactor(context, line, stopwatch))
     try {

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path'
 import manifest from '../../../../package.json' with { type: 'json' }
 import { present } from '../../../base/index.ts'
-import { DiskError, nodeClock, nodeDisk, realPathOf } from '../../../io/index.ts'
+import { DiskError, inMicrotask, nodeClock, nodeDisk, realPathOf } from '../../../io/index.ts'
 import type { Telemetry } from '../../../io/index.ts'
 import { describeOwner } from '../../address-file/format.ts'
 import type { Addresses } from '../../address-file/format.ts'
@@ -190,7 +190,7 @@ class SharedNode {
   /** What the program's function throws must not end the standby. */
   #log(line: LogLine): void {
     for (const { onLog } of [...this.#joining, ...this.#joined]) {
-      if (onLog !== undefined) queueMicrotask(() => onLog(line))
+      if (onLog !== undefined) inMicrotask(() => onLog(line))
     }
   }
 }
