@@ -72,6 +72,47 @@ describe('a replicated state machine', () => {
   }
 })
 
+test(
+  'fce4ee0b and this release take turns on a directory with a backup',
+  { tags: 'ci' },
+  async (context) => {
+    const log = newLog('embedded', context)
+    const old = log.by(await released('fce4ee0b', 'embedded'))
+    const [main = ''] = await required(installCommit('fce4ee0b'))
+    const oldBackups = createRequire(main)(join(main, '../../archive/embedded/index.ts')) as {
+      startBackup: typeof startBackup
+    }
+    const url = pathToFileURL(temporaryFolder('store')).href
+    // Only the fingerprint tells that `apply` has removed the field.
+    const upTo = (limit: number) => ({
+      version: 1,
+      initial: () => ({ paid: [], isNew: true }),
+      apply: (state: { paid: number[]; isNew?: true }, cents: number) =>
+        delete state.isNew && payUpTo(limit)(state, cents),
+    })
+    const archives: string[] = []
+    for (const [cents, place] of [old, log, old, log, log].entries()) {
+      const shop = await place.open(upTo(100))
+      const start = place === old ? oldBackups.startBackup : startBackup
+      const backup = await start(shop.log as embedded.Log, { url, onEvent() {} })
+      await shop.snapshot()
+      for (const change of [cents, 300]) await shop.commit(change)
+      await backup.close()
+      archives.push(backup.archive)
+      await shop.close()
+      await expectRefusal(log.open(upTo(500)), 'DIVERGED', /clean close/)
+    }
+    // The old release does not find the stamps, and so begins a line.
+    const [first, archive] = [archives[0], `${archives[0]}.2`]
+    expect(archives).toEqual([first, first, archive, archive, archive])
+    const copy = newLog('embedded', context)
+    await restoreLog(copy.name, { url, archive })
+    expect(await run(copy, { ...upTo(100), acceptDifference: true })).toEqual({
+      paid: [0, 1, 2, 3, 4],
+    })
+  },
+)
+
 describe('instances of 31dded0b', { tags: 'ci' }, () => {
   test('commit, snapshot, read and upgrade beside new ones, and take over again', async (context) => {
     const log = newLog('replicated', context)

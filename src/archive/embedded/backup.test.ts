@@ -7,6 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,7 +16,7 @@ import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { filesWith, MARK } from '../../../test/harness/traces.ts'
 import { realDisk } from '../../log/logs.fixture.ts'
-import { machineIo, openLog } from '../../log/embedded/index.ts'
+import { machineIo, openLog, openStateMachine } from '../../log/embedded/index.ts'
 import type { Log, LogEvent } from '../../log/embedded/index.ts'
 import { listArchives, listPoints, restoreLog, startBackup, verifyArchive } from './index.ts'
 import type { Backup, BackupOptions, RestoreOptions } from './index.ts'
@@ -316,3 +317,24 @@ it('archives around a damaged batch of the log, and restores the rest only on re
   const { missing } = await restoreLog(at('b'), { url, skipDamaged: true, onEvent() {} })
   expect(missing).toEqual([{ offset: 1, offsetEnd: 2 }])
 })
+
+it.for([1, NaN])(
+  'writes no file that nodemon watches in a second run, with %d in the state',
+  async (item) => {
+    const rules = {
+      version: 1,
+      initial: (): number[] => [],
+      apply: (all: number[]) => all.push(item),
+    }
+    const runOnce = async () => {
+      const shop = await openStateMachine(at('shop'), { ...rules, snapshotBytes: 1, onEvent() {} })
+      const backup = await startBackup(shop.log, { url, onEvent() {} })
+      await shop.commit(1)
+      await backup.close()
+      await shop.close()
+      const watched = readdirSync(at('shop')).filter((name) => name.endsWith('.json'))
+      return [backup.archive, watched.map((name) => [name, statSync(at('shop', name)).mtimeMs])]
+    }
+    expect(await runOnce()).toEqual(await runOnce())
+  },
+)

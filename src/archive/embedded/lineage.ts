@@ -1,13 +1,17 @@
 /**
- * `backup.json` in the log's directory names its archive and the stores where that was begun, and
- * holds its stamps. A restore does not write it, so a restored log never continues the archive that it
- * came from.
+ * `backup.json` in the log's directory names its archive and the stores where that was begun. A restore
+ * does not write it, so a restored log never continues the archive that it came from.
+ *
+ * The stamps change at each run, and a watcher such as nodemon restarts a program that writes a `.json`
+ * file. So they have a file of their own. Those in `backup.json` are from Highwater 0.5 or earlier.
  */
 import { writeDurably } from '../../io/index.ts'
 import type { LogIo } from '../../log/embedded/machine/index.ts'
 import { BACKUP_STATE_FILE } from '../../log/index.ts'
 import { isArchiveId } from '../format/identity.ts'
 import { BackupError } from './errors.ts'
+
+const STAMPS_FILE = 'backup.stamps'
 
 export interface Lineage {
   /** The id of the log's first line. */
@@ -30,16 +34,32 @@ export async function loadLineage({ disk, entropy }: LogIo, path: string): Promi
     return lineage
   }
   const lineage = parse(disk.readFile(file).toString('utf8'))
-  if (lineage !== null) return lineage
+  if (lineage !== null) return withStampsOf(parse(textOf(disk, `${path}/${STAMPS_FILE}`)), lineage)
   throw new BackupError('DAMAGED', `Cannot read ${file}. Delete it to begin a new archive`)
 }
 
-export function saveLineage(
+export async function saveLineage(
   { disk }: Pick<LogIo, 'disk'>,
   path: string,
   lineage: Lineage,
 ): Promise<void> {
-  return writeDurably(disk, path, BACKUP_STATE_FILE, `${JSON.stringify(lineage)}\n`)
+  await writeDurably(disk, path, STAMPS_FILE, `${JSON.stringify(lineage)}\n`)
+  const text = `${JSON.stringify({ ...lineage, stamps: {} })}\n`
+  if (textOf(disk, `${path}/${BACKUP_STATE_FILE}`) !== text)
+    await writeDurably(disk, path, BACKUP_STATE_FILE, text)
+}
+
+/** Without its stamps, a log begins a new line. */
+function withStampsOf(other: Lineage | null, lineage: Lineage): Lineage {
+  if (other?.archive !== lineage.archive) return lineage
+  const stamps = { ...lineage.stamps }
+  for (const [url, list] of Object.entries(other.stamps))
+    stamps[url] = [...(stamps[url] ?? []), ...list]
+  return { ...lineage, stamps }
+}
+
+function textOf(disk: LogIo['disk'], file: string): string {
+  return disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
 }
 
 function parse(text: string): Lineage | null {

@@ -1,4 +1,10 @@
-/** Where an embedded state machine keeps its {@link Fingerprint}. The state never depends on it. */
+/**
+ * Where an embedded state machine keeps its {@link Fingerprint}. The state never depends on it.
+ *
+ * Watchers such as nodemon restart a program that writes a `.json` file. But Highwater 0.4 and 0.5 read
+ * only `fingerprint.json`, and may refuse a snapshot without its `fields`. So that file has the part which
+ * changes only with the rules. If it has more, such a release has written it last.
+ */
 import { DiskError, writeDurably } from '../../../io/index.ts'
 import type { Disk } from '../../../io/index.ts'
 import { LogError } from '../../errors.ts'
@@ -6,17 +12,25 @@ import { READERS_FILE } from '../internals.ts'
 import { decodeFingerprint, encodeFingerprint } from './fingerprint.ts'
 import type { Fingerprint } from './fingerprint.ts'
 
-const FILE = 'fingerprint.json'
+const FILE = 'fingerprint'
+const MARKER_FILE = 'fingerprint.json'
 
 /** False too if only Highwater 0.4 has opened it, never closed it, and kept no readers or history. */
 export function isMachineDirectory(disk: Disk, path: string): boolean {
-  return [FILE, READERS_FILE].some((name) => disk.exists(`${path}/${name}`))
+  return [MARKER_FILE, READERS_FILE].some((name) => disk.exists(`${path}/${name}`))
 }
 
-/** Leaves the file without a fingerprint, so that a machine which never closes is known as one. */
-export async function markMachineDirectory(disk: Disk, path: string): Promise<void> {
+/** Call it after the opening, so that a machine which never closes is known as one. */
+export async function markMachineDirectory(
+  disk: Disk,
+  path: string,
+  fingerprint?: Fingerprint,
+): Promise<void> {
   try {
-    if (!isMachineDirectory(disk, path)) await writeDurably(disk, path, FILE, '{}')
+    if (disk.exists(`${path}/${MARKER_FILE}`)) return
+    // Whoever has removed the marker has given up the fingerprint.
+    if (disk.exists(`${path}/${FILE}`)) disk.removeFile(`${path}/${FILE}`)
+    await writeDurably(disk, path, MARKER_FILE, fingerprint ? markerOf(fingerprint) : '{}')
   } catch (error) {
     // A full disk must not prevent the opening.
     if (!(error instanceof DiskError)) throw error
@@ -25,12 +39,9 @@ export async function markMachineDirectory(disk: Disk, path: string): Promise<vo
 
 /** Null if it is missing or damaged. */
 export function readFingerprint(disk: Disk, path: string): Fingerprint | null {
-  try {
-    return decodeFingerprint(disk.readFile(`${path}/${FILE}`))
-  } catch (error) {
-    if (error instanceof DiskError) return null
-    throw error
-  }
+  const marker = decodeFingerprint(readOrNull(disk, `${path}/${MARKER_FILE}`))
+  if (marker?.lastRecord !== '') return marker
+  return decodeFingerprint(readOrNull(disk, `${path}/${FILE}`)) ?? marker
 }
 
 /** Rejects with LogError SNAPSHOT_FAILED. */
@@ -41,7 +52,23 @@ export async function writeFingerprint(
 ): Promise<void> {
   try {
     await writeDurably(disk, path, FILE, encodeFingerprint(fingerprint))
+    const marker = markerOf(fingerprint)
+    if (String(readOrNull(disk, `${path}/${MARKER_FILE}`)) !== marker)
+      await writeDurably(disk, path, MARKER_FILE, marker)
   } catch (error) {
     throw error instanceof DiskError ? new LogError('SNAPSHOT_FAILED', error.message, error) : error
+  }
+}
+
+function markerOf(fingerprint: Fingerprint): string {
+  return encodeFingerprint({ ...fingerprint, offset: 0, lastRecord: '', checksum: null })
+}
+
+function readOrNull(disk: Disk, file: string): Buffer | null {
+  try {
+    return disk.readFile(file)
+  } catch (error) {
+    if (error instanceof DiskError) return null
+    throw error
   }
 }

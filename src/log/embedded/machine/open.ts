@@ -87,7 +87,7 @@ export async function openStateMachine(
     applied.check = ruleCheckOf(applied.definition, log.io, options)
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
-    await markMachineDirectory(log.io.disk, path)
+    await markMachineDirectory(log.io.disk, path, applied.check?.fingerprintOf(applied, null))
     // A store reports its transactions instead.
     return applied.definition.store
       ? machine

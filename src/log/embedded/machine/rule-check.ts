@@ -194,7 +194,7 @@ export class RuleCheck {
       (end === lastSnapshot.offset || this.stored.lastRecord === lastRecord)
     if (!this.#hasOpened || end === 0 || (isStored && !this.#hasDiffered)) return null
     const isCheap = this.#definition.namesVersion || lastSnapshot.sizeBytes <= UNNAMED_BYTES_MAX
-    return this.#fingerprint(
+    return this.fingerprintOf(
       applied,
       isCheap && end > lastSnapshot.offset ? checksumOrNull(applied) : null,
     )
@@ -207,10 +207,10 @@ export class RuleCheck {
   beforeSnapshot(applied: CheckedState): Fingerprint | null {
     const { rules, state } = applied
     const isNeeded = rules.version === 1 && missingFields(state, rules.fields).length > 0
-    return isNeeded ? this.#fingerprint(applied, null) : null
+    return isNeeded ? this.fingerprintOf(applied, null) : null
   }
 
-  #fingerprint({ rules, end, lastRecord }: CheckedState, checksum: number | null): Fingerprint {
+  fingerprintOf({ rules, end, lastRecord }: CheckedState, checksum: number | null): Fingerprint {
     const fields = rules.fields.filter((field) => !this.#newFields.includes(field))
     return {
       fingerprint: 1,

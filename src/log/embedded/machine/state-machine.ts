@@ -363,7 +363,14 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
 
   #note(kind: StopKind, { code, message }: LogError): void {
     const atMs = Math.floor(this.#clock.wallMs())
-    writeStop(this.#disk, this.log.path, { offset: this.appliedEnd, code, message, atMs }, kind)
+    const since = kind === 'stopped' ? this.appliedEnd : this.#applied.lastSnapshot.offset
+    writeStop(
+      this.#disk,
+      this.log.path,
+      { offset: this.appliedEnd, code, message, atMs },
+      kind,
+      since,
+    )
   }
 
   /** No commit may be sent meanwhile. */

@@ -14,10 +14,23 @@ export function readStop(disk: Disk, path: string, kind: StopKind = 'stopped'): 
   return orNull(() => decodeStop(disk.readFile(`${path}/${FILES[kind]}`).toString(), kind))
 }
 
-export function writeStop(disk: Disk, path: string, stop: MachineStop, kind: StopKind): void {
+/** @param since a note of the same error stays if it is from this offset on */
+export function writeStop(
+  disk: Disk,
+  path: string,
+  stop: MachineStop,
+  kind: StopKind,
+  since: number,
+): void {
   const known = readStop(disk, path, kind)
-  // A restart that fails in the same way keeps the time of the first stop.
-  if (known !== null && encodeStop(known) === encodeStop({ ...stop, atMs: known.atMs })) return
+  // A restart that fails in the same way keeps the time of the first stop. Under a watcher such as
+  // nodemon, each write would also cause the next restart.
+  const isCurrent = known !== null && since <= known.offset && known.offset <= stop.offset
+  if (
+    isCurrent &&
+    encodeStop(known) === encodeStop({ ...stop, offset: known.offset, atMs: known.atMs })
+  )
+    return
   orNull(() => disk.writeFile(`${path}/${FILES[kind]}`, Buffer.from(encodeStop(stop, kind))))
 }
 
