@@ -191,6 +191,7 @@ describe.each(['embedded', 'replicated'])('the %s log', (kind) => {
   it('takes snapshots by snapshotBytes in its own formats, and starts from the newest', async (open) => {
     let applied = 0
     const definition: Definition<Set<number>, number, void> = {
+      version: 1,
       initial: () => new Set(),
       apply: (state, change) => void (applied += state.add(change) && 1),
       changeFormat: { encode: String, decode: Number },

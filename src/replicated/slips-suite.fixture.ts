@@ -1,5 +1,6 @@
 /** A new user's slips in options and calls, and their ways back. versions.test.ts runs it on both machines. */
 import { deserialize, serialize } from 'node:v8'
+import * as v from 'valibot'
 import { expect } from 'vitest'
 import type { StateMachine } from '../log/embedded/index.ts'
 import { allOf } from './history-suite.fixture.ts'
@@ -164,6 +165,33 @@ export const SLIP_STORIES: Readonly<Record<string, (place: Place) => Promise<voi
     const [dropped] = await allOf(shop.changes({ from: 1 }))
     await shop.commit(dropped?.change)
     expect(shop.state).toEqual({ paid: [1, 3, 2] })
+  },
+
+  async 'warns if only previous has a schema'(place) {
+    const v2 = { ...V2, previous: { ...V1, schema: v.number() } }
+    for (const schema of [v.number(), undefined]) await run(place, { ...v2, schema })
+    expect(place.events).toEqual([])
+    await run(place, v2)
+    expect(place.events).toMatchObject([{ level: 'warn', event: 'log.schema.dropped' }])
+  },
+
+  async 'warns of an after that is undefined, or whose timestamp has another name'(place) {
+    const shop = await place.open(V1)
+    await shop.commit(1)
+    const [change] = await allOf(shop.changes())
+    const rows = [
+      null,
+      change,
+      { id: 1, offset: 0 },
+      undefined,
+      { offset: 0, timestampms: 1 },
+      { offset: 0, timestamp_ms: 1 },
+    ]
+    for (const after of rows) await (await shop.openReader('sql', { after })).close()
+    await shop.openReader('sql')
+    expect(place.events.map(({ message }) => message)).toEqual(
+      ['row ?? null', 'timestampms', 'timestamp_ms'].map((it) => expect.stringContaining(it)),
+    )
   },
 
   async 'asks for a Date when from is a time in milliseconds'(place) {

@@ -58,6 +58,11 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
     const problem = problemOf(name, options)
     if (problem !== null) throw new LogError('INVALID', `Cannot open ${label}: ${problem}`)
     if (this.#readers.has(name)) throw new LogError('BUSY', `Cannot open ${label}: it is open`)
+    const doubt = doubtOf(options)
+    if (doubt !== null) {
+      const message = `The option after of ${label} ${doubt}`
+      this.#retention.storage.report({ level: 'warn', event: 'log.reader.after', message })
+    }
     const forget = (): null => {
       this.#readers.delete(name)
       return null
@@ -149,6 +154,18 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
       throw error
     }
   }
+}
+
+/** `after` usually is a row of a database. */
+function doubtOf(options: OpenReaderOptions): string | null {
+  const { from, after } = options
+  if ('after' in options && after === undefined && from === undefined)
+    return 'is undefined, so the reader keeps its stored position, and an empty database misses the earlier changes. Write after: row ?? null, or leave the option out'
+  const found = Object.keys(after ?? {}).find(
+    (name) => name !== 'timestampMs' && /^timestamp_?ms$/i.test(name),
+  )
+  if (found === undefined || after?.timestampMs !== undefined) return null
+  return `has the field ${found}, which is ignored, so a restored log would go unnoticed. Pass it as the number timestampMs`
 }
 
 function problemOf(name: unknown, { from, after }: OpenReaderOptions): string | null {

@@ -172,7 +172,11 @@ export class RuleCheck {
   afterOpening({ end, rules, upgrades }: CheckedState): void {
     this.#hasOpened = true
     this.beganWithVersions ||= end === 0
-    const { path, version } = this.#definition
+    const { path, version, versions } = this.#definition
+    if (versions.at(-1)?.dropsSchema) {
+      const message = `Version ${version} of ${path} does not check its changes: only previous has a schema, and a version inherits none. Give it one, or write schema: undefined`
+      this.#report({ level: 'warn', event: 'log.schema.dropped', message })
+    }
     if (end > upgrades.length || rules.version === version) return
     const message = `The new log ${path} begins at version ${rules.version}, because autoUpgrade is false. So that version's schema and apply get the changes, and may drop the fields of version ${version}. Call upgrade(), unless older programs must use this log`
     this.#report({ level: 'warn', event: 'log.machine.behind', message })

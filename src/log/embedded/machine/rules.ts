@@ -81,6 +81,8 @@ export class Rules {
   readonly hasOwnDecode: boolean
   /** True if the version before has the same `migrate`. */
   readonly sharesMigrate: boolean
+  /** True if the version before has a schema, and this one does not name the option. */
+  readonly dropsSchema: boolean
   readonly #path: string
   readonly #options: AnyVersion
   readonly #changeFormat: Serializer<unknown>
@@ -95,6 +97,7 @@ export class Rules {
     this.mayDecodeCopies = namesVersion || !this.hasOwnDecode
     this.sharesMigrate =
       options.migrate !== undefined && options.migrate === options.previous?.migrate
+    this.dropsSchema = !('schema' in options) && options.previous?.schema !== undefined
     this.#path = path
     this.#options = options
     this.#changeFormat = options.changeFormat ?? jsonChanges()

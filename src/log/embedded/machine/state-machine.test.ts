@@ -93,6 +93,7 @@ test('apply runs in the asynchronous context of its commit, also when commits sh
 test('the types of a state machine are inferred from its options', async () => {
   const { io, settle } = lists()
   const opening = openStateMachine('/d', {
+    version: 1,
     initial: () => new Map<string, number>(),
     apply: (counts, word: string) => counts.set(word, (counts.get(word) ?? 0) + 1).size,
     changeFormat: { encode: (word) => word, decode: String },
