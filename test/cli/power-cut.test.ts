@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { groupOffsets } from '../../src/client/admin/index.ts'
 import type { GroupRef } from '../../src/client/admin/index.ts'
+import { moveOffsets } from '../../src/console/actions/offsets.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { callHere } from '../harness/cli.ts'
 import type { CommandOptions } from '../harness/cli.ts'
@@ -93,4 +94,13 @@ test('a reset and a skip of offsets survive a power cut of all brokers', async (
 test("a reset of a share group's offsets survives a power cut of all brokers", async () => {
   await ok('group reset-offsets workers --group-type share -t orders --to 1 --execute --yes')
   expect(await offsetsAfterPowerCut({ group: 'workers', kind: 'share' })).toEqual([1])
+})
+
+test("the console's move of offsets survives a power cut of all brokers", async () => {
+  await ok('group reset-offsets audit -t orders --to 1 --execute --yes')
+  const client = new TestClient(kafka.bootstrap)
+  const moves = [{ topic: 'orders', partition: 0, current: 1, offset: 3 }]
+  await moveOffsets.run({ client } as never, { group: 'audit', moves, force: true })
+  await client.close()
+  expect(await offsetsAfterPowerCut({ group: 'audit', kind: 'classic' })).toEqual([3])
 })

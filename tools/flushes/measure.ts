@@ -14,19 +14,20 @@ const MAY_NOTICE =
 /** The nearest first. The museum is not among them: any change of timing shifts its seeds. */
 const STAGES = [
   'src/log/{flush,embedded}/{power-cut,undone-*}.test.ts',
+  '{src/**/flushes,test/cli/power-cut}.test.ts',
   'src/{io,log}/**/*.test.ts',
   'src/{archive,quorum,replication,backup,node,http,cli}/**/*.test.ts',
   '{sim/{storage,embedded,compaction},test/storage}/*.test.ts',
-  'test/cli/power-cut.test.ts',
 ]
 const ROUND_LIMITS_MS = [200, 1500, Infinity]
 
 /** Returns false if a flush has neither a test nor a comment. */
 export async function measureFlushes(flushes: Flush[], testFiles: string[]): Promise<boolean> {
   mkdirSync(dirname(PROGRESS), { recursive: true })
-  const names = flushes.map(({ name }) => name)
+  const tried = flushes.filter(({ isExplained }) => !isExplained)
+  const names = tried.map(({ name }) => name)
   const stages = testFiles.length > 0 ? [testFiles] : STAGES.map(testFilesOf)
-  await whileSwitched(flushes, async () => {
+  await whileSwitched(tried, async () => {
     for (const files of stages)
       for (const limitMs of ROUND_LIMITS_MS) await runRound(names, files, limitMs)
   })

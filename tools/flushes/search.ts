@@ -26,7 +26,8 @@ export function timeoutMsOf(limitMs: number): number {
 
 /**
  * Most tests pass without all flushes that are `left`, and so run once. A slow test that fails is put
- * off, until quicker ones have noticed what they can.
+ * off, until quicker ones have noticed what they can. Rarely one deletion hides another from a test:
+ * then a flush is reported although it has a test, which a run with `--only` shows.
  */
 export function* search(left: readonly string[], limitMs: number, notice: Notice): Search {
   const first = yield left

@@ -84,7 +84,10 @@ export class OldData {
     const { path, folder } = this
     const { disk } = this.#deps
     for (const name of names) await disk.renameAsync(`${path}/${name}`, `${folder}/${name}`)
+    // No test can see this flush alone: the simulated disk stores a rename with either of its
+    // directories. POSIX does not promise that.
     await disk.syncDirectory(folder)
+    // No test can see this flush alone, for the same reason.
     await disk.syncDirectory(path)
   }
 

@@ -121,6 +121,7 @@ export class CleanedSegment {
       .map(({ buffer, start, end }) => buffer.subarray(start, end))
     await this.#openFile.writeAsync(parts, this.#writtenBytes)
     this.#writtenBytes = this.sizeBytes
+    // No test can see this flush in what survives: it only keeps the last one short.
     if (this.sizeBytes - this.#syncedBytes >= UNSYNCED_BYTES_MAX) await this.#sync()
   }
 

@@ -125,6 +125,7 @@ export class LogRegistry {
     // partitions that are not registered yet.
     for (const [dir, deleted] of this.#dirsToDelete) {
       if (dir.failure !== null) continue
+      // No test can see this flush: the opening of the log dir has flushed its names too.
       await dir.syncLogDirEntries().then(
         () => this.#finishDeletions(dir, deleted),
         (error: unknown) => dir.health.handleFsyncError(error),

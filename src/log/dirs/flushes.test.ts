@@ -4,6 +4,7 @@ import { unflushed, unflushedBefore } from '../../world/disk/unflushed.fixture.t
 import { T0, TOPIC_ID, withScene } from '../moves/moving.fixture.ts'
 import { writeContiguousMarker, writeDataLossMarker } from './markers.ts'
 import { removePartitionDir } from './partition-dirs.ts'
+import { probeDisk } from './probe.ts'
 
 const DIRECTORIES = /^name \/a\/t-0[^/]*$/
 
@@ -59,5 +60,15 @@ test(
     await scene.log()
     expect(volume.durableBytes('/a/t-0/partition.metadata').toString()).toContain(TOPIC_ID)
     expect(unflushed(volume, /partition.metadata/)).toEqual([])
+  }),
+)
+
+test(
+  'a probe reaches the device',
+  withScene(async (_, log, volume) => {
+    expect([await probeDisk(log.state.env), unflushed(volume, /^content .*probe/)]).toEqual([
+      true,
+      [],
+    ])
   }),
 )

@@ -211,6 +211,7 @@ export async function writeEmptyJournal(
     await file.writeAsync([encodeHeader(header)], 0)
     const zeros = Buffer.alloc(preallocationWriteBytes(header.ringBytes))
     for (let at = 0; at < header.ringBytes; at += zeros.length) {
+      // No test can see this flush in what survives: it only keeps the last one short.
       if (at > 0 && at % FSYNC_INTERVAL_BYTES === 0) await file.sync()
       await file.writeAsync([zeros.subarray(0, header.ringBytes - at)], PAGE_BYTES + at)
     }

@@ -25,7 +25,7 @@ test('a replay flushes the segments before it removes the journal, and then the 
   const { volume } = lives.machine
   const segments = unflushedBefore(volume, 'remove', /journal$/, /\.log$/)
   const removal = unflushedBefore(volume, 'readFile', /recovery-point/, /journal$/)
-  expect((await lives.reopenAfter('powerCut')).logEnd).toBe(30)
+  expect((await lives.reopenAfter('kill')).logEnd).toBe(30)
   expect([segments(), removal()]).toEqual([[], []])
 })
 

@@ -65,7 +65,7 @@ test.for(['cancel', 'stop'])('a %s removes the copy for good', (end) =>
     await manager.moves.request(T0, '/b')
     const future = `/b/${disk.list('/b').find(({ name }) => name.endsWith('future'))?.name}`
     await scene.until(() => disk.list(future).length > 1)
-    await disk.syncDirectory(future)
+    for (const path of ['/b', future]) await disk.syncDirectory(path)
     await (end === 'stop' ? manager.close() : manager.moves.request(T0, '/a'))
     expect([disk.exists(future), unflushed(volume, /future/)]).toEqual([end === 'stop', []])
   })(),

@@ -225,6 +225,7 @@ export class FutureCopy {
       await output.writeAsync([chunk], position)
       copied.sizeBytes += sizeBytes
       if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
+      // No test can see this flush in what survives: it only keeps the last one short.
       await health.awaitOrTakeOffline(output.sync())
       syncedBytes = copied.sizeBytes
     }

@@ -103,6 +103,7 @@ export class MoveDirRegistry {
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
         // A killed process may not have fsynced the rename that committed the move.
+        // No test can see this flush: the opening of the log dir has flushed its names too.
         await marker.dir.health.awaitOrTakeOffline(marker.dir.syncLogDirEntries())
         await renameInLogDir(dir, dirName, name)
         finished.push(future)
@@ -180,6 +181,7 @@ export class MoveDirRegistry {
     const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may not have fsynced the rename of the future to the log's name.
     if (currentLogDir !== undefined)
+      // No test can see this flush: the opening of the log dir has flushed its names too.
       await currentLogDir.health.awaitOrTakeOffline(currentLogDir.syncLogDirEntries())
     const newSuffix = logLocation === 'unknown' ? 'stray' : 'delete'
     for (const source of this.#renamedSources.get(name) ?? [])

@@ -113,6 +113,8 @@ export class SwitchOver {
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
     const { stored, target, copy } = this.#context
     const { name, offsets, compaction } = state
+    // No test can see this flush in what survives: the next one covers the same records. It lets
+    // the waiting commits finish first.
     await whenDurable(state, offsets.logEnd).catch(ignoreTruncation)
     await flushFullyExclusive(state)
     if (pause.requestsResumed === null) return false

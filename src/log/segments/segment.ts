@@ -263,7 +263,9 @@ export class Segment {
    * would mistake them for corruption, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
-    return this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()
+    if (this.onDisk && !this.durability.isLengthSynced) return this.sync()
+    // No test can see this flush: the fsync of a sealed segment's length has covered its appends.
+    return this.syncAppends()
   }
 
   /** Fsyncs the `.log` file unconditionally, as is needed after a truncation or a repair. */
