@@ -12,8 +12,8 @@ export const sealedEndNotFlushed: Exhibit = {
   patches: [
     {
       file: 'src/log/segments/segment.ts',
-      find: 'this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()',
-      replace: 'this.syncAppends()',
+      find: 'if (this.onDisk && !this.durability.isLengthSynced) return this.sync()',
+      replace: '',
     },
     { file: 'src/log/recovery/recovery.ts', find: 'if (isComplete)', replace: 'if (false)' },
   ],

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { ShardLogError } from '../../coordinators/runtime/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -34,5 +35,6 @@ test('pruning a log whose dir has failed does nothing, and does not end the node
   const log = new PartitionShardLog(() => ({ log: failed, leader: null }) as unknown as Partition)
   await log.open()
   log.deleteBefore(5)
-  await expect.poll(() => calls).toEqual(['flush'])
+  await setImmediate()
+  expect(calls).toEqual(['flush'])
 })
