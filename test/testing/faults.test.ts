@@ -114,6 +114,24 @@ test('a full disk refuses records until the fault ends', async () => {
   expect(await kafka.topic('orders').values()).toEqual(['tea'])
 })
 
+test('a full disk refuses the first record after a pause too', async () => {
+  await simulate({ seed: 1, brokers: 1, topics: ['orders'] }, async ({ kafka, clock }) => {
+    await kafka.topic('orders').seed(['tea'])
+    await clock.sleep('2 s')
+    const full = kafka.broker(1).disk.fill()
+    const seeding = kafka
+      .topic('orders')
+      .seed(['milk'])
+      .catch(() => {})
+    // A queued write would have taken the log dir offline by now.
+    await clock.sleep('40 s')
+    full.end()
+    await seeding
+    await kafka.topic('orders').seed(['rum'])
+    expect((await kafka.topic('orders').values()).at(-1)).toBe('rum')
+  })
+})
+
 test('a slow disk delays the acknowledgement until the fault is disposed of', async () => {
   await simulate({ seed: 1, brokers: 1, topics: ['orders'] }, async ({ kafka, clock }) => {
     const seedMs = async (): Promise<number> => {

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { BufferPool } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import {
   FaultyDisk,
@@ -69,6 +70,17 @@ test('queued bytes are written on the event loop once the device is idle again',
   await endSync()
   await writer.whenQueueDrained()
   expect(text('a')).toBe('x')
+})
+
+test('the first queued append is refused if its segment gets no descriptor', () => {
+  const disk = { ...realDisk }
+  const { writer, a } = busyWriter(disk)
+  writer.files.closeUnused()
+  disk.open = (path) => {
+    throw new DiskError('TOO_MANY_FILES', 'open', path)
+  }
+  expect(() => a.appendBatches(X, 0, 0, false)).toThrow('TOO_MANY_FILES')
+  expect(writer.queue.isEmpty).toBe(true)
 })
 
 test('a slow read keeps its queued bytes when their memory is reused', async () => {

@@ -104,7 +104,11 @@ export class LogFile {
   appendBatches(bytes: Buffer, position: number, nowMs: number, expectsMore: boolean): void {
     this.#beginChange(position)
     const writer = this.#writer
-    if (writer.mustQueueSegmentAppend(nowMs)) return this.#enqueueAppend(bytes, position, false)
+    if (writer.mustQueueSegmentAppend(nowMs)) {
+      // The first append after a pause is queued too. Let its producer hear of EMFILE.
+      if (writer.queue.isEmpty) writer.files.getOrOpen(this.#cached)
+      return this.#enqueueAppend(bytes, position, false)
+    }
     // Only an immediate write can report its error to the producer. So coalesce only if the
     // deferred write cannot fail with EMFILE or ENOSPC.
     const shouldCoalesce =

@@ -67,6 +67,8 @@ export class JournalFile {
   /** Opened lazily, at the first read or write. */
   #handles: FileHandles | null = null
   #isClosed = false
+  /** The frame in flight has reached its fsync. To catch that call's error would cost each commit a promise. */
+  #isSyncing = false
 
   /** Creates an empty journal that survives a power loss. Rejects with DiskError. */
   static async create(logDir: LogDirContext, header: JournalHeader): Promise<JournalFile> {
@@ -115,7 +117,10 @@ export class JournalFile {
         queue.drained().then(() => done(null), done)
       else done(error)
     }
-    pendingWrite.then(() => onWritten(null), onWritten)
+    pendingWrite.then(
+      () => onWritten(null),
+      (error: unknown) => onWritten(this.#isSyncing ? asSyncError(error) : error),
+    )
   }
 
   /**
@@ -158,15 +163,19 @@ export class JournalFile {
     try {
       file.syncNow()
     } catch (error) {
-      throwSyncError(error)
+      throw asSyncError(error)
     }
   }
 
   #writeAsync(frame: Buffer, position: number): Promise<void> {
     const { file, direct } = this.#openHandles()
+    this.#isSyncing = false
     if (direct !== null) return direct.writeAsync(frame, position)
     const { clock, device } = this.#writer
-    const sync = (): Promise<void> => file.sync().catch(throwSyncError)
+    const sync = (): Promise<void> => {
+      this.#isSyncing = true
+      return file.sync()
+    }
     const nowMs = clock.monotonicMs()
     if (this.#writer.mustQueueSegmentAppend(nowMs))
       return file.writeAsync([frame], position).then(sync)
@@ -191,9 +200,9 @@ export class JournalFile {
  * ENOSPC from a write is recoverable. ENOSPC from fsync means that data was lost, so report it as
  * an I/O error.
  */
-function throwSyncError(error: unknown): never {
+function asSyncError(error: unknown): unknown {
   const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
-  throw isFull ? new DiskError('IO', 'sync', error.path, error.cause) : error
+  return isFull ? new DiskError('IO', 'sync', error.path, error.cause) : error
 }
 
 /**

@@ -57,7 +57,12 @@ export class Stage {
   }
 
   machine(name: string): Machine {
-    const disk = { mayStopLoops: true, ...(this.isSimulation ? {} : FAST_DISK) }
+    // No second writer can get here, and a fault must hit the next write at once, even after a pause.
+    const disk = {
+      mayStopLoops: true,
+      hasLockStamps: false,
+      ...(this.isSimulation ? {} : FAST_DISK),
+    }
     return this.world.machine(name, { disk })
   }
 

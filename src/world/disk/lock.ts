@@ -26,6 +26,7 @@ export function lockFile({ process, volume }: DiskGate, path: string, node: File
     held.die(false)
     process.disown(held)
   }
+  if (!volume.hasLockStamps) return release
 
   const { world, name } = process
   const { directory } = volume.find(path, 'lock')

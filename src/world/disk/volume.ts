@@ -25,6 +25,8 @@ export interface VolumeOptions {
   readonly stallMs?: readonly [number, number]
   /** Allows synchronous changes while a flush is pending. By default they fail the run. */
   readonly mayStopLoops?: boolean
+  /** False gives locks no stamp, so that no write waits for a check. Default: true. */
+  readonly hasLockStamps?: boolean
   /** How many files a process may have open. */
   readonly openFilesMax?: number
   /** Files offer `openDirect`, as on ext4 and XFS. By default the seed decides. */
@@ -50,6 +52,7 @@ export class Volume {
   readonly faults = new DiskFaults()
   readonly openFilesMax: number
   readonly mayStopLoops: boolean
+  readonly hasLockStamps: boolean
   readonly hasDirectWrites: boolean
   /** The number of disk calls so far. Tests use it to inject a fault into each call in turn. */
   operationCount = 0
@@ -80,6 +83,7 @@ export class Volume {
     this.#options = options
     this.capacityBytes = options.capacityBytes ?? 2 ** 40
     this.openFilesMax = options.openFilesMax ?? Infinity
+    this.hasLockStamps = options.hasLockStamps ?? true
     this.mayStopLoops = options.mayStopLoops ?? false
     this.prng = machine.world.prng(`disk ${machine.name}`)
     this.hasDirectWrites =
