@@ -44,6 +44,7 @@ import { slowElectionCase } from './cases/slow-election.ts'
 import { resultsCase, resultsRestartCase } from './cases/results.ts'
 import { snapshotCase } from './cases/snapshot.ts'
 import { startCase } from './cases/start.ts'
+import { storeCase } from './cases/store.ts'
 import { testingCase } from './cases/testing.ts'
 import { tlsCase } from './cases/tls.ts'
 import { transactionsCase } from './cases/transactions.ts'
@@ -77,6 +78,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'results-restart': resultsRestartCase,
   embedded: embeddedCase,
   replicated: replicatedCase,
+  store: storeCase,
   queue: queueCase,
   'queue-ids': queueIdsCase,
   registry: registryCase,
@@ -102,9 +104,9 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst`, `clients` and `day` need librdkafka, and `layers` needs perf, so they run only when named. */
+/** `burst`, `clients` and `day` need librdkafka, `layers` perf, and `store` root, so they run only when named. */
 const DEFAULT_CASES = Object.keys(CASES).filter(
-  (name) => !['burst', 'clients', 'day', 'layers'].includes(name),
+  (name) => !['burst', 'clients', 'day', 'layers', 'store'].includes(name),
 )
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */
@@ -115,6 +117,7 @@ const SHORT_TURNS: Readonly<Record<string, object>> = {
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
   replicated: { seconds: 1 },
+  store: { seconds: 3 },
   registry: { seconds: 1, rounds: 4 },
 }
 

@@ -1,0 +1,144 @@
+/** `openStore` beside node:sqlite, with four instances, and with many rows. bench/README.md has the method. */
+import { cpSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
+import { CLOUD_LIMITS, Volume } from '../../test/harness/volume.ts'
+import { chosen } from '../lib/options.ts'
+import type { BenchOptions } from '../lib/options.ts'
+import { Remote } from '../lib/remote.ts'
+import { inTurns } from '../lib/rounds.ts'
+import type { Table } from '../lib/table.ts'
+import { startOurs } from '../replicated/systems.ts'
+import type { Commands } from '../store/program.ts'
+
+const PROGRAM = join(import.meta.dirname, '..', 'store', 'program.ts')
+const LOADS = ['local', 'volume', 'instances', 'rows'].map((name) => ({ name }))
+const WALLETS = ['store', 'node:sqlite, random ids', 'node:sqlite, ascending ids'] as const
+const CALLERS = 64
+const DAY_MS = 86_400_000
+
+type Program = Remote<Commands>
+type Turn = Awaited<ReturnType<Commands['transferFor']>>
+
+/** Of ids, and of rows. */
+const countOf = ({ brief }: BenchOptions): number => (brief ? 20_000 : 1_000_000)
+const newProgram = (): Program => new Remote(['--expose-gc', PROGRAM])
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+/** Not a median, which could leave out the snapshots. */
+const rateOf = (turns: readonly Turn[]): number =>
+  (1000 * sum(turns.map((it) => it.count))) / sum(turns.map((it) => it.ms))
+const longestOf = (turns: readonly Turn[]): number =>
+  Math.round(Math.max(...turns.map((it) => it.longestMs)))
+
+export async function storeCase(table: Table, options: BenchOptions): Promise<void> {
+  const loads = new Set(chosen(LOADS, options.loads).map(({ name }) => name))
+  const folder = temporaryFolder('store')
+  if (loads.has('local') || loads.has('volume')) {
+    const fill = async (name: string): Promise<void> => {
+      const program = await openWallet(name, folder, DAY_MS, options)
+      await program.call('fillIds', countOf(options), name === 'store' ? 1000 : 50_000)
+      await end(program)
+    }
+    await Promise.all(WALLETS.map(fill))
+  }
+  if (loads.has('local')) await transfers(table, 'local', folder, options)
+  if (loads.has('volume')) {
+    const volume = await Volume.mount(temporaryFolder('mounted'))
+    cpSync(folder, volume.path, { recursive: true })
+    await transfers(table, 'volume of 1 ms', volume.path, options, () => volume.limit(CLOUD_LIMITS))
+    await volume.close()
+  }
+  if (loads.has('instances')) await instances(table, options)
+  if (loads.has('rows')) await rows(table, join(folder, 'rows'), countOf(options))
+  rmSync(folder, { recursive: true })
+}
+
+async function openWallet(name: string, folder: string, keepIdsMs: number, options: BenchOptions) {
+  const program = newProgram()
+  const path = join(folder, name.replaceAll(/\W+/g, '-'))
+  await (name === 'store'
+    ? program.call('openStore', path, keepIdsMs)
+    : program.call('openSqlite', path, countOf(options), name.includes('ascending')))
+  return program
+}
+
+async function transfers(
+  table: Table,
+  disk: string,
+  folder: string,
+  options: BenchOptions,
+  onReady = () => {},
+) {
+  const programs = await Promise.all(WALLETS.map((name) => openWallet(name, folder, 1000, options)))
+  await inTurns(programs, 1, (it) => it.call('transferFor', CALLERS, options.durationMs / 3))
+  await runOk('sync', ['--file-system', folder])
+  onReady()
+  const all = await inTurns(programs, options.rounds, (it) =>
+    it.call('transferFor', CALLERS, options.durationMs),
+  )
+  const [ours = []] = all.values()
+  for (const [index, turns] of [...all.values()].entries()) {
+    table.row({
+      disk,
+      wallet: WALLETS[index] ?? '',
+      'transfers/s': Math.round(rateOf(turns)),
+      'longest, ms': longestOf(turns),
+      'the store has': (rateOf(ours) / rateOf(turns)).toFixed(2),
+    })
+  }
+  for (const program of programs) await end(program)
+}
+
+async function instances(table: Table, { durationMs }: BenchOptions): Promise<void> {
+  const cluster = await startOurs()
+  const programs: Program[] = []
+  for (const count of [1, 4]) {
+    while (programs.length < count) {
+      const program = newProgram()
+      await program.call('openReplicated', cluster.place.addresses)
+      programs.push(program)
+    }
+    const run = (ms: number) =>
+      Promise.all(programs.map((it) => it.call('transferFor', CALLERS / count, ms)))
+    await run(durationMs)
+    const turns = await run(2 * durationMs)
+    const counts = turns.map((it) => it.count)
+    const leastShare = Math.min(...counts) / sum(counts)
+    table.row({
+      instances: count,
+      'transfers/s': Math.round(count * rateOf(turns)),
+      'least share': leastShare.toFixed(3),
+      'longest, ms': longestOf(turns),
+    })
+    if (leastShare < 0.2) table.miss('A busy instance of a store got less than a fifth of the rate')
+  }
+  for (const program of programs) await end(program)
+  await cluster.discard()
+}
+
+async function rows(table: Table, folder: string, rowCount: number): Promise<void> {
+  const filler = newProgram()
+  await filler.call('fillRows', folder, rowCount)
+  await filler.end()
+  for (const source of ['the log alone', 'a snapshot']) {
+    const program = newProgram()
+    const found = await program.call('measureRows', folder)
+    await program.end()
+    if (found.rowCount !== rowCount) throw new Error(`Found ${found.rowCount} of ${rowCount} rows`)
+    table.row({
+      rows: rowCount,
+      from: source,
+      'open, ms': Math.round(found.openMs),
+      'counted MB': Math.round(found.sizeBytes / 1e6),
+      'heap MB': Math.round(found.heapBytes / 1e6),
+      'peak resident MB': Math.round(found.peakBytes / 1e6),
+      'snapshot: pause, ms': Math.round(found.pauseMs),
+      'longest turn, ms': Math.round(found.turnMs),
+    })
+  }
+}
+
+async function end(program: Program): Promise<void> {
+  await program.call('close')
+  await program.end()
+}

@@ -1,0 +1,106 @@
+/** One wallet or store of the case `store`, in a process of its own. */
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type * as replicated from '../../src/replicated/package/index.ts'
+import { msOf, peakBytesOf } from '../lib/figures.ts'
+import { serveCommands } from '../lib/remote-commands.ts'
+import { builtLibrary } from '../lib/stores.ts'
+import { ACCOUNTS, sqliteWallet, walletIn } from './wallets.ts'
+import type { Tables, Wallet } from './wallets.ts'
+
+const OPTIONS = { tables: ['accounts'], sizeBytesMax: 2 ** 30 } as const
+const ROWS_AT_ONCE = 5000
+const { openStore } = await builtLibrary()
+let wallet: Wallet
+
+async function transferUntil(callers: number, isDone: (count: number) => boolean) {
+  let [count, longestMs] = [0, 0]
+  const call = async (): Promise<void> => {
+    while (!isDone(count)) {
+      const hash = Math.imul(++count, 0x9e37_79b1) >>> 0
+      const startMs = performance.now()
+      await wallet.transfer({
+        from: String(hash % ACCOUNTS),
+        to: String((hash >>> 10) % ACCOUNTS),
+        cents: hash >>> 22,
+      })
+      longestMs = Math.max(longestMs, performance.now() - startMs)
+    }
+  }
+  const ms = await msOf(() => Promise.all(Array.from({ length: callers }, call)))
+  if (wallet.gainedCents() !== 0) throw new Error('The transfers have changed the sum')
+  return { count, ms, longestMs }
+}
+
+function heapBytes(): number {
+  globalThis.gc?.()
+  return process.memoryUsage().heapUsed
+}
+
+const commands = {
+  async openStore(folder: string, keepIdsMs: number) {
+    wallet = walletIn(await openStore<Tables>(folder, { ...OPTIONS, keepIdsMs }))
+  },
+  async openSqlite(folder: string, idCount: number, areIdsAscending: boolean) {
+    wallet = sqliteWallet(folder, idCount, areIdsAscending)
+  },
+  async openReplicated(brokers: readonly string[]) {
+    const built = new URL('../../dist/log/replicated.js', import.meta.url).href
+    const library = (await import(built)) as typeof replicated
+    wallet = walletIn(await library.openStore<Tables>('wallet', { ...OPTIONS, brokers }))
+  },
+  fillIds: (idCount: number, callers: number) =>
+    transferUntil(callers, (count) => count >= idCount),
+  transferFor(callers: number, durationMs: number) {
+    const endMs = performance.now() + durationMs
+    return transferUntil(callers, () => performance.now() >= endMs)
+  },
+  close: () => wallet.close(),
+
+  /** It takes no snapshot. The keys come in no order. */
+  async fillRows(folder: string, rowCount: number) {
+    const store = await openStore<Tables>(folder, { ...OPTIONS, snapshotBytes: Infinity })
+    for (let first = 0; first < rowCount; first += ROWS_AT_ONCE) {
+      await store.transact((tx) => {
+        for (let row = first; row < first + ROWS_AT_ONCE; row++)
+          tx.set('accounts', `account-${Math.imul(row, 0x9e37_79b1) >>> 0}`, {
+            cents: row,
+            owner: `owner ${row}`,
+          })
+      })
+    }
+    await store.close()
+  },
+
+  /** Opens them, and takes a snapshot beside one caller. */
+  async measureRows(folder: string) {
+    const emptyBytes = heapBytes()
+    const startMs = performance.now()
+    const store = await openStore<Tables>(folder, { ...OPTIONS, snapshotBytes: Infinity })
+    const opened = {
+      openMs: performance.now() - startMs,
+      heapBytes: heapBytes() - emptyBytes,
+      ...store.stats(),
+    }
+    const write = () => store.transact((tx) => tx.set('accounts', 'account-0', { cents: 0 }))
+    await write()
+    const delays = monitorEventLoopDelay({ resolution: 1 })
+    delays.enable()
+    await sleep(10)
+    const snapshot = { isRunning: true, pauseMs: 0 }
+    void store.snapshot().then(() => (snapshot.isRunning = false))
+    while (snapshot.isRunning) snapshot.pauseMs = Math.max(snapshot.pauseMs, await msOf(write))
+    delays.disable()
+    await store.close()
+    return {
+      ...opened,
+      pauseMs: snapshot.pauseMs,
+      turnMs: delays.max / 1e6,
+      peakBytes: peakBytesOf(process.pid),
+    }
+  },
+}
+
+export type Commands = typeof commands
+
+await serveCommands(commands)
