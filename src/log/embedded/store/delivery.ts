@@ -16,6 +16,7 @@ import type { Retention } from '../history/retention.ts'
 import { nodeUtil } from '../node-util.ts'
 import type { LogRecord } from '../reading.ts'
 import type { Subscriber } from './contracts.ts'
+import { hasCode } from './errors.ts'
 import { offsetAfter, recordsAt, transactionsOf } from './feed.ts'
 import type { StoreContext } from './host.ts'
 import type { AnyTables } from './view.ts'
@@ -96,13 +97,13 @@ export class Delivery {
   }
 
   async #onFailure(error: unknown): Promise<void> {
-    const { io, log, report } = this.#context
+    const { io, report } = this.#context
     const isFirst = this.#failureCount === 0
     const delayMs = retryDelayMs(this.#failureCount++, RETRY_MS.max, RETRY_MS.first)
     // If this fails too, the next attempt reports it.
     const position = (await this.#start.readPosition?.().catch(() => '')) ?? ''
-    const isAppliedElsewhere = isFirst && position > this.#position
-    if (!isAppliedElsewhere && !(isFirst && this.#offset < log.start)) {
+    const isOvertaken = position > this.#position || hasCode(error, 'OUT_OF_RANGE')
+    if (!(isFirst && isOvertaken)) {
       const message = `${this.#subject} has failed at offset ${this.#offset}, and tries again in ${delayMs} ms. The log grows until it succeeds or is removed: ${describe(error)}`
       report({ level: 'error', event: 'log.subscriber.failed', message })
     }
