@@ -1,7 +1,7 @@
 /** The subscribers and projections of a store, on both logs. */
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { StoredTransaction } from '../log/embedded/index.ts'
-import { add, answerOf, BOTH_LOGS, embedded, replicated } from './store-world.fixture.ts'
+import { add, answerOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { Tables, TestStore } from './store-world.fixture.ts'
 
 type Delivered = StoredTransaction<Tables>
@@ -19,7 +19,7 @@ async function trim(store: TestStore): Promise<void> {
   }
 }
 
-describe.each(BOTH_LOGS)('%s', (_, run) => {
+onBothLogs((run) => {
   test(
     'gives a new subscriber the later writes and events, and none twice after a clean close',
     run(async ({ open, world, events }) => {
@@ -248,5 +248,17 @@ test(
     gate.resolve()
     await world.sleep(500)
     expect([valuesOf(got), events()]).toEqual([[1, 3], ['log.subscriber.overtaken']])
+  }),
+)
+
+test(
+  'a subscriber whose log has become unusable is reported, and ends no process',
+  embedded(async ({ open, world, events }) => {
+    const bank = (): Promise<void> => store.log.close().then(() => Promise.reject(new Error('no')))
+    const store = await open({ subscribers: { bank } })
+    await addAll(store, 1)
+    await world.sleep(2000)
+    await store.close()
+    expect(new Set(events())).toEqual(new Set(['log.subscriber.failed']))
   }),
 )

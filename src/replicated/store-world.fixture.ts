@@ -1,4 +1,5 @@
 /** One story runs on an embedded and on a replicated store, in simulated time. */
+import { describe } from 'vitest'
 import type { Io } from '../io/index.ts'
 import { openStateMachine, openStore } from '../log/embedded/index.ts'
 import type { AnyStateMachine, AnyStore, LogEvent, Transaction } from '../log/embedded/index.ts'
@@ -13,7 +14,9 @@ export interface Tables {
   things: unknown
 }
 export type Tx = Transaction<Tables>
-export type TestStore = AnyStore<Tables> & { readonly log: { start: number; end: number } }
+export type TestStore = AnyStore<Tables> & {
+  readonly log: { start: number; end: number; close(): Promise<void> }
+}
 type Options = Partial<StoreSettings<Tables>> & { readonly readOnly?: boolean }
 
 export interface Place {
@@ -63,10 +66,10 @@ export function replicated(story: Story): () => Promise<void> {
   })
 }
 
-export const BOTH_LOGS = [
-  ['an embedded store', embedded],
-  ['a replicated store', replicated],
-] as const
+export function onBothLogs(suite: (run: typeof embedded) => void): void {
+  describe('an embedded store', () => suite(embedded))
+  describe('a replicated store', { tags: 'ci' }, () => suite(replicated))
+}
 
 /** Adds to an account, and returns its balance. */
 export function add(name: string, cents: number): (tx: Tx) => number {

@@ -3,10 +3,11 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { LogError, TransactionError } from '../log/embedded/index.ts'
 import { OpenedMachine } from '../log/embedded/machine/state-machine.ts'
+import { NodeConnection } from '../rpc/index.ts'
 import { ReplicatedMachine } from './index.ts'
 import { actAsApacheKafka, LIST } from './log-world.fixture.ts'
 import { Reader } from './partition/reader.ts'
-import { add, answerOf, BOTH_LOGS, centsOf, replicated } from './store-world.fixture.ts'
+import { add, answerOf, centsOf, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { TestStore, Tx } from './store-world.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -62,7 +63,7 @@ const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
   ...NO_JSON.map((value) => (tx: Tx) => tx.set('things', 'a', value)),
 ]
 
-describe.each(BOTH_LOGS)('%s', (_, run) => {
+onBothLogs((run) => {
   test(
     'runs concurrent transactions in order, and keeps nothing of one that throws or refuses',
     run(async ({ open, events }) => {
@@ -430,6 +431,28 @@ describe('the instances of a replicated store', () => {
       await world.sleep(100)
       expect(await Promise.race([store.transact(add('a', 1), { id: 'x' }), ...others])).toBe(1)
       expect(await Promise.all(others)).toEqual(['UNAVAILABLE', 'UNAVAILABLE', 'UNAVAILABLE'])
+    }),
+  )
+
+  test(
+    'open and write with no more requests than a machine with a reader',
+    replicated(async ({ open, openMachine }) => {
+      const send = vi.spyOn(NodeConnection.prototype, 'send')
+      const counts = { store: 0, machine: 0 }
+      for (let round = 0; round < 2; round++) {
+        send.mockClear()
+        const store = await open({ subscribers: { bank() {} } }, 'store')
+        await store.transact(add('a', 1))
+        counts.store = send.mock.calls.length
+        await store.close()
+        send.mockClear()
+        const machine = await openMachine({ version: 2 })
+        await machine.commit('a')
+        counts.machine = send.mock.calls.length
+        await machine.openReader('bank')
+        await machine.close()
+      }
+      expect(counts.store).toBeLessThanOrEqual(counts.machine)
     }),
   )
 

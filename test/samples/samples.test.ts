@@ -16,7 +16,12 @@ async function command(...args: string[]): Promise<string> {
   return stdout
 }
 
-describe.each(Object.entries(STORIES))('%s', (title, story) => {
+/** The story of a new format gets its first sample with the next release. */
+const released = Object.entries(STORIES).filter(([, { since }]) =>
+  listReleases().some(({ format }) => format >= since),
+)
+
+describe.each(released)('%s', (title, story) => {
   const releases = listReleases().filter(({ format }) => format >= story.since)
 
   test.concurrent.for(releases)(

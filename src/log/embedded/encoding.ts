@@ -48,7 +48,7 @@ export function encodeDrafts(records: readonly RecordDraft[], options: EncodeOpt
   const { nowMs, codec, bytesMax } = options
   const buffer = buildOrThrow(() => buildBatch(records, { timestampMs: nowMs, codec }))
   if (buffer.length > bytesMax) {
-    const message = `Cannot append ${buffer.length} bytes at once: batchBytesMax allows ${bytesMax}. Open the log with a higher value`
+    const message = `Cannot append ${buffer.length} bytes at once: batchBytesMax allows ${bytesMax}. Open the log with a higher value, also of segmentBytes, which limits it`
     throw new LogError('TOO_LARGE', message)
   }
   return buffer

@@ -26,7 +26,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'apache-mixed', files: /^test\/apache\/(groups|mixed|newest)\// },
   { name: 'apache', files: /^test\/apache\// },
   { name: 'clients', files: /^test\/clients\// },
-  { name: 'upgrades', files: /^test\/deploy\/(upgrade|mixed-moves|old-journals|decommission)/ },
+  { name: 'upgrades', files: /^test\/deploy\/(upgrade|mixed-moves|old-|decommission)/ },
   { name: 'guest', files: /^test\/deploy\/guest\// },
   { name: 'deploy', files: /^test\/deploy\// },
   { name: 'platforms', files: /^test\/package\/(arm|git|hooks|runtimes|versions|wine)\./ },

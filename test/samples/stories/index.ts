@@ -6,6 +6,7 @@ import { closedLog, killedLog, replicatedLog } from './logs.ts'
 import { embeddedMachine, replicatedMachine } from './machines.ts'
 import { jobQueue } from './queue.ts'
 import { schemaRegistry } from './registry.ts'
+import { embeddedStore, replicatedStore } from './stores.ts'
 
 /** The titles are the keys in `stored/`. */
 export const STORIES: Readonly<Record<string, Story>> = {
@@ -14,6 +15,8 @@ export const STORIES: Readonly<Record<string, Story>> = {
   'a replicated log': replicatedLog,
   'an embedded state machine': embeddedMachine,
   'a replicated state machine': replicatedMachine,
+  'an embedded store': embeddedStore,
+  'a replicated store': replicatedStore,
   'a stopped node': stoppedNode,
   'a node after a power cut': killedNode,
   'a backup of a log': logBackup,
