@@ -1,0 +1,86 @@
+/**
+ * The sick profile: disks that hang or are slow, while their nodes go on sending heartbeats.
+ *
+ * Two seeds of three play one of `stories.ts`, which say who must step aside and who must not. The
+ * others add both faults to those of the cluster profile, whose promises about records must hold
+ * whatever the verdicts are.
+ */
+import { present } from '../../../src/base/index.ts'
+import { failureOf } from '../../../src/world/index.ts'
+import { World } from '../../index.ts'
+import type { Trace } from '../../index.ts'
+import { outcomeOf } from '../../seeds.ts'
+import type { Outcome, Simulation } from '../../seeds.ts'
+import { describeCluster, drawOfSize, LOG_DIR, withDefaultTimeouts } from '../profile.ts'
+import type { ClusterProfile } from '../profile.ts'
+import { ClusterScenario } from '../run.ts'
+import { sicken } from './faults.ts'
+import type { Sickness } from './faults.ts'
+import { SickScene } from './scene.ts'
+import { STORIES } from './stories.ts'
+import type { Story } from './stories.ts'
+
+export interface StoryPlan {
+  readonly seed: number
+  readonly story: keyof typeof STORIES
+  readonly sickness: Sickness
+  readonly hitsController: boolean
+}
+
+export interface SickProfile extends ClusterProfile {
+  /** A story takes nothing else from the profile. */
+  readonly plan: StoryPlan | null
+}
+
+const SICKNESSES = ['hanging', 'slow'] as const
+const RUN_MS = 50_000
+
+export const sick: Simulation<SickProfile> = {
+  name: 'sick',
+  draw(seed, { operationsMax = Infinity, faultsMax = Infinity }) {
+    const prng = new World({ seed }).prng('sick profile')
+    const cluster = drawOfSize(seed, prng.pick([3, 3, 4, 5]))
+    const story = prng.pick(Object.keys(STORIES)) as StoryPlan['story']
+    const plan = { seed, story, sickness: prng.pick(SICKNESSES), hitsController: prng.chance(0.5) }
+    return {
+      ...cluster,
+      seed,
+      plan: seed % 3 === 0 ? null : plan,
+      nodes: withDefaultTimeouts(cluster.nodes),
+      thinkMs: (2 * RUN_MS * cluster.clients) / cluster.operations,
+      operations: Math.min(cluster.operations, operationsMax),
+      faults: Math.min(cluster.faults, faultsMax, 8),
+      faultGapMs: [2_000, 10_000],
+    }
+  },
+  describe: (it) => (it.plan === null ? describeCluster(it) : JSON.stringify(it.plan)),
+  run: (it, { trace }) => (it.plan === null ? runAmongFaults(it, trace) : runStory(it.plan, trace)),
+}
+
+export async function runStory(plan: StoryPlan, trace: Trace): Promise<Outcome> {
+  const { seed, sickness, hitsController } = plan
+  const { play, properties = {} }: Story = STORIES[plan.story]
+  const scene = new SickScene({ nodes: 3, hasDefaultTimeouts: true, seed, trace, properties })
+  const script = async (): Promise<void> => {
+    await scene.begin()
+    const [first, second] = scene.cluster.nodes.filter((node) => node !== scene.controller)
+    const [hit, witness] = hitsController ? [scene.controller, first] : [first, scene.controller]
+    scene.watch(present(witness, 'a witness'), sickness)
+    await play({ scene, sickness, sick: present(hit, 'a node'), other: present(second, 'another') })
+    await scene.end()
+  }
+  const failure = await failureOf(() => scene.play(script))
+  return outcomeOf({ world: scene.world, starts: scene.cluster.starts }, failure)
+}
+
+function runAmongFaults(profile: ClusterProfile, trace: Trace): Promise<Outcome> {
+  const scenario = new ClusterScenario(profile, trace)
+  const { world, cluster } = scenario
+  const prng = world.prng('sick disks')
+  for (let count = 0; count < 2; count++) {
+    world.schedule(prng.int(2_000, RUN_MS / 2), 'a disk falls sick', () =>
+      sicken(prng.pick(cluster.nodes), LOG_DIR, prng.pick(SICKNESSES), prng.int(4_000, RUN_MS / 2)),
+    )
+  }
+  return scenario.run()
+}

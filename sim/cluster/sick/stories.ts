@@ -1,0 +1,186 @@
+/** One story for each limit of stepping aside. */
+import * as kafka from '../../../src/protocol/index.ts'
+import { Violation } from '../../violation.ts'
+import type { ClusterNode } from '../cluster.ts'
+import { LOG_DIR } from '../profile.ts'
+import { createTopic } from '../transactions/requests.ts'
+import { sicken } from './faults.ts'
+import type { Sickness } from './faults.ts'
+import { floorOf } from './scene.ts'
+import type { Placed, SickScene } from './scene.ts'
+
+export interface Cast {
+  readonly scene: SickScene
+  readonly sickness: Sickness
+  readonly sick: ClusterNode
+  /** Not the active controller. */
+  readonly other: ClusterNode
+}
+
+export interface Story {
+  readonly properties?: Readonly<Record<string, string>>
+  readonly play: (cast: Cast) => Promise<void>
+}
+
+const ASIDE_MS = { hanging: 7_000, slow: 15_000 }
+/** Shorter than `replica.lag.time.max.ms`, so that Kafka's rule removes nobody. */
+const SICK_MS = 25_000
+const WELL_MS = 30_000
+const SECOND_DIR = '/second'
+const TWO_DIRS = { 'log.dirs': `${LOG_DIR},${SECOND_DIR}` }
+
+export const STORIES = {
+  'one sick disk': { play: (cast) => stepsAsideAndReturns(cast, LOG_DIR) },
+  'a sick data dir': { properties: TWO_DIRS, play: (cast) => stepsAsideAndReturns(cast, SECOND_DIR) },
+  'a sick metadata dir': { properties: TWO_DIRS, play: (cast) => stepsAsideAndReturns(cast, LOG_DIR) },
+  'all disks': { play: (cast) => nobodyMoves(cast, cast.scene.cluster.nodes) },
+  'two slow disks': { play: (cast) => nobodyMoves({ ...cast, sickness: 'slow' }, [cast.sick, cast.other]) },
+  'turned off': { properties: { 'disk.step.aside.enable': 'false' }, play: turnedOff },
+  'too little to matter': { play: tooLittle },
+  'a disk that comes and goes': { play: comesAndGoes },
+  'a node is down': { play: nodeIsDown },
+  'the others need it': { play: isNeeded },
+  'one after the other': { play: oneAfterTheOther },
+  sigterm: { play: sigterm },
+} satisfies Record<string, Story>
+
+/** Makes a disk sick, and waits until just those replicas have left that may. Returns them. */
+async function stepsAside({ scene, sick, sickness }: Cast, dir: string, forMs = SICK_MS) {
+  const losesAll = dir === LOG_DIR && sickness === 'hanging'
+  const logs = sick.running?.parts.logs
+  const isHit = (it: Placed): boolean => logs?.get(it.topic, it.index)?.logDir === dir
+  const leaves = (it: Placed): boolean =>
+    it.replicas.includes(sick.id) && (losesAll || isHit(it)) && it.replicas.length > floorOf(it, sickness)
+  sicken(sick, dir, sickness, forMs)
+  await scene.expectNone('has not stepped aside', ASIDE_MS[sickness], (it) => leaves(it) && it.isr.includes(sick.id))
+  await scene.expectQuickWrites(5_000, leaves)
+  return leaves
+}
+
+async function stepsAsideAndReturns(cast: Cast, dir: string): Promise<void> {
+  const { scene, sick } = cast
+  const wellMs = scene.world.nowMs + SICK_MS
+  const { controller } = scene
+  const leaves = await stepsAside(cast, dir)
+  if (dir === LOG_DIR ? scene.controller === sick : scene.controller !== controller)
+    throw new Violation('controller', `node ${scene.controller?.id} is active`)
+  await scene.askCoordinators()
+  await expectCurrentMetadata(cast)
+  if (scene.world.nowMs > wellMs) throw new Violation('held up', 'a request waited for the disk')
+  await scene.sleep(wellMs + WELL_MS - 2_000 - scene.world.nowMs)
+  await scene.expectNone('back too early', 0, (it) => leaves(it) && it.isr.includes(sick.id))
+  await scene.expectNone('not back', 12_000, (it) => it.isr.length < it.replicas.length)
+  await scene.expectNone('should have stayed', 0, (it) => !leaves(it) && scene.moves.has(it.name))
+}
+
+/** A client that asks only the sick node must find the new leaders, and also later changes. */
+async function expectCurrentMetadata({ scene, sick }: Cast): Promise<void> {
+  await createTopic(scene.router, 'later', 1, {})
+  await scene.sleep(1_000)
+  const { client } = scene.newRouter()
+  const reply = await client.send(sick.id, kafka.MetadataRequest, kafka.MetadataResponse, { topics: null })
+  const topics = new Map(reply.kind === 'answer' ? reply.answer.topics.map((it) => [it.name, it]) : [])
+  await scene.expectNone('old metadata', 0, ({ topic, index, leader }) =>
+    !topics.has('later') || topics.get(topic)?.partitions[index]?.leaderId !== leader)
+}
+
+async function expectNoMoves({ scene }: Cast, forMs: number): Promise<void> {
+  await scene.sleep(forMs)
+  await scene.expectNone('should have stayed', 0, ({ name }) => scene.moves.has(name))
+}
+
+/** The disks begin and end at slightly different times, as those on shared storage do. */
+async function nobodyMoves(cast: Cast, nodes: readonly ClusterNode[]): Promise<void> {
+  const { scene, sickness } = cast
+  const prng = scene.world.prng('nobody moves')
+  const forMs = sickness === 'slow' ? SICK_MS : 4_000
+  for (const node of nodes) {
+    sicken(node, LOG_DIR, sickness, forMs + prng.int(0, 1_000), prng.int(60, 120))
+    await scene.sleep(prng.int(0, 300))
+  }
+  await (sickness === 'slow' ? expectSameController(cast, expectNoMoves(cast, forMs + 5_000)) : expectNoMoves(cast, forMs + 5_000))
+}
+
+async function expectSameController({ scene }: Cast, during: Promise<void>): Promise<void> {
+  const epochOf = () => scene.controller?.running?.parts.quorum.epoch
+  const epoch = epochOf()
+  await during
+  if (epochOf() !== epoch) throw new Violation('controller', `epoch ${epoch} has ended`)
+}
+
+function turnedOff(cast: Cast): Promise<void> {
+  sicken(cast.sick, LOG_DIR, 'slow', SICK_MS, 100)
+  return expectSameController(cast, expectNoMoves(cast, SICK_MS))
+}
+
+/** A node is 80 ms away. Its disk stalls briefly, is slow briefly, and then a little slow for long. */
+async function tooLittle(cast: Cast): Promise<void> {
+  const { scene, sick } = cast
+  const { network } = scene.world
+  const nearMs = network.delayMs.bind(network)
+  network.delayMs = (from, to) => nearMs(from, to) + ((from === sick.machine) === (to === sick.machine) ? 0 : 80)
+  sicken(sick, LOG_DIR, 'hanging', 1_500)
+  await scene.sleep(12_000)
+  sicken(sick, LOG_DIR, 'slow', 5_000, 100)
+  await scene.sleep(12_000)
+  sicken(sick, LOG_DIR, 'slow', 15_000, 10)
+  await expectNoMoves(cast, 15_000)
+}
+
+/** The pauses are long enough for one return, after which the node must stay away for longer. */
+async function comesAndGoes({ scene, sick, sickness }: Cast): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    if (round > 0) await scene.sleep(WELL_MS + 10_000)
+    sicken(sick, LOG_DIR, sickness, ASIDE_MS[sickness])
+    await scene.sleep(ASIDE_MS[sickness])
+  }
+  await scene.expectNone('flapping', 0, ({ topic, name }) => topic === 'flushed' && scene.moves.get(name) !== 2)
+}
+
+/** The last other voter is no majority, and the last other replica is not enough. */
+async function nodeIsDown(cast: Cast): Promise<void> {
+  const { scene, sick, other } = cast
+  other.kill()
+  await scene.sleep(5_000)
+  scene.moves.clear()
+  sicken(sick, LOG_DIR, 'slow', SICK_MS, 100)
+  await expectSameController(cast, expectNoMoves(cast, SICK_MS))
+  other.start()
+}
+
+/** A slow replica is better than none. */
+async function isNeeded(cast: Cast): Promise<void> {
+  const { scene, sick } = cast
+  await stepsAside({ ...cast, sickness: 'slow' }, LOG_DIR, 70_000)
+  const dying = scene.cluster.nodes.find((it) => it !== sick && it !== scene.controller)
+  dying?.kill()
+  await scene.expectNone('not back', 45_000, ({ topic, isr }) => topic === 'flushed' && !isr.includes(sick.id))
+  dying?.start()
+}
+
+/** A node that is well again does not wait out its time while another one holds up the writes. */
+async function oneAfterTheOther(cast: Cast): Promise<void> {
+  const { scene, sick, other, sickness } = cast
+  const wellMs = scene.world.nowMs + 20_000
+  await stepsAside(cast, LOG_DIR, 20_000)
+  await scene.sleep(wellMs + 3_000 - scene.world.nowMs)
+  sicken(other, LOG_DIR, sickness, 50_000)
+  await scene.expectNone('not back', 20_000, ({ topic, leader, isr }) => topic === 'flushed' && leader !== other.id && !isr.includes(sick.id))
+  await scene.expectQuickWrites(30_000, ({ topic }) => topic === 'flushed')
+}
+
+/** The signal comes before or after the verdict. The process ends only when its disk lets it. */
+async function sigterm({ scene, sick, sickness }: Cast): Promise<void> {
+  sicken(sick, LOG_DIR, sickness, 40_000)
+  await scene.sleep(scene.world.prng('sigterm').int(0, 5_000))
+  const stopped = sick.stop()
+  await scene.expectNone('not handed over', 12_000, ({ leader }) => leader === sick.id)
+  await scene.expectQuickWrites(8_000, ({ topic }) => topic === 'flushed')
+  await scene.sleep(10_000)
+  if ((scene.controller ?? sick) === sick) throw new Violation('controller', 'it has no successor')
+  await stopped
+  if (sick.machine.volume.has(`${LOG_DIR}/highwater.probe`)) throw new Violation('leftover', 'the probe outlasts a clean stop')
+  await scene.sleep(30_000)
+  sick.start()
+  await scene.expectNone('not back', 20_000, (it) => it.isr.length < it.replicas.length)
+}
