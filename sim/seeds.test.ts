@@ -17,6 +17,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   registry: [0, 2, 100],
   replicated: [0, 4, 100],
   join: [0, 3, 60],
+  sick: [0, 0, 60],
   slow: [0, 3, 30],
   overload: [0, 2, 80],
   outage: [0, 5, 100],

@@ -226,6 +226,13 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'log.dir.cordoned': [
     'These log directories take no new replicas, or none is cordoned any more. Logged at each start, and when `cordoned.log.dirs` changes.',
   ],
+  'disk.aside': [
+    'A log directory hangs, or is much slower than those of other nodes. The node hands over what the others can take.',
+    'Check the volume. The node comes back by itself when the disk is well.',
+  ],
+  'disk.back': [
+    'The log directory has been well for a while, so its replicas rejoin the in-sync sets.',
+  ],
   'log.dir.failed': [
     'A write, a flush or an assertion failed. The log directory is offline until a restart, and nothing on it is acknowledged.',
     'Repair or replace the disk, or report the bug if the message names one. Then restart the node.',

@@ -1,7 +1,7 @@
 /** Three nodes with default timeouts, a writer for each partition, and the rules of all stories. */
 import { partitionName, present } from '../../../src/base/index.ts'
 import type { TopicPartition } from '../../../src/base/index.ts'
-import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
+import { asideCauseOf, OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import type { PartitionImage } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'
@@ -22,7 +22,8 @@ const TOPICS = [
 const WRITE_EVERY_MS = 1_000
 const QUICK_MS = 100
 
-export type Placed = TopicPartition & PartitionImage & { readonly name: string; readonly minIsr: number }
+export type Placed = TopicPartition &
+  PartitionImage & { readonly name: string; readonly minIsr: number }
 
 export class SickScene extends Scene {
   /** How often each partition has lost an in-sync replica or changed its leader. */
@@ -42,7 +43,11 @@ export class SickScene extends Scene {
     const { image } = views.reduce((a, b) => (b.offsetLast > a.offsetLast ? b : a))
     return [...TOPICS, { name: OFFSETS_TOPIC, minIsr: 2 }].flatMap(({ name: topic, minIsr }) =>
       (image.topics.byName(topic)?.partitions ?? []).map((it) => ({
-        ...it, topic, minIsr, partition: it.index, name: partitionName(topic, it.index),
+        ...it,
+        topic,
+        minIsr,
+        partition: it.index,
+        name: partitionName(topic, it.index),
       })),
     )
   }
@@ -74,8 +79,8 @@ export class SickScene extends Scene {
         if (it.isr.length >= isr.length && it.leader === leader) continue
         this.moves.set(it.name, (this.moves.get(it.name) ?? 0) + 1)
         // Kafka's own rules, for brokers that are down or lag for 30 s, know no such limit.
-        const directories = it.directories.join()
-        if (/hung|slow-disk/.test(directories) && this.cluster.isUp && it.isr.length < floorOf(it, sickness))
+        const hasSteppedAside = isr.some((id) => asideCauseOf(it, id) !== null)
+        if (hasSteppedAside && it.isr.length < floorOf(it, sickness))
           this.world.fail(new Violation('too few replicas', `${it.name} has ${it.isr.join()}`))
       }
       known = new Map(partitions.map((it) => [it.name, it]))
@@ -83,7 +88,11 @@ export class SickScene extends Scene {
   }
 
   /** Waits until no partition is in the state that `rule` names. */
-  async expectNone(rule: string, withinMs: number, isWrong: (it: Placed) => boolean): Promise<void> {
+  async expectNone(
+    rule: string,
+    withinMs: number,
+    isWrong: (it: Placed) => boolean,
+  ): Promise<void> {
     const startMs = this.world.nowMs
     for (let wrong; (wrong = this.partitions.find(isWrong)) !== undefined; await this.sleep(100)) {
       if (this.world.nowMs < startMs + withinMs) continue
@@ -95,7 +104,8 @@ export class SickScene extends Scene {
   /** Waits until each of these partitions has acknowledged a new write at the usual speed. */
   expectQuickWrites(withinMs: number, concerns: (it: Placed) => boolean): Promise<void> {
     const startMs = this.world.nowMs
-    const isSlow = ({ name }: Placed): boolean => (this.#lastQuickMs.get(name) ?? Infinity) < startMs
+    const isSlow = ({ name }: Placed): boolean =>
+      (this.#lastQuickMs.get(name) ?? Infinity) < startMs
     return this.expectNone('slow writes', withinMs, (it) => concerns(it) && isSlow(it))
   }
 
@@ -104,8 +114,11 @@ export class SickScene extends Scene {
     this.#isWriting = false
     await Promise.all(this.#writers)
     for (const it of this.partitions.filter(({ name }) => this.#acknowledged.has(name))) {
-      const stored = new Set((await readCommitted(this.router, it)).values)
-      const lost = present(this.#acknowledged.get(it.name), 'it has a writer').find((value) => !stored.has(value))
+      // A story may have deleted the first record.
+      const stored = new Set(['0', ...(await readCommitted(this.router, it, 1)).values])
+      const lost = present(this.#acknowledged.get(it.name), 'it has a writer').find(
+        (value) => !stored.has(value),
+      )
       if (lost !== undefined) throw new Violation('lost', `record ${lost} of ${it.name}`)
     }
     for (const { id, lastProblem } of this.cluster.nodes)

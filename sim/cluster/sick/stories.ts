@@ -3,7 +3,7 @@ import * as kafka from '../../../src/protocol/index.ts'
 import { Violation } from '../../violation.ts'
 import type { ClusterNode } from '../cluster.ts'
 import { LOG_DIR } from '../profile.ts'
-import { createTopic } from '../transactions/requests.ts'
+import { createTopic, expectOneOf } from '../transactions/requests.ts'
 import { sicken } from './faults.ts'
 import type { Sickness } from './faults.ts'
 import { floorOf } from './scene.ts'
@@ -31,10 +31,18 @@ const TWO_DIRS = { 'log.dirs': `${LOG_DIR},${SECOND_DIR}` }
 
 export const STORIES = {
   'one sick disk': { play: (cast) => stepsAsideAndReturns(cast, LOG_DIR) },
-  'a sick data dir': { properties: TWO_DIRS, play: (cast) => stepsAsideAndReturns(cast, SECOND_DIR) },
-  'a sick metadata dir': { properties: TWO_DIRS, play: (cast) => stepsAsideAndReturns(cast, LOG_DIR) },
+  'a sick data dir': {
+    properties: TWO_DIRS,
+    play: (cast) => stepsAsideAndReturns(cast, SECOND_DIR),
+  },
+  'a sick metadata dir': {
+    properties: TWO_DIRS,
+    play: (cast) => stepsAsideAndReturns(cast, LOG_DIR),
+  },
   'all disks': { play: (cast) => nobodyMoves(cast, cast.scene.cluster.nodes) },
-  'two slow disks': { play: (cast) => nobodyMoves({ ...cast, sickness: 'slow' }, [cast.sick, cast.other]) },
+  'two slow disks': {
+    play: (cast) => nobodyMoves({ ...cast, sickness: 'slow' }, [cast.sick, cast.other]),
+  },
   'turned off': { properties: { 'disk.step.aside.enable': 'false' }, play: turnedOff },
   'too little to matter': { play: tooLittle },
   'a disk that comes and goes': { play: comesAndGoes },
@@ -50,9 +58,15 @@ async function stepsAside({ scene, sick, sickness }: Cast, dir: string, forMs = 
   const logs = sick.running?.parts.logs
   const isHit = (it: Placed): boolean => logs?.get(it.topic, it.index)?.logDir === dir
   const leaves = (it: Placed): boolean =>
-    it.replicas.includes(sick.id) && (losesAll || isHit(it)) && it.replicas.length > floorOf(it, sickness)
+    it.replicas.includes(sick.id) &&
+    (losesAll || isHit(it)) &&
+    it.replicas.length > floorOf(it, sickness)
   sicken(sick, dir, sickness, forMs)
-  await scene.expectNone('has not stepped aside', ASIDE_MS[sickness], (it) => leaves(it) && it.isr.includes(sick.id))
+  await scene.expectNone(
+    'has not stepped aside',
+    ASIDE_MS[sickness],
+    (it) => leaves(it) && it.isr.includes(sick.id),
+  )
   await scene.expectQuickWrites(5_000, leaves)
   return leaves
 }
@@ -66,6 +80,7 @@ async function stepsAsideAndReturns(cast: Cast, dir: string): Promise<void> {
     throw new Violation('controller', `node ${scene.controller?.id} is active`)
   await scene.askCoordinators()
   await expectCurrentMetadata(cast)
+  await deleteRecords(scene, scene.partitions.find(leaves))
   if (scene.world.nowMs > wellMs) throw new Violation('held up', 'a request waited for the disk')
   await scene.sleep(wellMs + WELL_MS - 2_000 - scene.world.nowMs)
   await scene.expectNone('back too early', 0, (it) => leaves(it) && it.isr.includes(sick.id))
@@ -78,10 +93,32 @@ async function expectCurrentMetadata({ scene, sick }: Cast): Promise<void> {
   await createTopic(scene.router, 'later', 1, {})
   await scene.sleep(1_000)
   const { client } = scene.newRouter()
-  const reply = await client.send(sick.id, kafka.MetadataRequest, kafka.MetadataResponse, { topics: null })
-  const topics = new Map(reply.kind === 'answer' ? reply.answer.topics.map((it) => [it.name, it]) : [])
-  await scene.expectNone('old metadata', 0, ({ topic, index, leader }) =>
-    !topics.has('later') || topics.get(topic)?.partitions[index]?.leaderId !== leader)
+  const reply = await client.send(sick.id, kafka.MetadataRequest, kafka.MetadataResponse, {
+    topics: null,
+  })
+  const topics = new Map(
+    reply.kind === 'answer' ? reply.answer.topics.map((it) => [it.name, it]) : [],
+  )
+  await scene.expectNone(
+    'old metadata',
+    0,
+    ({ topic, index, leader }) =>
+      !topics.has('later') || topics.get(topic)?.partitions[index]?.leaderId !== leader,
+  )
+}
+
+/** Deletes a partition's first record, which must not wait for a replica that has stepped aside. */
+async function deleteRecords({ router }: SickScene, to: Placed | undefined): Promise<void> {
+  if (to === undefined) return
+  const topics = [{ name: to.topic, partitions: [{ partitionIndex: to.index, offset: 1 }] }]
+  const { errorCode } = await router.send({
+    to,
+    api: [kafka.DeleteRecordsRequest, kafka.DeleteRecordsResponse],
+    version: 2,
+    request: { topics, timeoutMs: 5_000 },
+    pick: (answer) => answer.topics[0]?.partitions[0],
+  })
+  expectOneOf('DeleteRecords', errorCode)
 }
 
 async function expectNoMoves({ scene }: Cast, forMs: number): Promise<void> {
@@ -98,7 +135,9 @@ async function nobodyMoves(cast: Cast, nodes: readonly ClusterNode[]): Promise<v
     sicken(node, LOG_DIR, sickness, forMs + prng.int(0, 1_000), prng.int(60, 120))
     await scene.sleep(prng.int(0, 300))
   }
-  await (sickness === 'slow' ? expectSameController(cast, expectNoMoves(cast, forMs + 5_000)) : expectNoMoves(cast, forMs + 5_000))
+  const staying = expectNoMoves(cast, forMs + 5_000)
+  // Voters whose disks all hang stop fetching, and so elect anew.
+  await (sickness === 'slow' ? expectSameController(cast, staying) : staying)
 }
 
 async function expectSameController({ scene }: Cast, during: Promise<void>): Promise<void> {
@@ -118,7 +157,8 @@ async function tooLittle(cast: Cast): Promise<void> {
   const { scene, sick } = cast
   const { network } = scene.world
   const nearMs = network.delayMs.bind(network)
-  network.delayMs = (from, to) => nearMs(from, to) + ((from === sick.machine) === (to === sick.machine) ? 0 : 80)
+  network.delayMs = (from, to) =>
+    nearMs(from, to) + ((from === sick.machine) === (to === sick.machine) ? 0 : 80)
   sicken(sick, LOG_DIR, 'hanging', 1_500)
   await scene.sleep(12_000)
   sicken(sick, LOG_DIR, 'slow', 5_000, 100)
@@ -134,7 +174,11 @@ async function comesAndGoes({ scene, sick, sickness }: Cast): Promise<void> {
     sicken(sick, LOG_DIR, sickness, ASIDE_MS[sickness])
     await scene.sleep(ASIDE_MS[sickness])
   }
-  await scene.expectNone('flapping', 0, ({ topic, name }) => topic === 'flushed' && scene.moves.get(name) !== 2)
+  await scene.expectNone(
+    'flapping',
+    0,
+    ({ topic, name }) => topic === 'flushed' && scene.moves.get(name) !== 2,
+  )
 }
 
 /** The last other voter is no majority, and the last other replica is not enough. */
@@ -154,7 +198,11 @@ async function isNeeded(cast: Cast): Promise<void> {
   await stepsAside({ ...cast, sickness: 'slow' }, LOG_DIR, 70_000)
   const dying = scene.cluster.nodes.find((it) => it !== sick && it !== scene.controller)
   dying?.kill()
-  await scene.expectNone('not back', 45_000, ({ topic, isr }) => topic === 'flushed' && !isr.includes(sick.id))
+  await scene.expectNone(
+    'not back',
+    45_000,
+    ({ topic, isr }) => topic === 'flushed' && !isr.includes(sick.id),
+  )
   dying?.start()
 }
 
@@ -165,7 +213,12 @@ async function oneAfterTheOther(cast: Cast): Promise<void> {
   await stepsAside(cast, LOG_DIR, 20_000)
   await scene.sleep(wellMs + 3_000 - scene.world.nowMs)
   sicken(other, LOG_DIR, sickness, 50_000)
-  await scene.expectNone('not back', 20_000, ({ topic, leader, isr }) => topic === 'flushed' && leader !== other.id && !isr.includes(sick.id))
+  await scene.expectNone(
+    'not back',
+    20_000,
+    ({ topic, leader, isr }) =>
+      topic === 'flushed' && leader !== other.id && !isr.includes(sick.id),
+  )
   await scene.expectQuickWrites(30_000, ({ topic }) => topic === 'flushed')
 }
 
@@ -179,7 +232,8 @@ async function sigterm({ scene, sick, sickness }: Cast): Promise<void> {
   await scene.sleep(10_000)
   if ((scene.controller ?? sick) === sick) throw new Violation('controller', 'it has no successor')
   await stopped
-  if (sick.machine.volume.has(`${LOG_DIR}/highwater.probe`)) throw new Violation('leftover', 'the probe outlasts a clean stop')
+  if (sick.machine.volume.has(`${LOG_DIR}/highwater.probe`))
+    throw new Violation('leftover', 'the probe outlasts a clean stop')
   await scene.sleep(30_000)
   sick.start()
   await scene.expectNone('not back', 20_000, (it) => it.isr.length < it.replicas.length)

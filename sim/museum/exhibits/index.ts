@@ -101,6 +101,8 @@ import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
 import { doubtFailsAppendedRecords } from './doubt-fails-appended-records.ts'
 import { oldOnlyVoterLeads } from './old-only-voter-leads.ts'
 import { copyKeepsOldAddresses } from './copy-keeps-old-addresses.ts'
+import { hangingLogKeepsOldMetadata } from './hanging-log-keeps-old-metadata.ts'
+import { sickDiskKeepsLeading } from './sick-disk-keeps-leading.ts'
 import { electionTimeoutNeverGrows } from './election-timeout-never-grows.ts'
 import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
@@ -234,6 +236,8 @@ export const exhibits: readonly Exhibit[] = [
   stringOutgrowsItsField,
   doubtFailsAppendedRecords,
   electionTimeoutNeverGrows,
+  hangingLogKeepsOldMetadata,
+  sickDiskKeepsLeading,
   copyKeepsOldAddresses,
   oldOnlyVoterLeads,
 ]

@@ -123,6 +123,8 @@ function itemsOf(path: string, options: DumpOptions): Iterable<Item> {
       return dumpJournal(path)
     case 'contiguousMark':
       return [{ kind: 'mark', meaning: 'unflushed segments have no gaps between them' }]
+    case 'probe':
+      return [{ kind: 'mark', meaning: 'is flushed to measure the disk' }]
     case 'reserve':
       return [{ kind: 'mark', meaning: 'holds space for deleting data on a full disk' }]
     default:

@@ -16,6 +16,7 @@ export type FileKind =
   | 'json'
   | 'journal'
   | 'contiguousMark'
+  | 'probe'
   | 'reserve'
 
 const BY_SUFFIX: ReadonlyArray<readonly [string, FileKind]> = [
@@ -40,6 +41,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['highwater.lost', 'json'],
   ['highwater.journal', 'journal'],
   ['highwater.contiguous', 'contiguousMark'],
+  ['highwater.probe', 'probe'],
   ['highwater.reserve', 'reserve'],
 ])
 

@@ -125,3 +125,43 @@ describe('assignReplicasToDirs', () => {
     expect(result.records).toEqual([])
   })
 })
+
+describe('a replica that steps aside', () => {
+  const { FULL, HANGING, SLOW, LOST, MISSING_RECORDS, UNASSIGNED } = directoryIds
+
+  it.for([
+    { id: SLOW, isr: [1, 2, 3], min: 2, leaves: true },
+    { id: SLOW, isr: [1, 2], min: 1, leaves: false },
+    { id: HANGING, isr: [1, 2], min: 1, leaves: true },
+    { id: HANGING, isr: [1, 2], min: 2, leaves: false },
+    { id: FULL, isr: [1, 2], min: 2, leaves: false },
+    { id: HANGING, isr: [1], min: 1, leaves: false },
+    { id: HANGING, isr: [1, 2, 3], min: 1, silent: 2, leaves: false },
+    { id: HANGING, isr: [2, 3], min: 2, leaves: true },
+    { id: HANGING, isr: [2, 3], min: 2, was: SLOW, leaves: true },
+    { id: HANGING, isr: [2, 3], min: 2, was: LOST, leaves: false },
+    { id: HANGING, isr: [2, 3], min: 2, was: MISSING_RECORDS, leaves: false },
+    { id: HANGING, isr: [2, 3], min: 2, was: UNASSIGNED, leaves: false },
+  ])('is noted only if the others can do without it: %j', (row) => {
+    const { id, isr, min, silent, was = directoryOf(1), leaves } = row
+    const directories = [was, directoryOf(2), directoryOf(3)]
+    const before = withTopic(clusterOf(3), 'orders', TOPIC_ID, [
+      { replicas: [1, 2, 3], isr, leader: isr[0] ?? -1, directories },
+    ])
+    const topics = [{ topicId: TOPIC_ID, partitions: [{ partitionIndex: 0 }] }]
+    const { records } = assignReplicasToDirs(
+      before,
+      { brokerId: 1, brokerEpoch: 10, directories: [{ id, topics }] },
+      { ...contextOf({ 'min.insync.replicas': `${min}` }), isAlive: (other) => other !== silent },
+    )
+    expect(applyRecords(before, records).topics.partition(TOPIC_ID, 0)).toMatchObject(
+      leaves
+        ? {
+            leader: 2,
+            isr: isr.filter((other) => other !== 1),
+            directories: directories.with(0, id),
+          }
+        : { isr, directories },
+    )
+  })
+})

@@ -6,7 +6,7 @@
  */
 import type { Io } from '../../io/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
-import type { DiskVerdict, FailureDetector } from '../../liveness/index.ts'
+import type { FailureDetector } from '../../liveness/index.ts'
 import type { LogManager } from '../../log/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
@@ -59,11 +59,6 @@ export class SickDisks {
       if (!this.#isClosed) this.#tick()
       return !this.#isClosed
     })
-  }
-
-  /** Why the replicas of this log dir step aside where they can; null if they do not. */
-  asideOf(logDir: string): DiskVerdict | null {
-    return this.#decidingProbeOf(logDir)?.health.verdict ?? null
   }
 
   /** See `StepAsideEnv.sickDiskOf`. */

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
+import { Trace } from '../../index.ts'
+import { runStory } from './index.ts'
+import type { StoryPlan } from './index.ts'
+import { STORIES } from './stories.ts'
+
+type Row = readonly [StoryPlan['story'], StoryPlan['sickness']]
+
+const ALL = (Object.keys(STORIES) as Row[0][]).flatMap((story): Row[] => [
+  [story, 'hanging'],
+  [story, 'slow'],
+])
+const TYPICAL: Row[] = [
+  ['a sick data dir', 'hanging'],
+  ['one sick disk', 'slow'],
+  ['all disks', 'slow'],
+]
+
+test.for(byDepth(TYPICAL, TYPICAL, ALL))(
+  'a node steps aside just where it may: %s, %s',
+  { tags: 'ci' },
+  async ([story, sickness]) => {
+    const { failure } = await runStory(
+      { seed: 1, story, sickness, hitsController: true },
+      Trace.none,
+    )
+    expect(failure).toBeNull()
+  },
+)
