@@ -31,7 +31,7 @@ test.each([
   const [earlier = ''] = await required(installCommit(commit))
   const node = await HighwaterNode.create({})
   await node.start()
-  onTestFinished(async () => void (await node.kill()))
+  onTestFinished(() => node.kill())
   const options = { tables: ['t'], onEvent() {} }
   for (const brokers of ['', node.bootstrap]) {
     const prefix = brokers ? '' : `${temporaryFolder('logs')}/`

@@ -37,7 +37,7 @@ test.each(seeds(1, 3, 100))(
               ? tx.list('t', offset === 17 ? {} : { after: keyOf(), limit: 600 })
               : []
           for (const { key } of dropped) if (next.delete(key)) tx.delete('t', key)
-          for (let count = 0; count < 150 && offset !== 17; count++) {
+          for (let count = offset === 17 ? 0 : 150; count > 0; count--) {
             const key = keyOf()
             const value = count % 9 === 0 ? null : { [keyOf()]: count / 7 }
             if (JSON.stringify(tx.get('t', key)) !== JSON.stringify(next.get(key)))

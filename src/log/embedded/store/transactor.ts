@@ -70,7 +70,7 @@ export class Transactor {
     if (call.outcome !== null) {
       // A repeat waits for no batch, so it works in an outage. But a caller's loop must let others run.
       call.answer()
-      return call.promise.finally(() => nextTurn(io.clock))
+      return Promise.allSettled([call.promise, nextTurn(io.clock)]).then(() => call.promise)
     }
     this.#waiting.push(call)
     this.#draining ??= this.#drain()
