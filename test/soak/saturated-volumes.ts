@@ -55,7 +55,7 @@ export async function saturateVolumes(
     await note(`Leaders and epochs before: ${before}\nand after: ${after}`)
     const events = cluster.eventsBetween(startMs, Date.now())
     await note(
-      events.filter((it) => / (broker|isr|log\.dir|partition|quorum)\./.test(it)).join('\n'),
+      events.filter((it) => / (broker|controller|disk|isr|log\.dir|partition|quorum)\./.test(it)).join('\n'),
     )
     if (after !== before) throw new Error('A leader has changed')
     if (load.code !== 0) throw new Error(`The load has failed: ${load.stderr.slice(-2_000)}`)

@@ -97,7 +97,7 @@ async function play(
   await clients.checkNothingLost()
   if (late.length > 0) throw new Error(`Still slow after ${RECOVERY_MS_MAX} ms: ${late.join(', ')}`)
   if (told.code !== 1) throw new Error(`During the fault, cluster health exited with ${told.code}`)
-  if (!/log\.dir\.(hanging|slow)/.test(cluster.node(victim).child.stderr))
+  if (!/log\.dir\.(blocked|hanging|slow)/.test(cluster.node(victim).child.stderr))
     throw new Error(`The log of node ${victim} does not name its disk`)
 }
 

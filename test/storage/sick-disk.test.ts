@@ -4,16 +4,21 @@
  * @module-tag ci
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
+import { createTopic } from '../../src/client/admin/index.ts'
+import { DescribeStallsRequest, DescribeStallsResponse } from '../../src/protocol/extensions/index.ts'
 import { highwater } from '../harness/cli.ts'
-import { TestClient } from '../harness/client.ts'
+import { produce, TestClient } from '../harness/client.ts'
+import { ask, grant } from '../harness/rights/requests.ts'
+import { SecuredWorld } from '../harness/rights/secured-world.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const PATIENT = { timeout: WAIT_MS, interval: 1_000 }
 
 /** Broker 1 leads `orders`, which gets five records a second. */
 async function startScene(ids: readonly number[]) {
-  const kafka = await startTestCluster({ brokers: ids.length, http: true })
+  const config = { 'failure.detector.timeout.ms': '2150' }
+  const kafka = await startTestCluster({ brokers: ids.length, config, http: true })
   const bootstrap = kafka.addresses.join()
   const client = new TestClient(bootstrap)
   await client.createTopic('orders', {
@@ -83,4 +88,36 @@ test.concurrent('a slow disk is named, and changes no exit code', async ({
   expect(await scene.get('/metrics')).toMatch(
     /^highwater_log_dir_recent_flush_seconds\{.*\} (0\.)?[1-9]/m,
   )
+})
+
+test('a replica that has stepped aside is named, and makes the cluster unhealthy', { tags: 'long' }, async ({ onTestFinished }) => {
+  const scene = await startScene([1, 2, 3])
+  onTestFinished(() => scene.close())
+  scene.disk.slow({ flushMs: 1_000 })
+  await expect.poll(scene.health, PATIENT).toMatch(/^1 Not healthy.*Stepped aside: \d+ replicas? of broker 1, for a slow disk/s)
+  expect(await scene.doctor()).toContain('of broker 1, for a slow disk')
+  expect(await scene.get('/api/events')).toContain('disk.aside')
+  await expect.poll(() => scene.get('/metrics')).toMatch(/^highwater_replication_replicas_aside\{cause="slow"\} [1-9]/m)
+})
+
+test('stalled commits are named while they wait, and only to those who may describe the topic', () => {
+  const world = new SecuredWorld()
+  return world.run(async () => {
+    await world.start(1)
+    const [admin, alice] = [await world.admin(), await world.user('alice')]
+    await ask(admin, 'CreateAcls', { creations: [grant('alice', 'DESCRIBE CLUSTER')] })
+    const topic = await createTopic(admin, { name: 'secret' })
+    await produce(admin, topic, 'first')
+    const stallsFor = (user: typeof admin) => user.send(DescribeStallsRequest, DescribeStallsResponse, {})
+    world.node(1).machine.volume.stall(20_000)
+    const written = produce(await world.admin(), topic, 'waits', { timeoutMs: 30_000 })
+    await world.sleep(3_000)
+    expect(await stallsFor(admin)).toMatchObject({ dirs: [{ state: 'ok' }], partitions: [] })
+    await world.sleep(7_000)
+    expect((await stallsFor(admin)).partitions).toMatchObject([{ topic: 'secret', waitsFor: [1] }])
+    expect(await stallsFor(alice)).toMatchObject({ dirs: [{ state: 'hanging' }], partitions: [] })
+    expect(await written).toBe(0)
+    await world.sleep(2_000)
+    expect(await stallsFor(admin)).toMatchObject({ dirs: [{ state: 'ok' }], partitions: [] })
+  })
 })

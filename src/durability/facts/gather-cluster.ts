@@ -51,11 +51,13 @@ export async function gatherCluster(
   for (const { failure } of groups ?? []) {
     if (failure !== undefined) unknown.push(`Offsets of groups: ${failure}`)
   }
+  const stuck = new Set(setup.stalls.hangingDisks.map(({ broker }) => broker))
+  for (const id of stuck) unknown.push(`Records and transactions on broker ${id}: its disk hangs`)
   const newestMs = await attempt('Times of records', unknown, () =>
-    newestTimestamps(client, ledPartitions(setup.topics.filter(agesOut))),
+    newestTimestamps(client, ledPartitions(setup.topics.filter(agesOut), stuck)),
   )
   const hanging = await attempt('Hanging transactions', unknown, () =>
-    findHanging(client, ledPartitions(setup.topics), missingFrom('Hanging transactions')),
+    findHanging(client, ledPartitions(setup.topics, stuck), missingFrom('Hanging transactions')),
   )
   // `unknown` already names the nodes that were not found.
   const nodes = { found: setup.nodes.found, missing: new Map<number, string>() }
@@ -153,10 +155,10 @@ async function gatherLogs(client: ClusterClient, unknown: string[]): Promise<Log
   return logs
 }
 
-/** Leaves out the partitions without a leader, because a request would wait for them. */
-function ledPartitions(topics: readonly TopicFacts[]): TopicPartition[] {
+/** Leaves out the partitions without a leader or with one of `stuck`, because a request would wait for them. */
+function ledPartitions(topics: readonly TopicFacts[], stuck: ReadonlySet<number>): TopicPartition[] {
   return topics.flatMap(({ topic, partitions }) =>
-    partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition })),
+    partitions.filter(({ leader }) => leader >= 0 && !stuck.has(leader)).map(({ partition }) => ({ topic, partition })),
   )
 }
 

@@ -9,7 +9,7 @@ const KEPT = 1_000
  * damage and repair, records that expire by mistake, unclean starts, failed directories and the backup.
  */
 export const NOTABLE =
-  /^(backup\.|broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.(blocked|failed|hanging|recovered|slow)|lost|rebuilt|repair\.failed|repaired|retention\.seconds|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
+  /^(backup\.|broker\.|console\.|controller\.(active|resigned)$|disk\.|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.(blocked|failed|hanging|recovered|slow)|lost|rebuilt|repair\.failed|repaired|retention\.seconds|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
 
 /** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {
