@@ -1,11 +1,8 @@
 import {
   existsSync,
-  constants,
   lstatSync,
   mkdir,
   mkdirSync,
-  open,
-  openSync,
   readdir,
   readdirSync,
   readFileSync,
@@ -23,27 +20,21 @@ import {
 import type { Dirent, StatsFs, Stats } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { DiskError } from '../../disk.ts'
-import type { DirectoryEntry, Disk, DiskFile, DiskSpace, FileStat, OpenMode } from '../../disk.ts'
+import type { DirectoryEntry, Disk, DiskFile, DiskSpace, FileStat } from '../../disk.ts'
 import { waitingForHeldFiles } from '../../held-files.ts'
 import { NodeDiskFile } from './disk-file.ts'
 import { diskError } from '../errors.ts'
 import { logFilesMax } from '../process/limits.ts'
 import { lockFile } from './lock.ts'
+import { openLater, openNow } from './open.ts'
 import { syncDirectory } from './sync-directory.ts'
 import { weakFlushWarning } from './weak-flush.ts'
 
-const FLAGS: Readonly<Record<OpenMode, number>> = {
-  read: constants.O_RDONLY,
-  write: constants.O_RDWR,
-  create: constants.O_RDWR | constants.O_CREAT,
-  exclusive: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
-}
-
 const plainDisk: Disk = {
   open: (path, mode): DiskFile =>
-    attempt('open', path, () => new NodeDiskFile(path, openSync(path, FLAGS[mode], 0o644))),
+    attempt('open', path, () => new NodeDiskFile(path, openNow(path, mode))),
   openAsync: async (path, mode) => {
-    const fd = await later<number>('open', path, (done) => open(path, FLAGS[mode], 0o644, done))
+    const fd = await later<number>('open', path, (done) => openLater(path, mode, done))
     return new NodeDiskFile(path, fd)
   },
   readFile: (path) => attempt('read', path, () => readFileSync(path)),
