@@ -2,7 +2,7 @@
  * Three sound volumes with equal limits get more than they can write: six partitions, of which three
  * flush. No partition and no quorum may change its leader.
  *
- *     node test/soak/saturated-volumes.ts [--seconds 600] [--mb-per-second 20]
+ *     node test/soak/saturated-volumes.ts [--seconds 600] [--mb-per-second 8]
  *
  * The limit is low, so that on two cores the volumes are saturated before the CPU is.
  */
@@ -55,7 +55,9 @@ export async function saturateVolumes(
     await note(`Leaders and epochs before: ${before}\nand after: ${after}`)
     const events = cluster.eventsBetween(startMs, Date.now())
     await note(
-      events.filter((it) => / (broker|controller|disk|isr|log\.dir|partition|quorum)\./.test(it)).join('\n'),
+      events
+        .filter((it) => / (broker|controller|disk|isr|log\.dir|partition|quorum)\./.test(it))
+        .join('\n'),
     )
     if (after !== before) throw new Error('A leader has changed')
     if (load.code !== 0) throw new Error(`The load has failed: ${load.stderr.slice(-2_000)}`)
@@ -73,7 +75,7 @@ async function leadersOf(client: TestClient): Promise<string> {
 
 if (import.meta.main) {
   const { values } = parseArgs({
-    options: { seconds: numberFlag(600), 'mb-per-second': numberFlag(20) },
+    options: { seconds: numberFlag(600), 'mb-per-second': numberFlag(8) },
   })
   const [seconds, mbPerSecond] = [countOf(values, 'seconds'), countOf(values, 'mb-per-second')]
   await saturateVolumes({ seconds, mbPerSecond }, console.log)

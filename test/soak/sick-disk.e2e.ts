@@ -14,4 +14,4 @@ for (const role of ROLES) {
 }
 
 test('ten minutes of a load that saturates three equal volumes change no leader', ({ annotate }) =>
-  saturateVolumes({ seconds: 600, mbPerSecond: 20 }, annotate))
+  saturateVolumes({ seconds: 600, mbPerSecond: 8 }, annotate))

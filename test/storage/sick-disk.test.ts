@@ -6,7 +6,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
-import { DescribeStallsRequest, DescribeStallsResponse } from '../../src/protocol/extensions/index.ts'
+import {
+  DescribeStallsRequest,
+  DescribeStallsResponse,
+} from '../../src/protocol/extensions/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { produce, TestClient } from '../harness/client.ts'
 import { ask, grant } from '../harness/rights/requests.ts'
@@ -90,15 +93,23 @@ test.concurrent('a slow disk is named, and changes no exit code', async ({
   )
 })
 
-test('a replica that has stepped aside is named, and makes the cluster unhealthy', { tags: 'long' }, async ({ onTestFinished }) => {
-  const scene = await startScene([1, 2, 3])
-  onTestFinished(() => scene.close())
-  scene.disk.slow({ flushMs: 1_000 })
-  await expect.poll(scene.health, PATIENT).toMatch(/^1 Not healthy.*Stepped aside: \d+ replicas? of broker 1, for a slow disk/s)
-  expect(await scene.doctor()).toContain('of broker 1, for a slow disk')
-  expect(await scene.get('/api/events')).toContain('disk.aside')
-  await expect.poll(() => scene.get('/metrics')).toMatch(/^highwater_replication_replicas_aside\{cause="slow"\} [1-9]/m)
-})
+test(
+  'a replica that has stepped aside is named, and makes the cluster unhealthy',
+  { tags: 'long' },
+  async ({ onTestFinished }) => {
+    const scene = await startScene([1, 2, 3])
+    onTestFinished(() => scene.close())
+    scene.disk.slow({ flushMs: 1_000 })
+    await expect
+      .poll(scene.health, PATIENT)
+      .toMatch(/^1 Not healthy.*Stepped aside: \d+ replicas? of broker 1, for a slow disk/s)
+    expect(await scene.doctor()).toContain('of broker 1, for a slow disk')
+    expect(await scene.get('/api/events')).toContain('disk.aside')
+    await expect
+      .poll(() => scene.get('/metrics'))
+      .toMatch(/^highwater_replication_replicas_aside\{cause="slow"\} [1-9]/m)
+  },
+)
 
 test('stalled commits are named while they wait, and only to those who may describe the topic', () => {
   const world = new SecuredWorld()
@@ -108,7 +119,8 @@ test('stalled commits are named while they wait, and only to those who may descr
     await ask(admin, 'CreateAcls', { creations: [grant('alice', 'DESCRIBE CLUSTER')] })
     const topic = await createTopic(admin, { name: 'secret' })
     await produce(admin, topic, 'first')
-    const stallsFor = (user: typeof admin) => user.send(DescribeStallsRequest, DescribeStallsResponse, {})
+    const stallsFor = (user: typeof admin) =>
+      user.send(DescribeStallsRequest, DescribeStallsResponse, {})
     world.node(1).machine.volume.stall(20_000)
     const written = produce(await world.admin(), topic, 'waits', { timeoutMs: 30_000 })
     await world.sleep(3_000)

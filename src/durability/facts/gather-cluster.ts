@@ -156,9 +156,14 @@ async function gatherLogs(client: ClusterClient, unknown: string[]): Promise<Log
 }
 
 /** Leaves out the partitions without a leader or with one of `stuck`, because a request would wait for them. */
-function ledPartitions(topics: readonly TopicFacts[], stuck: ReadonlySet<number>): TopicPartition[] {
+function ledPartitions(
+  topics: readonly TopicFacts[],
+  stuck: ReadonlySet<number>,
+): TopicPartition[] {
   return topics.flatMap(({ topic, partitions }) =>
-    partitions.filter(({ leader }) => leader >= 0 && !stuck.has(leader)).map(({ partition }) => ({ topic, partition })),
+    partitions
+      .filter(({ leader }) => leader >= 0 && !stuck.has(leader))
+      .map(({ partition }) => ({ topic, partition })),
   )
 }
 

@@ -14,25 +14,30 @@ function oldFile(): string {
   return path
 }
 
-describe.runIf(process.platform === 'linux').each(['write', 'create'] as const)('a file that is opened to %s', (mode) => {
-  test('keeps its access time when it is read', async () => {
-    const path = oldFile()
-    for (const file of [nodeDisk.open(path, mode), await nodeDisk.openAsync(path, mode)]) {
-      expect(file.read(Buffer.alloc(5), 0)).toBe(5)
-      file.close()
-    }
-    expect(statSync(path).atimeMs).toBe(1_000)
-  })
+describe.runIf(process.platform === 'linux').each(['write', 'create'] as const)(
+  'a file that is opened to %s',
+  (mode) => {
+    test('keeps its access time when it is read', async () => {
+      const path = oldFile()
+      for (const file of [nodeDisk.open(path, mode), await nodeDisk.openAsync(path, mode)]) {
+        expect(file.read(Buffer.alloc(5), 0)).toBe(5)
+        file.close()
+      }
+      expect(statSync(path).atimeMs).toBe(1_000)
+    })
 
-  test('may belong to another user', { tags: 'ci' }, () => {
-    const program = `
+    test('may belong to another user', { tags: 'ci' }, () => {
+      const program = `
       import { chmodSync } from 'node:fs'
       import { openLater, openNow } from ${JSON.stringify(join(import.meta.dirname, 'open.ts'))}
       for (const path of ['.', 'file']) chmodSync(path, 0o777)
       process.setuid(65534)
       openNow('file', '${mode}')
       openLater('file', '${mode}', (error) => console.log(String(error)))`
-    const options = { cwd: join(oldFile(), '..'), encoding: 'utf8' } as const
-    expect(execFileSync(process.execPath, ['--input-type=module', '-e', program], options)).toBe('null\n')
-  })
-})
+      const options = { cwd: join(oldFile(), '..'), encoding: 'utf8' } as const
+      expect(execFileSync(process.execPath, ['--input-type=module', '-e', program], options)).toBe(
+        'null\n',
+      )
+    })
+  },
+)

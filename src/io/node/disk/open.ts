@@ -32,7 +32,11 @@ export function openNow(path: string, mode: OpenMode): number {
   }
 }
 
-export function openLater(path: string, mode: OpenMode, done: (error: Error | null, fd: number) => void): void {
+export function openLater(
+  path: string,
+  mode: OpenMode,
+  done: (error: Error | null, fd: number) => void,
+): void {
   open(path, FLAGS[mode], PERMISSIONS, (error, fd) => {
     if (error && isNotOwner(error, mode)) open(path, FLAGS[mode] & ~O_NOATIME, PERMISSIONS, done)
     else done(error, fd)
