@@ -117,7 +117,8 @@ test('stalled commits are named while they wait, and only to those who may descr
     await world.start(1)
     const [admin, alice] = [await world.admin(), await world.user('alice')]
     await ask(admin, 'CreateAcls', { creations: [grant('alice', 'DESCRIBE CLUSTER')] })
-    const topic = await createTopic(admin, { name: 'secret' })
+    const configs = { 'message.timestamp.type': 'LogAppendTime' }
+    const topic = await createTopic(admin, { name: 'secret', configs })
     await produce(admin, topic, 'first')
     const stallsFor = (user: typeof admin) =>
       user.send(DescribeStallsRequest, DescribeStallsResponse, {})
