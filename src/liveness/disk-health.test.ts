@@ -29,6 +29,7 @@ test.for([
   ['is slow by too little to matter', null, 60, { probeMs: 90 }, {}],
   ['is four times as slow as its peer', null, 60, SLOW, { flushMs: 75 }],
   ['is slow beside an unmeasured peer', null, 60, SLOW, { flushMs: -1 }],
+  ['is slow beside an overloaded peer', null, 60, SLOW, { longestWaitMs: 1_500 }],
   ['seems slow to a busy node', null, 60, { ...SLOW, timeoutMultiplier: 4 }, {}],
   ['hangs', 'hanging', 1, HANGING, {}],
   ['hangs together with its peer', null, 1, HANGING, { flushMs: 1_000 }],
@@ -62,4 +63,11 @@ test('disks that an overload slows in turns are no better than each other', () =
   peer.run(10, SLOW, { flushMs: -1 })
   peer.run(10)
   expect(disk().run(10, SLOW, peer.report())).toBeNull()
+})
+
+test('a disk is not slow just because one of two peers is quick', () => {
+  const health = new DiskHealth(2_150)
+  for (let atMs = 0; atMs < 20_000; atMs += 500)
+    health.observe({ ...QUICK, ...SLOW, atMs }, [SOUND, { ...SOUND, flushMs: 200 }])
+  expect([health.symptom, health.verdict]).toEqual(['slow', null])
 })

@@ -14,6 +14,8 @@ const RECENT_MS = 10_000
 const SLOW_SAMPLES_MIN = (0.8 * RECENT_MS) / HEARTBEAT_MS
 /** An overload hits the disks in turns. So a peer counts as better only if it was so for this long. */
 const HISTORY_MS = 30_000
+/** A peer whose operations have waited this long is overloaded, even if its probes are quick. */
+const OVERLOADED_MS = 1_000
 /** An operation hangs after this many timeouts, even if probes pass it. */
 const LONE_HANG_TIMEOUTS = 30
 /** How long a disk must be well. Each relapse doubles it. */
@@ -90,9 +92,10 @@ export class DiskHealth {
     const { atMs } = sample
     this.#samples = [...this.#since(atMs - HISTORY_MS), sample]
     const symptom = (this.#symptom = this.#symptomOf(sample))
-    const isWorse = peers.some((peer) => this.isWorseThan(peer))
+    const betterCount = peers.filter((peer) => this.isWorseThan(peer)).length
+    const isWorse = betterCount > 0
     if (this.#verdict === null) {
-      if (!isWorse) return
+      if (!isWorse || (symptom === 'slow' && 2 * betterCount <= peers.length)) return
       const isRelapse = atMs - this.#lastSickMs < FORGIVEN_MS
       this.#wellMs = isRelapse ? Math.min(2 * this.#wellMs, WELL_MS_MAX) : WELL_MS
       this.#lastHangMs = -Infinity
@@ -110,14 +113,18 @@ export class DiskHealth {
     if (this.#symptom === null || last === undefined || flushMs < 0) return false
     if (this.#symptom === 'hanging')
       return SLOW_FACTOR * flushMs <= this.#timeoutMs && 2 * longestWaitMs <= last.oldestWaitMs
+    const ownLongestMs = Math.max(...this.#samples.map((it) => it.oldestWaitMs))
+    if (longestWaitMs >= OVERLOADED_MS && 2 * longestWaitMs > ownLongestMs) return false
     const timesMs = this.#since(last.atMs - RECENT_MS).map((it) => this.#flushMsOf(it))
     return SLOW_FACTOR * flushMs <= (timesMs.sort((a, b) => a - b)[timesMs.length >> 1] ?? 0)
   }
 
   report(now: DiskSample): DiskReport {
     const samples = this.#since(now.atMs - HISTORY_MS)
-    const sumMs = samples.reduce((sum, it) => sum + this.#flushMsOf(it), 0)
-    const flushMs = Math.max(this.#flushMsOf(now), (sumMs * HEARTBEAT_MS) / HISTORY_MS)
+    const meanMs = (spanMs: number): number =>
+      this.#since(now.atMs - spanMs).reduce((sum, it) => sum + this.#flushMsOf(it), 0) /
+      (spanMs / HEARTBEAT_MS)
+    const flushMs = Math.max(this.#flushMsOf(now), meanMs(RECENT_MS), meanMs(HISTORY_MS))
     const longestWaitMs = Math.max(now.oldestWaitMs, ...samples.map((it) => it.oldestWaitMs))
     return {
       flushMs: now.probeMs === null ? -1 : Math.ceil(flushMs),

@@ -252,6 +252,11 @@ export class Quorum {
     this.#bypass.isOn = isStalled && !this.#isLoading && this.#failure === null
   }
 
+  /** Call it twice a second while the disk is busy, so that a long flush causes no election. */
+  keepAlive(): void {
+    if (this.#replica.isIdle) this.#replica.feed({ kind: 'keepAlive' })
+  }
+
   /** A leader resigns, if those of these other voters that are caught up form a majority. */
   stepAside(voterIds: readonly number[]): void {
     if (this.#state.role.name === 'leader') this.#replica.feed({ kind: 'stepAside', voterIds })

@@ -135,6 +135,11 @@ export class Replica {
     return this.#state
   }
 
+  /** False while events wait, perhaps for the disk. */
+  get isIdle(): boolean {
+    return !this.#isWorking
+  }
+
   /** True if this node leads and has appended the first record of its epoch. */
   get mayAppend(): boolean {
     return this.#state.role.name === 'leader' && this.#begunEpoch === this.#state.epoch

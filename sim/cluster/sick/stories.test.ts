@@ -14,7 +14,7 @@ const ALL = (Object.keys(STORIES) as Row[0][]).flatMap((story): Row[] => [
 const TYPICAL: Row[] = [
   ['a sick data dir', 'hanging'],
   ['one sick disk', 'slow'],
-  ['all disks', 'slow'],
+  ['overloaded disks', 'slow'],
 ]
 
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(

@@ -44,6 +44,7 @@ export const STORIES = {
     play: (cast) => nobodyMoves({ ...cast, sickness: 'slow' }, [cast.sick, cast.other]),
   },
   'turned off': { properties: { 'disk.step.aside.enable': 'false' }, play: turnedOff },
+  'overloaded disks': { play: overloaded },
   'too little to matter': { play: tooLittle },
   'a disk that comes and goes': { play: comesAndGoes },
   'a node is down': { play: nodeIsDown },
@@ -136,7 +137,7 @@ async function nobodyMoves(cast: Cast, nodes: readonly ClusterNode[]): Promise<v
     await scene.sleep(prng.int(0, 300))
   }
   const staying = expectNoMoves(cast, forMs + 5_000)
-  // Voters whose disks all hang stop fetching, and so elect anew.
+  // A leader that cannot even read its log answers no fetch, so the voters elect anew.
   await (sickness === 'slow' ? expectSameController(cast, staying) : staying)
 }
 
@@ -145,6 +146,21 @@ async function expectSameController({ scene }: Cast, during: Promise<void>): Pro
   const epoch = epochOf()
   await during
   if (epochOf() !== epoch) throw new Violation('controller', `epoch ${epoch} has ended`)
+}
+
+/** All flushes take longer than the quorum's timeouts, as when the kernel writes much back. */
+async function overloaded(cast: Cast): Promise<void> {
+  const { world, cluster } = cast.scene
+  const prng = world.prng('overload')
+  for (const { machine } of cluster.nodes) {
+    machine.volume.extraSyncMs = prng.int(3_500, 4_500)
+    world.schedule(3_000, 'the overload ends', () => void (machine.volume.extraSyncMs = 0))
+  }
+  const created = createTopic(cast.scene.router, 'later', 1, {})
+  await expectSameController(
+    cast,
+    created.then(() => expectNoMoves(cast, 10_000)),
+  )
 }
 
 function turnedOff(cast: Cast): Promise<void> {

@@ -157,6 +157,7 @@ export class SickDisks {
     const { health, dir } = this.#ofMetadata
     const isSick = health.verdict !== null && health.symptom !== null
     quorum.isDiskStalled = mayAct && (isSick || dir.waits.oldestWaitMs() >= STALLED_MS)
+    quorum.keepAlive()
     if (!isSick) return
     const isBetter = (id: number): boolean =>
       this.#peers.of(id)?.some((it) => it.holdsMetadata && health.isWorseThan(it)) === true

@@ -26,6 +26,8 @@ import type { StepContext } from './step-context.ts'
 
 /** Maximum wait of a fetch at the leader (KafkaRaftClient). Short fetch timeouts lower it. */
 const FETCH_MAX_WAIT_MS = 500
+/** No awaited fetch has this id, so the records in the answer are dropped. */
+const KEEP_ALIVE_ID = -1
 
 export function tickFollower(context: StepContext): void {
   const { state, nowMs } = context
@@ -92,6 +94,32 @@ export function sendFetch(context: StepContext): void {
   context.do({ kind: 'send', to, request })
 }
 
+/**
+ * A voter that waits long for its flush fetches again at its durable end, which acknowledges nothing
+ * new. Otherwise voters with overloaded disks and their leader would take each other for dead.
+ */
+export function keepAlive(context: StepContext): void {
+  const { state, nowMs } = context
+  const { fetching, log, leaderHeardMs, timings } = state
+  const isFlushing = fetching.kind === 'applying' && log.durableEnd < log.end
+  if (!isFlushing || context.role('follower')?.hasFetched !== true) return
+  // A snapshot of committed records may have overtaken the flush.
+  if (log.durableEnd < log.base.offsetEnd) return
+  const to = leaderAddress(state, context.random)
+  if (to === null || nowMs - leaderHeardMs < timings.fetchTimeoutMs / 4) return
+  const request = {
+    kind: 'fetch',
+    id: KEEP_ALIVE_ID,
+    replica: state.self,
+    epoch: state.epoch,
+    offset: log.durableEnd,
+    lastEpoch: lastEpochOf(truncated(log, log.durableEnd)),
+    highWatermark: state.highWatermark ?? -1,
+    maxWaitMs: 0,
+  } as const
+  context.do({ kind: 'send', to, request })
+}
+
 function fetchAgainIn(context: StepContext, delayMs: number): void {
   context.set({ fetching: { kind: 'idle', atMs: context.nowMs + delayMs } })
 }
@@ -104,11 +132,13 @@ export function onFetchAnswered(context: StepContext, id: number, answer: FetchA
   const isSecondHand = answer.errorCode !== errorCodes.NONE && answer.epoch === epoch
   if (!isSecondHand || answer.leaderId !== leaderToAvoid(context)?.id) observe(context, answer)
   const role = context.role('follower')
+  const isOfLeader = answer.epoch === epoch && answer.leaderId === context.state.leader?.id
+  const isKeptAlive = id === KEEP_ALIVE_ID && isOfLeader && answer.errorCode === errorCodes.NONE
+  if (isKeptAlive && role?.isLost === false) resetFetchTimeout(context)
   // Drop a stale response or one that changed the epoch. The next fetch gets the data again.
   if (!isAwaited || context.state.epoch !== epoch) return
   if (role === null) return fetchAgainIn(context, DISCOVERY_EVERY_MS)
   if (before === null) return
-  const isOfLeader = answer.epoch === epoch && answer.leaderId === context.state.leader?.id
   if (answer.errorCode !== errorCodes.NONE || !isOfLeader) {
     // The leader says that it no longer leads, as it does after a restart.
     if (answer.epoch === epoch && answer.leaderId === null) onLeaderGone(context)

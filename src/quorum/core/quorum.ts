@@ -24,6 +24,7 @@ import {
   tickElection,
 } from './election.ts'
 import {
+  keepAlive,
   resumeFetching,
   onAppendRefused,
   onDiskFull,
@@ -146,6 +147,8 @@ function dispatch(context: StepContext, event: QuorumEvent): void {
       return onVotersRefused(context)
     case 'ownRefused':
       return onLeaderDiskFull(context)
+    case 'keepAlive':
+      return keepAlive(context)
     case 'stepAside':
       return stepAside(context, event.voterIds)
     case 'snapshotWritten':

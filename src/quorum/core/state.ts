@@ -333,6 +333,8 @@ export type QuorumEvent =
   | { readonly kind: 'votersRefused' }
   /** The leader's disk is too full for a proposed batch. */
   | { readonly kind: 'ownRefused' }
+  /** The disk is busy, so a flush may outlast the fetch timeout. */
+  | { readonly kind: 'keepAlive' }
   /** The leader's disk hangs or is slow, and those of these voters are much better. */
   | { readonly kind: 'stepAside'; readonly voterIds: readonly number[] }
   /** A snapshot of this node's own image. */
