@@ -14,8 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { DiskError } from '../io/index.ts'
-import { nodeDisk } from '../io/node/index.ts'
+import { DiskError, nodeDisk } from '../io/index.ts'
 
 /** A file that only its owner can read. The flag `wx` fails if a file or a link has appeared. */
 export const NEW_SECRET = { flag: 'wx', mode: 0o600 } as const

@@ -14,9 +14,10 @@ const MAY_NOTICE =
 /** The nearest first. The museum is not among them: any change of timing shifts its seeds. */
 const STAGES = [
   'src/log/{flush,embedded}/{power-cut,undone-*}.test.ts',
-  '{src/**/flushes,test/cli/power-cut}.test.ts',
+  'src/**/flushes.test.ts',
   'src/{io,log}/**/*.test.ts',
   'src/{archive,quorum,replication,backup,node,http,cli}/**/*.test.ts',
+  'test/cli/power-cut.test.ts',
   '{sim/{storage,embedded,compaction},test/storage}/*.test.ts',
 ]
 const ROUND_LIMITS_MS = [200, 1500, Infinity]
@@ -27,9 +28,18 @@ export async function measureFlushes(flushes: Flush[], testFiles: string[]): Pro
   const tried = flushes.filter(({ isExplained }) => !isExplained)
   const names = tried.map(({ name }) => name)
   const stages = testFiles.length > 0 ? [testFiles] : STAGES.map(testFilesOf)
-  await whileSwitched(tried, async () => {
+  const runPass = async (): Promise<void> => {
     for (const files of stages)
       for (const limitMs of ROUND_LIMITS_MS) await runRound(names, files, limitMs)
+  }
+  await whileSwitched(tried, async () => {
+    if (!readProgress().some(({ file }) => file === '')) {
+      await runPass()
+      record({ file: '', test: '', state: 'done' })
+    }
+    // One deletion can hide another: the removal of a file that was never flushed needs no flush.
+    // So the flushes that are left get a second pass, in which all others work.
+    await runPass()
   })
   return report(flushes)
 }

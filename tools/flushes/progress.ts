@@ -5,6 +5,7 @@ import { join } from 'node:path'
 export const PROGRESS = join(import.meta.dirname, '../../.cache/flushes.jsonl')
 
 export interface Entry {
+  /** Empty for the entry that ends the first pass. */
   readonly file: string
   /** Empty for the file as a whole. */
   readonly test: string
@@ -26,9 +27,11 @@ export function readProgress(): Entry[] {
   return lines.map((line) => JSON.parse(line) as Entry)
 }
 
-/** The last entry of each test of a file. */
+/** The last entry of each test of a file. Of an earlier pass, only the tests that it left out count. */
 export function testsOf(entries: readonly Entry[], file: string): Map<string, Entry> {
-  return new Map(entries.filter((it) => it.file === file).map((it) => [it.test, it]))
+  const start = entries.findIndex((it) => it.file === '')
+  const current = entries.filter(({ state }, index) => index > start || state === 'left out')
+  return new Map(current.filter((it) => it.file === file).map((it) => [it.test, it]))
 }
 
 export function noticedIn(entries: readonly Entry[]): Set<string> {

@@ -26,8 +26,7 @@ export function timeoutMsOf(limitMs: number): number {
 
 /**
  * Most tests pass without all flushes that are `left`, and so run once. A slow test that fails is put
- * off, until quicker ones have noticed what they can. Rarely one deletion hides another from a test:
- * then a flush is reported although it has a test, which a run with `--only` shows.
+ * off, until quicker ones have noticed what they can.
  */
 export function* search(left: readonly string[], limitMs: number, notice: Notice): Search {
   const first = yield left

@@ -4,7 +4,8 @@ import { isTooDeep } from '../../test/harness/depth.ts'
 import { record } from './progress.ts'
 import { timeoutMsOf } from './search.ts'
 
-const timeoutMs = timeoutMsOf(Number(process.env['FLUSHES_LIMIT_MS']))
+const limitMs = Number(process.env['FLUSHES_LIMIT_MS'])
+const timeoutMs = timeoutMsOf(limitMs)
 
 export default defineConfig({
   test: {
@@ -16,7 +17,10 @@ export default defineConfig({
         onTestModuleEnd(module) {
           const where = { file: module.relativeModuleId, test: '' }
           const error = module.errors()[0]?.message
-          record({ ...where, ...(error ? { state: 'left out', error } : { state: 'done' }) })
+          const reached = JSON.parse(process.env['FLUSHES'] ?? '') as string[]
+          if (error === undefined) record({ ...where, state: 'done' })
+          else if (limitMs === Infinity) record({ ...where, state: 'left out', error })
+          else record({ ...where, state: 'put off', durationMs: timeoutMs, reached })
         },
       },
     ],
