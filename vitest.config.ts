@@ -47,6 +47,7 @@ export default defineConfig({
           include: ['{src,console,test,sim}/**/*.test.ts'],
           exclude: [...defaultExclude, ...passedBefore.map(({ path }) => path)],
           isolate: false,
+          runner: 'test/harness/runner/file-runner.ts',
         },
       },
       ...SUITES.map((name) => ({

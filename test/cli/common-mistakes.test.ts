@@ -5,7 +5,7 @@
  */
 import { createRequire } from 'node:module'
 import type * as KafkaJs from 'kafkajs'
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { ClusterClient } from '../../src/client/index.ts'
 import { Cluster } from '../../src/console/core/cluster.ts'
 import { bind } from '../../src/console/core/endpoint.ts'
@@ -19,19 +19,7 @@ import { connected } from '../testing/clusters.fixture.ts'
 
 const { Kafka, logLevel } = createRequire(import.meta.url)('kafkajs') as typeof KafkaJs
 
-const [httpPort = 0] = await freePorts(1)
-const node = await startInProcess({
-  listeners: 'PLAINTEXT://127.0.0.1:0',
-  'http.listener': `127.0.0.1:${httpPort}`,
-  'offsets.topic.num.partitions': '1',
-  'group.initial.rebalance.delay.ms': '0',
-  'log.retention.check.interval.ms': '100',
-})
-const address = { host: '127.0.0.1', port: node.port('PLAINTEXT') }
-const bootstrap = `127.0.0.1:${address.port}`
-const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
 const io = { ...nodeIo(), fetchJson: nodeFetchJson }
-const client = new ClusterClient(io, [address], WAIT_MS, 'test')
 /** The console's, which runs ahead at each look, so that a test need not watch for 15 s. */
 let aheadMs = 0
 const clock = {
@@ -40,16 +28,42 @@ const clock = {
   after: io.clock.after.bind(io.clock),
   soon: io.clock.soon.bind(io.clock),
 }
-const cluster = new Cluster(
-  { ...io, clock },
-  {
-    session: { nodeId: 1, noChanges: null, noMessages: null, hasRegistry: false, startAgain: null },
-    kafka: [address],
-    http: { host: '127.0.0.1', port: httpPort },
-    registryUrl: null,
-    user: null,
-  },
-)
+let node: Awaited<ReturnType<typeof startInProcess>>
+let bootstrap: string
+let kafka: KafkaJs.Kafka
+let client: ClusterClient
+let cluster: Cluster
+
+beforeAll(async () => {
+  const [httpPort = 0] = await freePorts(1)
+  node = await startInProcess({
+    listeners: 'PLAINTEXT://127.0.0.1:0',
+    'http.listener': `127.0.0.1:${httpPort}`,
+    'offsets.topic.num.partitions': '1',
+    'group.initial.rebalance.delay.ms': '0',
+    'log.retention.check.interval.ms': '100',
+  })
+  const address = { host: '127.0.0.1', port: node.port('PLAINTEXT') }
+  bootstrap = `127.0.0.1:${address.port}`
+  kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
+  client = new ClusterClient(io, [address], WAIT_MS, 'test')
+  cluster = new Cluster(
+    { ...io, clock },
+    {
+      session: {
+        nodeId: 1,
+        noChanges: null,
+        noMessages: null,
+        hasRegistry: false,
+        startAgain: null,
+      },
+      kafka: [address],
+      http: { host: '127.0.0.1', port: httpPort },
+      registryUrl: null,
+      user: null,
+    },
+  )
+})
 afterAll(async () => {
   await Promise.all([client.close(), cluster.close()])
   await node.stop()

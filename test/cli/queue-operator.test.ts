@@ -3,12 +3,16 @@
  *
  * @module-tag ci
  */
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { FinalError, openQueue } from '../../src/queue/package/index.ts'
+import type { TestCluster } from '../../src/testing/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
-const kafka = await startTestCluster({ brokers: 1 })
+let kafka: TestCluster
+beforeAll(async () => {
+  kafka = await startTestCluster({ brokers: 1 })
+})
 afterAll(() => kafka.close())
 
 const hw = (command: string) => highwater([...command.split(' '), '-b', kafka.bootstrap])

@@ -16,7 +16,7 @@ import { Follower } from './follower.ts'
 import type { FetcherAction } from './follower.ts'
 import { LocalReplica } from '../local-replica.ts'
 
-const io = nodeIo({ telemetry: { level: 'error' } })
+const io = nodeIo({ telemetry: { level: 'error', write: (line) => console.error(line) } })
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
   vi.restoreAllMocks()

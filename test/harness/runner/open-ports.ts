@@ -11,16 +11,16 @@ const LISTENING = '0A'
 /** A server that has just been told to close needs a moment. */
 const LOOKS_MAX = 50
 
-/** Returns a check that fails if a port that was opened since this call stays open. Linux only. */
-export function watchPorts(): () => Promise<void> {
+/** Returns a function that gives the ports that were opened since this call, and stay open. Linux only. */
+export function watchPorts(): () => Promise<number[]> {
   const known = ownSockets()
   const opened = (): number[] => listeningPorts(ownSockets().filter((it) => !known.includes(it)))
   return async () => {
     for (let looks = 0; looks < LOOKS_MAX; looks++) {
-      if (opened().length === 0) return
+      if (opened().length === 0) return []
       await sleep(100)
     }
-    throw new Error(`This file has left a node or a server running, on port ${opened().join(', ')}`)
+    return opened()
   }
 }
 

@@ -10,6 +10,7 @@ const OPTIONS = {
   maxWorkers: 1,
   silent: 'passed-only',
   experimental: { viteModuleRunner: false, nodeLoader: false },
+  runner: join(import.meta.dirname, 'file-runner.ts'),
   setupFiles: join(import.meta.dirname, 'file-setup.ts'),
 }
 const START = `
@@ -21,11 +22,12 @@ const FILES = {
   'package.json': '{ "type": "module" }',
   'leaves.test.ts': `${START}; test('green', async ({ task }) => { ${WARN} })`,
   'closes.test.ts': `${START}; afterAll(() => kafka.close()); test('green', () => {})`,
+  'skips.test.ts': `${START}; afterAll(() => kafka.close()); test('deep', { skip: true }, () => {})`,
   'red.test.ts': `test('red', async ({ task }) => { ${WARN}; expect(1).toBe(2) })`,
 }
 
 test(
-  'only the file that leaves a node running fails, and only a failed test shows its warnings',
+  'a file that leaves a node running fails, and only a failed test shows its warnings',
   { tags: 'ci' },
   async () => {
     const cwd = temporaryFolder('file-setup')
@@ -35,7 +37,7 @@ test(
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--no-cache', '--configLoader=native']
     const { stdout, stderr } = await run(process.execPath, args, { cwd, env: { NO_COLOR: '1' } })
     const output = stdout + stderr
-    expect(output.match(/(?<=FAIL +)\w+/g)?.sort(), output).toEqual(['leaves', 'red'])
+    expect(output.match(/(?<=FAIL +)\w+/g)?.sort(), output).toEqual(['leaves', 'red', 'skips'])
     expect(output).toContain('This file has left a node or a server running')
     expect(output.match(/Warning: \w+ warns/g)).toEqual(['Warning: red warns'])
   },
