@@ -27,6 +27,8 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   compaction: [2, 8, 60],
   quorum: [10, 100, 2_000],
   embedded: [4, 20, 200],
+  'embedded-store': [2, 10, 300],
+  'replicated-store': [0, 2, 300],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
@@ -53,6 +55,11 @@ const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
   'changes stored after an error, upgrades and snapshots that a running copy took, ' +
   'deposed leaders'
+const STORE_COMMON = 'transactions, refusals, repeats, deliveries, projections that went on'
+const STORE_RARE =
+  'repeated refusals, functions that failed, ID_REUSED errors, ANSWER_ERASED errors, ' +
+  'STORE_FULL errors, ABORTED errors, ids used again after their expiry, jumps of a clock, ' +
+  'reported handlers, erasures, full disks, openings of a trimmed log'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'
@@ -73,6 +80,12 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),
   replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE, MACHINE]),
   embedded: byDepth([], [], [MACHINE]),
+  'embedded-store': byDepth([STORE_COMMON], [STORE_COMMON], [STORE_COMMON, STORE_RARE]),
+  'replicated-store': byDepth(
+    [],
+    [STORE_COMMON],
+    [STORE_COMMON, STORE_RARE, 'functions that ran again'],
+  ),
   join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),

@@ -16,6 +16,7 @@ import type { RequestsProfile } from './requests/profile.ts'
 import type { SecurityProfile } from './security/profile.ts'
 import type { Simulation } from './seeds.ts'
 import type { Profile as StorageProfile } from './storage/profile.ts'
+import type { EmbeddedStoreProfile, ReplicatedStoreProfile } from './store/profile.ts'
 
 /** What a seed draws in each profile. */
 export interface Profiles {
@@ -40,6 +41,8 @@ export interface Profiles {
   compaction: CompactionProfile
   quorum: QuorumProfile
   embedded: EmbeddedProfile
+  'embedded-store': EmbeddedStoreProfile
+  'replicated-store': ReplicatedStoreProfile
 }
 
 export type ProfileName = keyof Profiles
@@ -66,6 +69,8 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   compaction: async () => (await import('./compaction/index.ts')).compaction,
   quorum: async () => (await import('./quorum/index.ts')).quorum,
   embedded: async () => (await import('./embedded/index.ts')).embedded,
+  'embedded-store': async () => (await import('./store/index.ts')).embeddedStore,
+  'replicated-store': async () => (await import('./store/index.ts')).replicatedStore,
 }
 
 /** For callers that only pass the drawn profile on, and so need not know its type. */

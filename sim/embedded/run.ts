@@ -7,16 +7,17 @@ import { snapshotOffsetOf } from '../../src/log/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { FullDisk } from '../full-disk.ts'
 import { Trace, World } from '../index.ts'
-import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
+import type { Machine, SimProcess } from '../index.ts'
 import { Releases } from '../releases.ts'
 import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { SlowReader } from '../slow-reader.ts'
 import { Violation } from '../violation.ts'
+import { MachineFaults } from './faults.ts'
 import { runMachine, runOnFullDisk } from './machine-program.ts'
 import type { MachineLife } from './machine-program.ts'
 import { MachineShadow } from './machine-shadow.ts'
-import type { EmbeddedProfile, FaultKind } from './profile.ts'
+import type { EmbeddedProfile } from './profile.ts'
 import { Program } from './program.ts'
 import { runReadOnly } from './read-only-program.ts'
 import { LogShadow } from './shadow.ts'
@@ -25,10 +26,7 @@ import { PATH } from './trouble.ts'
 const RUN_MS_MAX = 30 * 60_000
 /** The log must open within this many tries after the last fault. A disk can stay full for 2 s. */
 const STARTS_MAX = 150
-const WRITING: readonly DiskOperation[] = ['write', 'writeFile', 'truncate', 'rename']
-const SYNCING: readonly DiskOperation[] = ['sync', 'syncDirectory']
 const RESTART_MS = 20
-const MOMENTS = ['before', 'midway', 'after'] as const
 
 export interface RunOptions {
   /** Called between a crash and the next start. Tests of the checkers use it to damage the log. */
@@ -50,6 +48,7 @@ export class EmbeddedRun {
   readonly #profile: EmbeddedProfile
   readonly #whileDown: (run: EmbeddedRun) => void
   readonly #prng: Prng
+  readonly #faults: MachineFaults
   readonly #clerk: SimProcess
   readonly #machineShadow = new MachineShadow()
   readonly #releases: Releases
@@ -61,7 +60,6 @@ export class EmbeddedRun {
   #fullDisk: FullDisk | null = null
   #operationsLeft: number
   #faultsLeft: number
-  #undo: (() => void)[] = []
 
   constructor(profile: EmbeddedProfile, { whileDown, trace = new Trace(0) }: RunOptions) {
     this.#profile = profile
@@ -73,6 +71,7 @@ export class EmbeddedRun {
     this.machine = this.world.machine('a', { disk: { ...profile.disk, mayStopLoops: true } })
     this.machine.process('setup').io.disk.makeDirectory('/data')
     this.#prng = this.world.prng('nemesis')
+    this.#faults = new MachineFaults(this.machine, this.#prng)
     this.#clerk = this.world.machine('clerk').process('clerk')
     this.#releases = new Releases(
       this.world,
@@ -93,7 +92,7 @@ export class EmbeddedRun {
       idle = this.#operationsLeft < before || this.#faultsLeft > 0 ? 0 : idle + 1
       if (idle > STARTS_MAX) throw new Violation('recovery', 'the log cannot be opened any more')
     }
-    for (const undo of this.#undo) undo()
+    this.#faults.heal()
     await this.#fillDisk()
     // A last run without operations or faults checks the content of the log.
     const { opens } = this.#machineShadow
@@ -198,49 +197,11 @@ export class EmbeddedRun {
       await this.#sleep(gapMs)
       if (process.isDead || this.#operationsLeft === 0) return
       this.#faultsLeft -= 1
-      const kind = this.#prng.pick(faultKinds)
-      this.world.note(`nemesis: ${kind}`)
-      this.#strike(kind, process)
+      this.#faults.strike(this.#prng.pick(faultKinds), process)
     }
   }
 
   #sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.#clerk.io.clock.after(delayMs, resolve))
-  }
-
-  #strike(kind: FaultKind, process: SimProcess): void {
-    const prng = this.#prng
-    const { volume } = this.machine
-    const nth = prng.int(1, prng.pick([3, 20, 100]))
-    switch (kind) {
-      case 'kill':
-        return process.kill()
-      case 'killInCall':
-        return this.#inject(undefined, nth, { kind: 'kill', when: prng.pick(MOMENTS) })
-      case 'powerCut':
-        return this.machine.powerCut()
-      case 'powerCutInCall':
-        return this.#inject(undefined, nth, { kind: 'powerCut', when: prng.pick(MOMENTS) })
-      case 'writeError':
-        return this.#inject(WRITING, nth, { kind: 'fail', code: 'IO' })
-      case 'syncError':
-        return this.#inject(SYNCING, Math.ceil(nth / 3), { kind: 'fail', code: 'IO' })
-      case 'noSpace': {
-        volume.capacityBytes = volume.usedBytes + prng.int(0, 3_000)
-        const undo = (): void => void (volume.capacityBytes = Infinity)
-        this.#undo.push(undo)
-        this.world.schedule(prng.int(50, 2_000), 'nemesis: enough', undo)
-        return
-      }
-      case 'slowDisk':
-        return volume.stall(prng.int(50, 2_000))
-      case 'clockJump':
-        return this.machine.jumpWall(prng.pick([-3_600_000, -1_000, 1_000, 86_400_000]))
-    }
-  }
-
-  #inject(operations: readonly DiskOperation[] | undefined, nth: number, effect: DiskEffect): void {
-    const fault = { nth, effect, ...(operations === undefined ? {} : { operations }) }
-    this.#undo.push(this.machine.volume.inject(fault))
   }
 }

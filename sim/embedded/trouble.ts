@@ -6,7 +6,7 @@ import type { EmbeddedProfile } from './profile.ts'
 
 export const PATH = '/data/log'
 
-const TROUBLE: ReadonlySet<LogErrorCode> = new Set(['FAILED', 'NO_SPACE', 'SNAPSHOT_FAILED'])
+export const TROUBLE: ReadonlySet<LogErrorCode> = new Set(['FAILED', 'NO_SPACE', 'SNAPSHOT_FAILED'])
 
 /** Returns the code of an error that a disk fault explains, and rethrows any other. */
 export function codeOfTrouble(

@@ -19,7 +19,7 @@ import type { Surroundings } from './program.ts'
 type Run = Surroundings & { readonly cluster: Cluster; readonly poller: Poller }
 
 /** Full followers rarely fetch, so their leader needs up to 3 s to prove that it leads. */
-const TIMEOUT_MS = 5_000
+export const TIMEOUT_MS = 5_000
 
 export async function fillNodes(run: Run, way: WayBack): Promise<void> {
   const { world, profile, poller, history } = run

@@ -49,7 +49,11 @@ export function strikeProgram(
 }
 
 /** Until the network is healed, neither of the two can learn that another node has taken over. */
-export function cutOffWithLeader(world: World, cluster: Cluster, { machine }: Program): void {
+export function cutOffWithLeader(
+  world: World,
+  cluster: Cluster,
+  { machine }: Pick<Program, 'machine'>,
+): void {
   const leader = leaderOf(cluster)
   if (leader === undefined) return
   world.note(`nemesis: cut off ${machine.name} with ${leader.name}`)

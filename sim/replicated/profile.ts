@@ -17,7 +17,7 @@ import type { ProfileBounds } from '../seeds.ts'
 /** Faults strike for `operations` times this long. */
 export const TICK_MS = 100
 /** A node has it whole soon after its start. */
-const SMALL_RESERVE = ['log.dir.reserve.bytes', '262144'] as const
+export const SMALL_RESERVE = ['log.dir.reserve.bytes', '262144'] as const
 
 export interface LogPlan extends MachinePlan {
   /** `kafka`: the programs do as if the brokers lacked AppendAtEnd. */

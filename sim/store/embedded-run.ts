@@ -1,0 +1,65 @@
+/** Runs one seed with a store in a directory. */
+import { sleep } from '../../src/io/index.ts'
+import { openStore } from '../../src/log/embedded/index.ts'
+import { reportAssertions } from '../cluster/invariants.ts'
+import { MachineFaults } from '../embedded/faults.ts'
+import { PATH, TROUBLE } from '../embedded/trouble.ts'
+import { World } from '../index.ts'
+import type { Trace } from '../index.ts'
+import { Poller } from '../poller.ts'
+import { runToEnd } from '../seeds.ts'
+import type { Outcome } from '../seeds.ts'
+import { checkEnding } from './ending.ts'
+import type { EmbeddedStoreProfile } from './profile.ts'
+import { Program } from './program.ts'
+import { StoreScene } from './scene.ts'
+
+/** Faults strike for `operations` times this long. */
+const TICK_MS = 25
+/** No fault lasts longer. */
+const FAULT_MS = 2_000
+
+export async function runEmbeddedStore(
+  profile: EmbeddedStoreProfile,
+  trace: Trace,
+): Promise<Outcome> {
+  const { seed, store: plan, segmentBytes, compression, journalBytes, blockingFlush } = profile
+  const world = new World({ seed, trace })
+  reportAssertions(world)
+  const machine = world.machine('app', { disk: { ...profile.disk, mayStopLoops: true } })
+  machine.process('setup').io.disk.makeDirectory('/data')
+  const { volume } = machine
+  const counts: Record<string, number> = {}
+  const scene = new StoreScene(world, plan, {
+    open: ({ io }, settings) =>
+      openStore(PATH, { ...settings, io, segmentBytes, compression, journalBytes, blockingFlush }),
+    explains: ({ code }) =>
+      TROUBLE.has(code) && (profile.faults > 0 || (plan.fillsDisks && code === 'NO_SPACE')),
+    onConfirmed() {},
+    limitDisks: (freeBytes) => void (volume.capacityBytes = volume.usedBytes + freeBytes),
+    count: (what) => void (counts[what] = (counts[what] ?? 0) + 1),
+  })
+  const program = new Program(scene, machine)
+  program.hasWrongClock = plan.hasWrongClock
+
+  const { clock } = world.machine('clerk').process('clerk').io
+  const poller = new Poller(world, {
+    timeoutMs: 120_000,
+    intervalMs: 50,
+    sleep: (ms) => sleep(clock, ms),
+  })
+  const play = async (): Promise<void> => {
+    const prng = world.prng('nemesis')
+    const faults = new MachineFaults(machine, prng)
+    const endMs = profile.operations * TICK_MS
+    for (let count = 0; count < profile.faults && world.nowMs < endMs; count++) {
+      await sleep(clock, prng.int(...profile.faultGapMs))
+      faults.strike(prng.pick(profile.faultKinds), program.process)
+    }
+    await sleep(clock, Math.max(FAULT_MS, endMs - world.nowMs))
+    faults.heal()
+    await checkEnding(scene, [program], poller, () => machine.powerCut())
+  }
+  const outcome = await runToEnd({ world, counts, starts: 0 }, play, { forMs: 15 * 60_000 })
+  return { ...outcome, starts: program.starts }
+}

@@ -1,0 +1,61 @@
+/** What must work once the faults have ended, on either log. */
+import { present } from '../../src/base/index.ts'
+import type { Poller } from '../poller.ts'
+import { DAY_MS } from './profile.ts'
+import type { Program } from './program.ts'
+import type { StoreScene } from './scene.ts'
+
+const WRITE = { ending: 'write', event: 'last' } as const
+
+/** @param cutPower of all disks, which must come back by themselves */
+export async function checkEnding(
+  scene: StoreScene,
+  programs: readonly Program[],
+  poller: Poller,
+  cutPower: () => void,
+): Promise<void> {
+  const { model, plan, host } = scene
+  const first = present(programs[0], 'There is a program')
+  const writeInEach = async (when: string): Promise<void> => {
+    for (const program of programs)
+      await poller.retry(`a transaction ${when}`, () => program.attempt(WRITE))
+  }
+  for (const program of programs) program.shallRest = true
+  await writeInEach('after the faults')
+  cutPower()
+  first.process.kill()
+  await writeInEach('after the last power cut')
+  if (plan.fillsDisks) {
+    await checkFullDisks(scene, first, poller)
+    await writeInEach('once the disks have room')
+  }
+  await poller.until('the subscriber', () => scene.handledDepth === model.depth)
+  await poller.until('the projections', () =>
+    programs.every(({ projection }) => projection.depth === model.depth),
+  )
+  if (plan.keepIdsMs === DAY_MS) return
+  await poller.until('the expiry of all ids', () => first.restingStore?.stats().idCount === 0)
+  host.count('stores whose ids all expired')
+}
+
+/** What stores nothing needs no room. */
+async function checkFullDisks(
+  { host, plan, world }: StoreScene,
+  program: Program,
+  poller: Poller,
+): Promise<void> {
+  const prng = world.prng('full disks')
+  const repeated = { ...WRITE, id: 'before the disks are full' }
+  await poller.retry('a transaction with an id', () => program.attempt(repeated))
+  world.note('nemesis: the disks are full')
+  host.limitDisks(prng.pick([0, 10_000]))
+  // It fits the smallest segment, and cannot be compressed.
+  const event = Array.from({ length: 400 }, () => prng.int(0, 2 ** 30).toString(36)).join()
+  await poller.retry('the disks to fill', async () => !(await program.attempt({ ...WRITE, event })))
+  for (const ending of ['look', 'refuse', 'throw'] as const)
+    await poller.retry(`'${ending}' on full disks`, () => program.attempt({ ending }))
+  if (plan.keepIdsMs === DAY_MS && plan.sizeBytesMax > 2 ** 20)
+    await poller.retry('a repeat on full disks', () => program.attempt(repeated))
+  host.limitDisks(Infinity)
+  host.count('full disks')
+}

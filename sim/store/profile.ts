@@ -1,0 +1,76 @@
+/** What a seed decides for a store. Machines and faults are those of the profile of its log. */
+import { drawEmbedded } from '../embedded/profile.ts'
+import type { EmbeddedProfile } from '../embedded/profile.ts'
+import { World } from '../index.ts'
+import { TIMEOUT_MS } from '../replicated/full-nodes.ts'
+import { drawReplicated, SMALL_RESERVE } from '../replicated/profile.ts'
+import type { ReplicatedProfile } from '../replicated/profile.ts'
+import type { ProfileBounds } from '../seeds.ts'
+
+export const DAY_MS = 86_400_000
+
+export interface StorePlan {
+  /** In each program. */
+  readonly callers: number
+  /** The longest pause between two calls of a caller. */
+  readonly thinkMs: number
+  readonly keepIdsMs: number
+  readonly sizeBytesMax: number
+  readonly snapshotBytes: number
+  readonly erases: boolean
+  /** The wall clock of the first program jumps again and again, by up to a year. */
+  readonly hasWrongClock: boolean
+  /** After the other faults, the disks fill up. */
+  readonly fillsDisks: boolean
+  /** All programs write one database, and not one each. */
+  readonly sharesProjection: boolean
+}
+
+export interface EmbeddedStoreProfile extends EmbeddedProfile {
+  readonly store: StorePlan
+}
+
+export interface ReplicatedStoreProfile extends ReplicatedProfile {
+  readonly store: StorePlan
+}
+
+/** @param gapMs the mean time between two calls of a program */
+function drawPlan(seed: number, gapMs: number): StorePlan {
+  const prng = new World({ seed }).prng('store plan')
+  const callers = prng.pick([1, 2, 4])
+  return {
+    callers,
+    thinkMs: 2 * gapMs * callers,
+    keepIdsMs: prng.pick([1_000, 1_000, 2_500, DAY_MS]),
+    sizeBytesMax: prng.pick([4_096, 2 ** 24, 2 ** 24]),
+    snapshotBytes: prng.pick([1_000, 4_000, 2 ** 22]),
+    erases: prng.chance(0.25),
+    hasWrongClock: prng.chance(0.5),
+    fillsDisks: prng.chance(0.25),
+    sharesProjection: prng.chance(0.4),
+  }
+}
+
+/** Its faults lie further apart than the log's, so that ids grow old between them. */
+export function drawEmbeddedStore(seed: number, bounds: ProfileBounds = {}): EmbeddedStoreProfile {
+  const log = drawEmbedded(seed, bounds)
+  const [fromMs, toMs] = log.faultGapMs
+  return { ...log, machine: null, faultGapMs: [fromMs, 5 * toMs], store: drawPlan(seed, 100) }
+}
+
+export function drawReplicatedStore(
+  seed: number,
+  bounds: ProfileBounds = {},
+): ReplicatedStoreProfile {
+  const profile = drawReplicated(seed, bounds)
+  const store = drawPlan(seed, 400)
+  return {
+    ...profile,
+    nodes: profile.nodes.map((node) => ({
+      ...node,
+      properties: new Map([...node.properties, SMALL_RESERVE]),
+    })),
+    log: { ...profile.log, mode: 'shared', ...(store.fillsDisks && { timeoutMs: TIMEOUT_MS }) },
+    store,
+  }
+}

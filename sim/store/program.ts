@@ -1,0 +1,206 @@
+/** A user's program on either log. It starts again after each crash, and opens its store again and again. */
+import type { Prng } from '../../src/base/index.ts'
+import { sleep } from '../../src/io/index.ts'
+import { LogError } from '../../src/log/embedded/index.ts'
+import type { LogEvent } from '../../src/log/embedded/index.ts'
+import type { Machine, SimProcess } from '../index.ts'
+import { check } from './model.ts'
+import { DAY_MS } from './profile.ts'
+import type { Store, StoreScene } from './scene.ts'
+import { declaredSubscriber, Projection } from './subscribers.ts'
+import { drawOrder, transact } from './transactions.ts'
+import type { Order } from './transactions.ts'
+
+const JUMPS_MS = [900, 3_000, 2 * DAY_MS, 365 * DAY_MS].flatMap((it) => [it, -it])
+
+interface Opening {
+  readonly store: Store
+  /** What this instance has shown or answered. */
+  depth: number
+  shallClose: boolean
+}
+
+export class Program {
+  readonly machine: Machine
+  readonly projection: Projection
+  process: SimProcess
+  starts = 0
+  hasWrongClock = false
+  /** Its callers end, and its store stays open. */
+  shallRest = false
+  /** Set while it rests. */
+  #resting: Opening | null = null
+  readonly #scene: StoreScene
+  readonly #prng: Prng
+
+  constructor(
+    scene: StoreScene,
+    machine: Machine,
+    projection = new Projection(scene, machine.name),
+  ) {
+    this.machine = machine
+    this.projection = projection
+    this.#scene = scene
+    this.#prng = scene.world.prng(`program ${machine.name}`)
+    this.process = this.#start()
+  }
+
+  get restingStore(): Store | undefined {
+    return this.#resting?.store
+  }
+
+  /** Tries one transaction while it rests. Resolves with false if a fault has prevented its answer. */
+  async attempt(order: Order): Promise<boolean> {
+    const opening = this.#resting
+    if (opening === null || opening.shallClose) return false
+    return this.#transact(opening, order).then(
+      () => true,
+      (error: unknown) => this.#explain(error, opening) ?? false,
+    )
+  }
+
+  #start(): SimProcess {
+    if (!this.machine.isOn) this.machine.powerOn()
+    this.starts += 1
+    const process = this.machine.start('app', () => this.#main())
+    const restart = (): void => void (this.process = this.#start())
+    process.own({
+      die: () => {
+        this.#resting = null
+        this.#scene.world.schedule(this.#prng.int(1, 300), 'restart a program', restart)
+      },
+    })
+    return process
+  }
+
+  async #main(): Promise<void> {
+    const { process } = this
+    while (!process.isDead) {
+      await this.#openAndWork().catch((error: unknown) => process.isDead || this.#explain(error))
+      await sleep(process.io.clock, this.#prng.int(1, 300))
+    }
+  }
+
+  async #openAndWork(): Promise<void> {
+    const scene = this.#scene
+    const { clock } = this.process.io
+    const { callers, keepIdsMs, sizeBytesMax, snapshotBytes, erases } = scene.plan
+    const { depth } = scene.model
+    // A deploy may leave the subscriber out. The log must then keep its transactions.
+    const hasSubscriber = depth === 0 || this.shallRest || this.#prng.chance(0.85)
+    const bank = declaredSubscriber(scene, clock, this.#prng, erases || snapshotBytes < 2 ** 20)
+    const store = await scene.host.open(this.process, {
+      tables: ['rows', 'meta'],
+      subscribers: hasSubscriber ? { bank } : {},
+      keepIdsMs,
+      sizeBytesMax,
+      snapshotBytes,
+      onEvent: (event) => this.#checkEvent(event),
+    })
+    const opening = { store, depth, shallClose: false }
+    try {
+      this.#note('has opened the store')
+      this.#read(opening)
+      if (store.log.start > 0) scene.host.count('openings of a trimmed log')
+      await this.projection.follow(store, clock)
+      const calling = Array.from({ length: callers }, () => this.#keepCalling(opening))
+      // It may close in the middle of the other calls.
+      await Promise.race(calling)
+      if (opening.shallClose) calling.push(store.close())
+      await Promise.all(calling)
+      opening.shallClose ||= !hasSubscriber
+      while (!opening.shallClose) {
+        this.#resting = opening
+        await sleep(clock, 200)
+      }
+    } catch (error) {
+      this.#explain(error)
+    }
+    this.#resting = null
+    await store.close()
+  }
+
+  async #keepCalling(opening: Opening): Promise<void> {
+    const prng = this.#prng
+    const { clock } = this.process.io
+    while (!opening.shallClose && !this.shallRest) {
+      if (this.hasWrongClock && prng.chance(0.1)) {
+        this.machine.jumpWall(prng.pick(JUMPS_MS))
+        this.#scene.host.count('jumps of a clock')
+      }
+      const calls = Array.from({ length: prng.pick([1, 1, 2, 4]) }, async (_, index) => {
+        const stop = new AbortController()
+        if (index > 0 && prng.chance(0.4)) await sleep(clock, 3 * prng.float())
+        if (prng.chance(0.05)) clock.after(prng.pick([0, 1, 5, 500]), () => stop.abort())
+        await this.#call(opening, stop.signal).catch((error: unknown) =>
+          this.#explain(error, opening, stop.signal),
+        )
+      })
+      await Promise.all(calls)
+      if (!opening.shallClose) await sleep(clock, prng.int(0, this.#scene.plan.thinkMs))
+    }
+  }
+
+  async #call(opening: Opening, signal: AbortSignal): Promise<void> {
+    const { model, plan, host } = this.#scene
+    const prng = this.#prng
+    const dice = prng.float()
+    if (dice < 0.015) {
+      opening.shallClose = true
+    } else if (dice < 0.04 && plan.erases) {
+      const dropAnswers = prng.chance(0.6)
+      model.mayLackAnswers ||= dropAnswers
+      await opening.store.erase({ dropAnswers, waitMs: 1_500, signal })
+      host.count('erasures')
+    } else if (dice < 0.15) {
+      const { depth } = model
+      await opening.store.sync({ signal })
+      opening.depth = Math.max(opening.depth, depth)
+    } else if (dice > 0.2) {
+      await this.#transact(opening, { ...drawOrder(this.#scene, prng), signal })
+    }
+    this.#read(opening)
+  }
+
+  async #transact(opening: Opening, order: Order): Promise<void> {
+    const run = await transact(this.#scene, opening.store, this.#prng, order)
+    if (run === null) return
+    opening.depth = Math.max(opening.depth, run.ending === 'write' ? run.depth : run.base.depth)
+    this.#scene.host.onConfirmed()
+  }
+
+  #read(opening: Opening): void {
+    const { model } = this.#scene
+    const state = opening.store.read((view) => model.read(view, opening.depth))
+    model.measured(state, opening.store.stats())
+    opening.depth = state.depth
+  }
+
+  /** Throws the error again unless the run explains it. */
+  #explain(error: unknown, opening?: Opening, signal?: AbortSignal): undefined {
+    if (!(error instanceof LogError)) throw error
+    const { code, message } = error
+    this.#note(`is told ${code}: ${message}`)
+    this.#scene.host.count(`${code} errors`)
+    const isExplained =
+      (code === 'ABORTED' && signal?.aborted) ||
+      (code === 'CLOSED' && opening?.shallClose) ||
+      (code === 'BUSY' && message.startsWith('Cannot erase')) ||
+      this.#scene.host.explains(error)
+    check(isExplained, 'error', `${code}: ${message}`)
+    if (opening && code === 'FAILED') opening.shallClose = true
+  }
+
+  #checkEvent({ event, message }: LogEvent): void {
+    // A stack would make the trace depend on the checkout.
+    this.#note(`${event}: ${message.split('\n', 1)[0]}`)
+    if (event === 'log.subscriber.failed') this.#scene.host.count('reported handlers')
+    this.#scene.failing(() =>
+      check(!event.startsWith('log.machine.'), 'error', `${event}: ${message}`),
+    )
+  }
+
+  #note(what: string): void {
+    this.#scene.world.note(`program: ${this.machine.name} ${what}`)
+  }
+}

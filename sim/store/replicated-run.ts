@@ -1,0 +1,89 @@
+/** Runs one seed in which several programs share a store in a cluster. */
+import { openReplicatedStore } from '../../src/replicated/index.ts'
+import { strikeLeader } from '../cluster/leader-faults.ts'
+import { Scenario } from '../cluster/scenario.ts'
+import { ClusterScene } from '../cluster/scene.ts'
+import { clientOf } from '../cluster/workload.ts'
+import { isRefusedByFault } from '../erasing.ts'
+import type { Trace } from '../index.ts'
+import { clientOn } from '../replicated/clients.ts'
+import { cutOffWithLeader, strikeProgram } from '../replicated/mishaps.ts'
+import { TICK_MS } from '../replicated/profile.ts'
+import { LOG_NAME } from '../replicated/program.ts'
+import { checkEnding } from './ending.ts'
+import type { ReplicatedStoreProfile } from './profile.ts'
+import { Program } from './program.ts'
+import { StoreScene } from './scene.ts'
+
+/** The other nodes have chosen a new leader by then. */
+const DEPOSED_MS = 6_000
+
+export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedStoreProfile>> {
+  readonly #prng = this.world.prng('store run')
+  readonly #programs: Program[] = []
+  readonly #store = new StoreScene(this.world, this.profile.store, {
+    open: (process, settings) =>
+      openReplicatedStore(clientOn(process, this.profile), LOG_NAME, {
+        ...settings,
+        timeoutMs: this.profile.log.timeoutMs,
+      }),
+    explains: (error) =>
+      ['UNAVAILABLE', 'SNAPSHOT_FAILED'].includes(error.code) || isRefusedByFault(error),
+    onConfirmed: () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id),
+    limitDisks: (freeBytes) => {
+      for (const { machine } of this.cluster.nodes)
+        machine.volume.capacityBytes = machine.volume.usedBytes + freeBytes
+    },
+    count: (what) => this.scene.count(what),
+  })
+
+  constructor(profile: ReplicatedStoreProfile, trace: Trace) {
+    const scene = new ClusterScene(profile, trace)
+    super(scene, { inspector: clientOf(scene.world.machine('inspector').process('admin')) })
+  }
+
+  protected async setUp(): Promise<void> {
+    await this.cluster.format()
+    this.spawn(this.keepNodesRunning())
+    await this.poller.until('the start', () => this.cluster.isUp)
+  }
+
+  protected async runWorkload(): Promise<void> {
+    for (let index = 0; index < this.profile.log.programs; index++) {
+      const shared = this.profile.store.sharesProjection ? this.#programs[0]?.projection : undefined
+      const program = new Program(this.#store, this.world.machine(`app${index}`), shared)
+      program.hasWrongClock = index === 0 && this.profile.store.hasWrongClock
+      this.#programs.push(program)
+    }
+  }
+
+  protected async injectFaults(): Promise<void> {
+    const { cluster, nemesis, profile, world } = this
+    const prng = this.#prng
+    // In the other seeds, faults also strike while the store is created.
+    if (prng.chance(0.8))
+      await this.poller.until('the first transaction', () => this.#store.model.depth > 0)
+    const endMs = world.nowMs + profile.operations * TICK_MS
+    for (let faults = 0; faults < profile.faults && world.nowMs < endMs; faults++) {
+      await this.sleep(nemesis.gapMs())
+      const dice = prng.float()
+      const topic = prng.pick([LOG_NAME, LOG_NAME, `${LOG_NAME}.meta`])
+      if (dice < 0.5) strikeProgram(world, cluster, prng.pick(this.#programs), prng)
+      else if (dice < 0.8) nemesis.strike()
+      else await strikeLeader(cluster, nemesis, this.inspector, prng, topic)
+    }
+    await this.sleep(Math.max(0, endMs - world.nowMs))
+    nemesis.heal()
+    // The callers repeat what has failed.
+    await this.sleep(2_000)
+    if (!profile.log.deposesLeader) return
+    cutOffWithLeader(world, cluster, prng.pick(this.#programs))
+    await this.sleep(DEPOSED_MS)
+    nemesis.heal()
+  }
+
+  protected async check(): Promise<void> {
+    await checkEnding(this.#store, this.#programs, this.poller, () => this.cluster.powerCut())
+    this.cluster.kill()
+  }
+}

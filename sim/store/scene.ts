@@ -1,0 +1,52 @@
+import type { AnyStore, LogError, LogEvent } from '../../src/log/embedded/index.ts'
+import type { StoreSettings } from '../../src/log/embedded/store/index.ts'
+import type { SimProcess, World } from '../index.ts'
+import { Violation } from '../violation.ts'
+import { Model } from './model.ts'
+import type { Tables } from './model.ts'
+import type { StorePlan } from './profile.ts'
+
+export type Store = AnyStore<Tables, string> & { readonly log: { readonly start: number } }
+export type Settings = StoreSettings<Tables, string> & { onEvent: (event: LogEvent) => void }
+
+/** What differs between the two logs. */
+export interface Host {
+  open(process: SimProcess, settings: Settings): Promise<Store>
+  /** True if the faults of this seed can cause that error. */
+  explains(error: LogError): boolean
+  /** Called when a transaction is confirmed. */
+  onConfirmed(): void
+  /** The disks have only so much room from now on. */
+  limitDisks(freeBytes: number): void
+  readonly count: (what: string) => void
+}
+
+/** What all programs of a seed share. It outlives their processes. */
+export class StoreScene {
+  readonly world: World
+  readonly plan: StorePlan
+  readonly host: Host
+  readonly model: Model
+  idCount = 0
+  /** How many transactions the declared subscriber has handled, in any instance. */
+  handledDepth = 0
+  /** The id of each event, by what it must depend on. */
+  readonly eventIds = new Map<string, string>()
+
+  constructor(world: World, plan: StorePlan, host: Host) {
+    this.world = world
+    this.plan = plan
+    this.host = host
+    this.model = new Model(plan, host.count)
+  }
+
+  /** For checks in a function that the store calls, and whose errors it may drop. */
+  failing<T>(checks: () => T): T {
+    try {
+      return checks()
+    } catch (error) {
+      if (error instanceof Violation) this.world.fail(error)
+      throw error
+    }
+  }
+}
