@@ -1,5 +1,5 @@
 /**
- * A process of `replicated-log.ts`: a copy of a state machine of registers, and callers that write and
+ * A process of `replicated-log.ts`: a copy of the registers, and callers that write and
  * read them. It notes each call and each answer in a file, which outlives its `kill -9`.
  *
  * It prints a line for each ten answers, and names the log's leader for each line on stdin. On SIGTERM
@@ -11,39 +11,38 @@ import { openSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { present } from '../../src/base/index.ts'
 import { findLeaders } from '../../src/client/index.ts'
-import { LogError, openStateMachine } from '../../src/replicated/package/index.ts'
+import { LogError } from '../../src/replicated/package/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
-import type { Entry, Register } from './replicated-log-history.ts'
+import type { Entry } from './replicated-log-history.ts'
+import { checkExpected, SUBJECTS } from './replicated-log-registers.ts'
+import type { RegisterOptions } from './replicated-log-registers.ts'
 
-export interface CopyOptions {
-  readonly brokers: string
-  readonly log: string
+export interface CopyOptions extends RegisterOptions {
+  readonly subject: keyof typeof SUBJECTS
   /** Unique in the run. */
   readonly name: string
   readonly file: string
   readonly callers: number
   /** The mean pause between two calls of a caller. */
   readonly pauseMs: number
-  readonly usesIfEnd: boolean
 }
 
 /** All copies use the same few keys, and move on after so many writes. That keeps Porcupine's search short. */
 const KEYS_AT_ONCE = 16
 const WRITES_PER_KEY = 100
-const EMPTY: Register = { value: '', writes: 0 }
 const PATIENCE_MS = 180_000
 
-const { brokers, log, name, file, callers, pauseMs, usesIfEnd } = JSON.parse(
-  process.argv[2] ?? '',
-) as CopyOptions
+const options = JSON.parse(process.argv[2] ?? '') as CopyOptions
+const { subject, brokers, log, name, file, callers, pauseMs } = options
 const history = openSync(file, 'a')
 let callCount = 0
 let answerCount = 0
 let isStopping = false
 
-const machine = await eventually('the log to open', open, PATIENCE_MS)
+const registers = await eventually('the log to open', () => SUBJECTS[subject](options), PATIENCE_MS)
 const client = new TestClient(brokers)
 const questions = createInterface(process.stdin).on('line', () => void nameLeader())
 process.once('SIGTERM', () => (isStopping = true))
@@ -52,22 +51,7 @@ await Promise.all(Array.from({ length: callers }, keepCalling))
 const allKeys = Array.from({ length: firstKey() + KEYS_AT_ONCE }, (_, key) => key)
 await eventually('the last read', () => read(allKeys).then(() => true), PATIENCE_MS)
 questions.close()
-await Promise.all([machine.close(), client.end()])
-
-function open() {
-  return openStateMachine(log, {
-    brokers,
-    // Shorter than some outages, so that commits fail.
-    timeoutMs: 4_000,
-    snapshotBytes: 16 * 1024,
-    initial: (): Record<number, Register> => ({}),
-    apply(state, { key, value }: { key: number; value: string }): Register {
-      const before = state[key] ?? EMPTY
-      state[key] = { value, writes: before.writes + 1 }
-      return before
-    },
-  })
-}
+await Promise.all([registers.close(), client.end()])
 
 async function keepCalling(): Promise<void> {
   for (;;) {
@@ -79,15 +63,14 @@ async function keepCalling(): Promise<void> {
 }
 
 function firstKey(): number {
-  return KEYS_AT_ONCE * Math.floor(machine.appliedEnd / (KEYS_AT_ONCE * WRITES_PER_KEY))
+  return KEYS_AT_ONCE * Math.floor(registers.writeCount() / (KEYS_AT_ONCE * WRITES_PER_KEY))
 }
 
 async function write(key: number): Promise<void> {
   const id = `${name}.${callCount++}`
-  const ifEnd = usesIfEnd && Math.random() < 0.05 ? machine.appliedEnd : undefined
   note({ id, key, value: id, callUs: nowUs() })
   try {
-    const seen = await machine.commit({ key, value: id }, { ifEnd })
+    const seen = await registers.write(key, id)
     note({ id, returnUs: nowUs(), seen })
   } catch (error) {
     if (error instanceof LogError && !error.mayBeStored) note({ id, isRefused: true })
@@ -97,8 +80,7 @@ async function write(key: number): Promise<void> {
 
 async function read(keys: readonly number[]): Promise<void> {
   const callUs = nowUs()
-  await machine.sync()
-  const seen = keys.map((key) => machine.state[key] ?? EMPTY)
+  const seen = await registers.read(keys)
   const returnUs = nowUs()
   for (const [index, key] of keys.entries()) {
     note({
@@ -107,14 +89,9 @@ async function read(keys: readonly number[]): Promise<void> {
       value: '',
       callUs,
       returnUs,
-      seen: seen[index] ?? EMPTY,
+      seen: present(seen[index], 'Each key has a register'),
     })
   }
-}
-
-function checkExpected(error: unknown): void {
-  const codes = ['UNAVAILABLE', 'CONFLICT', 'OUT_OF_RANGE']
-  if (!(error instanceof LogError && codes.includes(error.code))) throw error
 }
 
 function note(entry: Entry): void {

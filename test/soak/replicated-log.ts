@@ -3,9 +3,10 @@
  * leaders are killed, paused and cut off, and all nodes lose their power. Porcupine must find the
  * history linearizable, and must reject it with a planted stale read.
  *
+ * With `--subject store` they share a store, and repeat requests under their ids.
  * With `--brokers apache` the nodes are Apache Kafka, and there are only kills and pauses.
  *
- *     node test/soak/replicated-log.ts [--operations 100000] [--rounds 1] [--brokers highwater|apache] [--seed N]
+ *     node test/soak/replicated-log.ts [--operations 100000] [--rounds 1] [--subject machine|store] [--brokers highwater|apache] [--seed N]
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,6 +31,7 @@ export interface ReplicatedLogOptions {
   readonly operations: number
   /** Each round has every fault once. */
   readonly rounds: number
+  readonly subject: CopyOptions['subject']
   readonly brokers: keyof typeof SITES
   readonly seed: number
 }
@@ -42,11 +44,11 @@ const COPY_PAUSE_MS = 3_000
 const PATIENCE_MS = 180_000
 
 export async function replicatedLog(options: ReplicatedLogOptions, note: Note): Promise<void> {
-  const { operations, rounds, brokers, seed } = options
+  const { operations, rounds, subject, brokers, seed } = options
   const [porcupine = ''] = await required(installPorcupine())
   const random = randomNumbers(seed)
   const site = await SITES[brokers](random)
-  const copies = new Copies(site, (rounds * ROUND_MS * COPY_COUNT * CALLERS) / operations)
+  const copies = new Copies(site, subject, (rounds * ROUND_MS * COPY_COUNT * CALLERS) / operations)
   try {
     const faults = Array.from({ length: rounds }, () => faultsOf(site, copies)).flat()
     for (const [index, [name, strike]] of faults.entries()) {
@@ -96,13 +98,15 @@ class Copies {
   readonly files: string[] = []
   answerCount = 0
   readonly #site: Site
+  readonly #subject: CopyOptions['subject']
   readonly #pauseMs: number
   readonly #folder = temporaryFolder('history')
   readonly #children: Child[]
   #leader: number | undefined
 
-  constructor(site: Site, pauseMs: number) {
+  constructor(site: Site, subject: CopyOptions['subject'], pauseMs: number) {
     this.#site = site
+    this.#subject = subject
     this.#pauseMs = pauseMs
     this.#children = Array.from({ length: COPY_COUNT }, (_, index) => this.#start(index))
   }
@@ -166,7 +170,7 @@ class Copies {
     const file = join(this.#folder, `${name}.jsonl`)
     writeFileSync(file, '')
     this.files.push(file)
-    const calls = { callers: CALLERS, pauseMs: this.#pauseMs, usesIfEnd }
+    const calls = { subject: this.#subject, callers: CALLERS, pauseMs: this.#pauseMs, usesIfEnd }
     const options: CopyOptions = { brokers, log: LOG_NAME, name, file, ...calls }
     const [program, ...args] = [...withinOf(index), process.execPath, COPY, JSON.stringify(options)]
     const child = new Child(program, args)
@@ -183,6 +187,7 @@ if (import.meta.main) {
     options: {
       operations: numberFlag(100_000),
       rounds: numberFlag(1),
+      subject: { type: 'string', default: 'machine' },
       brokers: { type: 'string', default: 'highwater' },
       seed: numberFlag(Date.now() % 1_000_000),
     },
@@ -190,5 +195,13 @@ if (import.meta.main) {
   console.log(`seed ${values.seed}`)
   const counts = { operations: countOf(values, 'operations'), rounds: countOf(values, 'rounds') }
   const brokers = choiceOf('brokers', values.brokers, ['highwater', 'apache'])
-  await replicatedLog({ ...counts, brokers, seed: countOf(values, 'seed', 0) }, console.log)
+  const subject = choiceOf(
+    'subject',
+    values.subject,
+    brokers === 'apache' ? ['machine'] : ['machine', 'store'],
+  )
+  await replicatedLog(
+    { ...counts, subject, brokers, seed: countOf(values, 'seed', 0) },
+    console.log,
+  )
 }
