@@ -4,25 +4,30 @@ import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 
-const NAMES = ['kv', 'pages', 'cache', 'outbox', 'leader', 'shop']
+/** The services, with the packages that each needs to start. */
+const SERVICES = new Map([
+  ['shop', ['fastify', '@platformatic/kafka']],
+  ['wallet', ['fastify']],
+])
+const NAMES = ['kv', 'pages', 'cache', 'outbox', 'leader', ...SERVICES.keys()]
 const [name = '', ...args] = process.argv.slice(2)
 if (!NAMES.includes(name)) refuse(`name one of ${NAMES.join(', ')}`)
 
 const isWorkingCopy = existsSync(join(import.meta.dirname, '../src/log'))
 const flags = isWorkingCopy ? ['--conditions=highwater-source'] : []
 const folder = join(import.meta.dirname, name)
-const main = name === 'shop' ? join(shopFolder(), 'main.ts') : join(folder, 'main.js')
+const main = SERVICES.has(name) ? join(serviceFolder(), 'main.ts') : join(folder, 'main.js')
 const child = spawn(process.execPath, [...flags, main, ...args], { stdio: 'inherit' })
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
   process.on(signal, () => child.kill(signal))
 child.on('exit', (code) => process.exit(code ?? 1))
 
 /** Node runs no TypeScript inside `node_modules`, so a project gets a copy of its own. */
-function shopFolder() {
-  if (!process.features.typescript) refuse('the shop needs Node.js 22.22, or 24.6 and later')
+function serviceFolder() {
+  if (!process.features.typescript) refuse(`the ${name} needs Node.js 22.22, or 24.6 and later`)
   if (isWorkingCopy) return folder
-  const copy = resolve('shop-example')
-  const packages = ['fastify', '@platformatic/kafka']
+  const copy = resolve(`${name}-example`)
+  const packages = SERVICES.get(name) ?? []
   try {
     for (const each of packages) createRequire(copy).resolve(each)
   } catch {
@@ -31,7 +36,7 @@ function shopFolder() {
   if (!existsSync(copy)) {
     cpSync(folder, copy, { recursive: true })
     writeFileSync(join(copy, 'package.json'), '{ "type": "module" }\n')
-    console.log(`Copied the shop to ${copy}`)
+    console.log(`Copied the ${name} to ${copy}`)
   }
   return copy
 }

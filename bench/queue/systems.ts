@@ -1,7 +1,9 @@
 /** Each queue with its server, which flushes before it acknowledges, and its two client processes. */
-import { chownSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { installFromCondaForge, installFromNpm, required } from '../../test/harness/install.ts'
+import { POSTGRES, startPostgres } from '../../test/harness/postgres.ts'
+import type { Postgres } from '../../test/harness/postgres.ts'
 import { Child, freePorts, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { ownBytesOf, residentBytesOf } from '../lib/figures.ts'
 import { Remote } from '../lib/remote.ts'
@@ -9,11 +11,9 @@ import { startHighwater } from '../lib/servers.ts'
 import type { LIBRARIES } from './libraries.ts'
 import type { Commands } from './program.ts'
 
-export const PEER_SERVERS = ['postgresql=18.6', 'redis-server=8.8.0']
+export const PEER_SERVERS = [POSTGRES, 'redis-server=8.8.0']
 export const PEER_LIBRARIES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0']
 
-/** The user and the group `nobody`. */
-const NOBODY = 65_534
 const START_MS_MAX = 60_000
 
 interface QueueServer {
@@ -70,7 +70,7 @@ export async function startPeers(): Promise<System[]> {
   const { programs, libraries } = await installQueuePeers()
   return [
     system('BullMQ', 'bullMq', libraries, await startRedis(programs)),
-    system('pg-boss', 'pgBoss', libraries, await startPostgres(programs)),
+    system('pg-boss', 'pgBoss', libraries, measured(await startPostgres(programs))),
   ]
 }
 
@@ -100,26 +100,7 @@ async function startRedis(programs: string): Promise<QueueServer> {
   }
 }
 
-async function startPostgres(programs: string): Promise<QueueServer> {
-  const [port = 0] = await freePorts(1)
-  const cwd = temporaryFolder('postgres')
-  // PostgreSQL refuses to run as root.
-  const isRoot = process.getuid?.() === 0
-  if (isRoot) chownSync(cwd, NOBODY, NOBODY)
-  const user = isRoot ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : []
-  const command = (name: string): string[] => [...user, join(programs, name), '-D', cwd]
-  const layout = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C']
-  await runOk('setpriv', [...command('initdb'), ...layout], { cwd })
-  const settings = {
-    listen_addresses: '127.0.0.1',
-    port,
-    unix_socket_directories: '',
-    fsync: 'on',
-    synchronous_commit: 'on',
-  }
-  const args = Object.entries(settings).map(([key, value]) => `--${key}=${value}`)
-  const child = new Child('setpriv', [...command('postgres'), ...args], { cwd })
-  await child.waitForOutput(/ready to accept connections/, START_MS_MAX)
+function measured({ port, child, stop }: Postgres): QueueServer {
   const pids = async (): Promise<number[]> => {
     const { stdout } = await runOk('ps', ['-o', 'pid=', '--ppid', String(child.pid)])
     return [child.pid, ...stdout.trim().split(/\s+/).map(Number)]
@@ -129,9 +110,6 @@ async function startPostgres(programs: string): Promise<QueueServer> {
     pids,
     // Its processes share their buffers, which the sum of their resident sets would count many times.
     memoryBytes: async () => ownBytesOf(await pids()),
-    async stop() {
-      await child.stop()
-      rmSync(cwd, { recursive: true })
-    },
+    stop,
   }
 }

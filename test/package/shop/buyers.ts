@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { eventually } from '../../harness/eventually.ts'
-import { FINISHED_MAX, PATIENCE_MS } from './site.ts'
+import { PATIENCE_MS } from '../deployment.ts'
+import { FINISHED_MAX } from './site.ts'
 import type { Site } from './site.ts'
 
 interface Purchase {

@@ -10,8 +10,9 @@ import { callHere } from '../../harness/cli.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import { LENIENT_POLICY, startManagedKafka } from '../../harness/managed/managed-kafka.ts'
 import { Child, freePorts } from '../../harness/processes.ts'
+import { PATIENCE_MS, WARNING } from '../deployment.ts'
 import { until } from './buyers.ts'
-import { PATIENCE_MS, projectWithShop, WARNING } from './site.ts'
+import { projectWithShop } from './site.ts'
 
 interface Cluster {
   /** Whoever connects here is a super user. */

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { readFileSync, renameSync } from 'node:fs'
 
 import type { Prng } from '../../../src/base/index.ts'
+import { ALL } from '../deployment.ts'
 import { until } from './buyers.ts'
 import type { Buyers } from './buyers.ts'
-import { ALL } from './site.ts'
 import type { Site } from './site.ts'
 
 export interface World {
@@ -178,7 +178,7 @@ async function secure({ site }: World): Promise<void> {
   await site.shell(
     'highwater acl create --allow User:shop --operation read --topic payments --group payments',
   )
-  site.secured.shop = true
+  site.secured.service = true
   await site.deploy()
   await restartAll(5)
 }

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 
 import { Prng } from '../../../src/base/index.ts'
+import { WARNING } from '../deployment.ts'
 import { Buyers } from './buyers.ts'
 import { EVENTS } from './events.ts'
 import type { EventName, LifeEvent, World } from './events.ts'
-import { Site, V4, WARNING } from './site.ts'
+import { Site, V4 } from './site.ts'
 
 /** Every event, in an order that is possible. A cluster that was restored onto one machine may grow again. */
 export function eventsOf(seed: number): EventName[] {

@@ -6,9 +6,10 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { firstSeed, isLong, seeds } from '../../harness/depth.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../../harness/processes.ts'
+import { PATIENCE_MS } from '../deployment.ts'
 import { until } from './buyers.ts'
 import { eventsOf, live } from './life.ts'
-import { PATIENCE_MS, projectWithShop, Site } from './site.ts'
+import { projectWithShop, Site } from './site.ts'
 
 const SHORT_LIFE = ['move', 'grow', 'restore-one']
 const chosen = process.env['SHOP_EVENTS']?.split(',')

@@ -1,0 +1,105 @@
+/** The accounts, and the transactions on them. Any deploy may edit these: none is ever replayed. */
+import { randomUUID } from 'node:crypto'
+import { TransactionError } from 'highwater/log'
+import type { AnyStore, Transaction } from 'highwater/log'
+
+export type Account = { owner: string | null; cents: number }
+export type Tables = { accounts: Account }
+
+/** The client chooses the id, and after any failure sends the same request again. */
+export type Payment = { id: string; account: string; cents: number }
+/** What the bank gets, and lists in its statement. */
+export type Payout = Payment & { reference: string }
+
+export type Wallet = AnyStore<Tables, Payout>
+type Tx = Transaction<Tables, Payout>
+
+const PAYOUT_CENTS_MAX = 5_000
+
+export function openAccount(
+  wallet: Wallet,
+  { id, account, owner }: { id: string; account: string; owner: string },
+) {
+  return wallet.transact(
+    (tx) => {
+      if (tx.get('accounts', account)) return tx.refuse('the account exists')
+      tx.set('accounts', account, { owner, cents: 0 })
+      return { account, owner }
+    },
+    { id, request: { open: account, owner } },
+  )
+}
+
+export function deposit(wallet: Wallet, { id, account, cents }: Payment) {
+  return wallet.transact((tx) => ({ balance: credit(tx, account, cents) }), {
+    id,
+    request: { deposit: cents, account },
+  })
+}
+
+export function transfer(wallet: Wallet, { id, account, cents, to }: Payment & { to: string }) {
+  return wallet.transact(
+    (tx) => {
+      if (to === account) return tx.refuse('the same account')
+      // If the debit is refused, the credit is discarded.
+      credit(tx, to, cents)
+      return { balance: debit(tx, account, cents) }
+    },
+    { id, request: { transfer: cents, account, to } },
+  )
+}
+
+export function payOut(wallet: Wallet, { id, account, cents }: Payment) {
+  return wallet.transact(
+    (tx) => {
+      if (cents > PAYOUT_CENTS_MAX) return tx.refuse('over the limit')
+      debit(tx, account, cents)
+      const reference = randomUUID()
+      tx.emit({ id, account, cents, reference })
+      return { reference }
+    },
+    { id, request: { payOut: cents, account } },
+  )
+}
+
+/**
+ * After a restore, books a payout that the bank has made. It has the id and the request of `payOut`, so
+ * it changes nothing if the store has that payout. The money is gone, so it may overdraw the account.
+ */
+export async function reconcile(wallet: Wallet, { id, account, cents, reference }: Payout) {
+  try {
+    await wallet.transact(
+      (tx) => {
+        const before = tx.get('accounts', account) ?? { owner: null, cents: 0 }
+        tx.set('accounts', account, { ...before, cents: before.cents - cents })
+        return { reference }
+      },
+      { id, request: { payOut: cents, account } },
+    )
+  } catch (error) {
+    if (!(error instanceof TransactionError && error.code === 'ANSWER_ERASED')) throw error
+  }
+}
+
+/** Removes the owner's name from the store's files. The answer of `openAccount` has it too. */
+export async function forget(wallet: Wallet, { account }: { account: string }) {
+  await wallet.transact((tx) => tx.set('accounts', account, { ...find(tx, account), owner: null }))
+  await wallet.erase({ dropAnswers: true, waitMs: 60_000 })
+  return { account }
+}
+
+function find(tx: Tx, account: string): Account {
+  return tx.get('accounts', account) ?? tx.refuse('no such account')
+}
+
+function credit(tx: Tx, account: string, cents: number): number {
+  const before = find(tx, account)
+  if (!Number.isSafeInteger(before.cents + cents)) return tx.refuse('too much money')
+  tx.set('accounts', account, { ...before, cents: before.cents + cents })
+  return before.cents + cents
+}
+
+function debit(tx: Tx, account: string, cents: number): number {
+  if (find(tx, account).cents < cents) return tx.refuse('insufficient funds')
+  return credit(tx, account, -cents)
+}
