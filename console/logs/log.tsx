@@ -90,12 +90,19 @@ function Summary(detail: LogDetail & { cause: string | null | undefined }) {
   )
 }
 
+/** The versions above it are reserved for stores. */
+const MACHINE_VERSION_MAX = 9e15
+
+function versionText(version: number | null) {
+  return (version ?? 0) > MACHINE_VERSION_MAX ? 'store' : number(version)
+}
+
 function Figures({ start, end, sizeBytes, version }: LogDetail) {
   const figures = {
     Start: number(start),
     End: number(end),
     Size: size(sizeBytes),
-    Version: number(version),
+    Version: versionText(version),
   }
   return (
     <dl class="figures">
@@ -204,7 +211,7 @@ function Changes({ rows, start, end, stop }: LogDetail & { rows: readonly LogCha
           ['Offset', opener, 'name'],
           ['Kind', kindOf, 'word'],
           ['Time', (it) => <Time ms={it.timestampMs} />],
-          ['Version', (it) => number(it.version), 'number'],
+          ['Version', (it) => versionText(it.version), 'number'],
           ['Value', (it) => excerpt(it.value?.text ?? '–'), 'clip'],
         ]}
         isStacked

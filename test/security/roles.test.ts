@@ -11,6 +11,7 @@ import type { Presets, Rights } from '../../src/cli/security/presets.ts'
 import { createTopic, updateFeatures } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { createAllAcls } from '../../src/client/security/index.ts'
+import type { AnyStore } from '../../src/log/embedded/index.ts'
 import { deleteQueue, FinalError, JobQueue, layoutOf } from '../../src/queue/index.ts'
 import type { QueueError } from '../../src/queue/index.ts'
 import type { JobQueueOptions } from '../../src/queue/job-queue.ts'
@@ -18,10 +19,17 @@ import { inWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import type { Log, StateMachine } from '../../src/replicated/api.ts'
 import { checkMachine } from '../../src/replicated/check.ts'
-import { ReadOnlyMachine, ReplicatedLog, ReplicatedMachine } from '../../src/replicated/index.ts'
+import {
+  openReplicatedStore,
+  ReadOnlyMachine,
+  ReplicatedLog,
+  ReplicatedMachine,
+} from '../../src/replicated/index.ts'
 import { deleteLog, findLog } from '../../src/replicated/inspect/index.ts'
 import { LIST } from '../../src/replicated/log-world.fixture.ts'
 import { Snapshotter } from '../../src/replicated/snapshotter.ts'
+import { Bank, pay, payWithSnapshots, positionOf } from '../store/wallet.fixture.ts'
+import type { Tables } from '../store/wallet.fixture.ts'
 
 const KEEPS_HISTORY = { keepHistoryMs: 86_400_000 }
 const HOUR = { delayMs: 3_600_000 }
@@ -221,7 +229,7 @@ const FIRST = { ...LIST, keepChangesMs: Infinity }
 
 const LOG_SCENES: Record<string, Scene> = {
   async read(trial, world) {
-    const admin = await ReplicatedMachine.open(world.client(), 'log', FIRST)
+    await using admin = await ReplicatedMachine.open(world.client(), 'log', FIRST)
     await admin.commit('a')
     await admin.snapshot()
     const log = trial.noting(await ReplicatedLog.open(trial.client, 'log', { readOnly: true }))
@@ -241,7 +249,7 @@ const LOG_SCENES: Record<string, Scene> = {
   },
 
   async follow(trial, world) {
-    const admin = await ReplicatedMachine.open(world.client(), 'log', LIST)
+    await using admin = await ReplicatedMachine.open(world.client(), 'log', LIST)
     await admin.commit('a')
     const list = trial.noting(await ReadOnlyMachine.open(trial.client, 'log', LIST))
     const reader = await list.openReader('db')
@@ -285,6 +293,53 @@ const LOG_SCENES: Record<string, Scene> = {
   },
 }
 
+/** Each follows the scene of its role above, with a store in the log's place. */
+const STORE_SCENES: Record<string, Scene> = {
+  async read(trial, world) {
+    await using admin = await openReplicatedStore(world.client(), 'log', new Bank().settings)
+    await using store = await openReplicatedStore(trial.client, 'log', {
+      tables: ['accounts'],
+      readOnly: true,
+    })
+    await payWithSnapshots(admin, 'abc')
+    await store.sync()
+    expect(store.read((view) => view.get('accounts', 'ada'))).toEqual({ cents: 97 })
+  },
+
+  async follow(trial, world) {
+    const bank = new Bank()
+    await using admin = await openReplicatedStore<Tables, string>(world.client(), 'log', {
+      ...bank.settings,
+      subscribers: {},
+    })
+    const store = trial.noting(
+      await openReplicatedStore(trial.client, 'log', { ...bank.settings, readOnly: true }),
+    )
+    let after = positionOf(store)
+    await store.subscribe('db', ({ position }) => (after = position), { after })
+    await payWithSnapshots(admin, 'abc')
+    await world.until(() => bank.paid === 'abc' && after === positionOf(admin))
+    await store.close()
+    expect(await admin.subscribers()).toMatchObject([
+      { name: 'bank', lag: 0 },
+      { name: 'db', lag: 0 },
+    ])
+  },
+
+  async write(trial, world) {
+    await (await ReplicatedLog.open(world.client(), 'log')).close()
+    const bank = new Bank()
+    const store = trial.noting(await openReplicatedStore(trial.client, 'log', bank.settings))
+    await payWithSnapshots(store, 'abc')
+    await store.erase({ dropAnswers: true })
+    expect(bank.paid).toBe('abc')
+    await expect(pay(store, 'a')).rejects.toMatchObject({ code: 'ANSWER_ERASED' })
+    expect(await store.removeSubscriber('bank')).toBe(true)
+    expect(await store.subscribers()).toEqual([])
+    await store.close()
+  },
+}
+
 function listed(rights: readonly Rights[]): string[] {
   return rights.flatMap(({ operations, type, names }) =>
     operations.flatMap((operation) => names.map((name) => `${operation} ${type} ${name}`)),
@@ -301,6 +356,12 @@ describe.each([
       inTrial(async (trial, world) => {
         await trial.allow({ [kind]: [name], role: [role] })
         await (scenes[role] as Scene)(trial, world)
+        if (kind === 'log' && STORE_SCENES[role]) {
+          const admin = world.client()
+          await deleteLog(admin, await findLog(admin, name), () => Promise.resolve(true))
+          await world.sleep(100)
+          await STORE_SCENES[role](trial, world)
+        }
         expect(calls.filter((it) => !trial.calls.has(it))).toEqual([])
         const used = trial.audited('allowed')
         expect(listed(rights).filter((it) => !used.includes(it))).toEqual(
@@ -366,7 +427,8 @@ test('every method of both libraries belongs to a role', () => {
   // The classes of the log have methods of their own, so the compiler lists the public ones.
   type Methods<T> = { [Key in keyof T & string]: T[Key] extends Function ? Key : never }[keyof T &
     string]
-  const ofLog: Record<Exclude<Methods<Log> | Methods<StateMachine<object, 0>>, 'close'>, 0> = {
+  type OfLog = Methods<Log> | Methods<StateMachine<object, 0>> | Methods<AnyStore<object>>
+  const ofLog: Record<Exclude<OfLog, 'close' | 'stats'>, 0> = {
     commit: 0,
     commitAll: 0,
     sync: 0,
@@ -384,6 +446,10 @@ test('every method of both libraries belongs to a role', () => {
     openReader: 0,
     readers: 0,
     removeReader: 0,
+    transact: 0,
+    subscribe: 0,
+    subscribers: 0,
+    removeSubscriber: 0,
   }
   expect(callsOf(logPresets('log'))).toEqual(expect.arrayContaining(Object.keys(ofLog)))
 })

@@ -1,7 +1,11 @@
 import type { Command } from 'commander'
 import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
-import { describeDirectory } from '../../log/embedded/description/index.ts'
+import {
+  describeDirectory,
+  describeStoreRecord,
+  isStoreVersion,
+} from '../../log/embedded/description/index.ts'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
 import {
@@ -95,11 +99,15 @@ const READERS: readonly Column<Described['readers'][number]>[] = [
   { title: 'lag', align: 'right', cell: ({ lag }) => lag },
 ]
 
+const VERSION: Column<ChangeRow> = { title: 'version', align: 'right', cell: (it) => it.version }
+
 async function print(described: Described): Promise<void> {
   const { log, start, end, sizeBytes, version, problem, stop, keepChangesMs } = described
   const size = sizeBytes === null ? 'size unknown' : formatSize(sizeBytes)
+  const isStore = isStoreVersion(version)
+  const kind = isStore ? 'a store' : `version ${version ?? 'unknown'}`
   printText(
-    `Log ${oneLine(log)}: ${counted(end - start, 'record')}, start ${start}, end ${end}, ${size}, version ${version ?? 'unknown'}`,
+    `Log ${oneLine(log)}: ${counted(end - start, 'record')}, start ${start}, end ${end}, ${size}, ${kind}`,
   )
   if (keepChangesMs === Number.MAX_SAFE_INTEGER) printText('It keeps all changes.')
   else if (keepChangesMs > 0) printText(`It keeps changes for ${keepChangesMs} ms.`)
@@ -119,12 +127,12 @@ async function print(described: Described): Promise<void> {
     printText(indented(`-> ${advice}`))
   }
   await printSection('Snapshots', SNAPSHOTS, described.snapshots)
-  await printSection('Named readers', READERS, described.readers)
+  await printSection(isStore ? 'Subscribers' : 'Named readers', READERS, described.readers)
   const mark = (offset: number): string => (offset === stop?.offset ? 'stopped at ' : '')
   const columns: readonly Column<ChangeRow>[] = [
     { title: 'offset', align: 'right', cell: ({ offset }) => `${mark(offset)}${offset}` },
     { title: 'time', cell: ({ timestampMs }) => isoTime(timestampMs) },
-    { title: 'version', align: 'right', cell: (it) => it.version },
+    ...(isStore ? [] : [VERSION]),
     { title: 'change', cell: changeText },
   ]
   if (described.changes.length > 0) await printSection('Changes', columns, described.changes)
@@ -139,9 +147,10 @@ async function printSection<Row>(
   if (rows.length > 0) await printTable(columns, rows)
 }
 
-function changeText({ kind, value }: ChangeRow): string {
+function changeText(row: ChangeRow): string {
+  const { kind, value } = row
   const notes = [kind !== 'change' && `(${kind})`, value?.encoding === 'hex' && '(hex)']
-  const { text = '', sizeBytes = 0 } = value ?? {}
-  const rest = text.length > EXCERPT_CHARS && `... (${formatSize(sizeBytes)})`
+  const text = describeStoreRecord(row) ?? value?.text ?? ''
+  const rest = text.length > EXCERPT_CHARS && `... (${formatSize(value?.sizeBytes ?? 0)})`
   return [...notes, text.slice(0, EXCERPT_CHARS), rest].filter(Boolean).join(' ')
 }

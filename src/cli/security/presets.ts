@@ -138,8 +138,8 @@ export function logPresets(name: string): Presets {
         rights: [],
       },
       follow: {
-        who: 'the same with named readers, or a queue whose `topic` is the log',
-        calls: ['openReader'],
+        who: 'the same with named readers or subscribers, or a queue whose `topic` is the log',
+        calls: ['openReader', 'subscribe'],
         rights: [onTopics(['WRITE'], meta)],
       },
       write: {
@@ -154,6 +154,9 @@ export function logPresets(name: string): Presets {
           'erase',
           'openReader',
           'removeReader',
+          'transact',
+          'subscribers',
+          'removeSubscriber',
         ],
         rights: [onTopics(['WRITE', 'DELETE'], name, meta)],
       },

@@ -52,7 +52,7 @@ ${renderPresets(queuePresets('mails'))}
 
 ## A replicated log
 
-For the [log or state machine](../guides/replicated-log.md) \`orders\`. Every role may make the calls of \`read\`.
+For the [log, store or state machine](../guides/replicated-log.md) \`orders\`. Every role may make the calls of \`read\`.
 
 ${renderPresets(logPresets('orders'))}
 

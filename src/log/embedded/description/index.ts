@@ -4,5 +4,6 @@ export type { ChangeRow, ChangesQuery, LogDescription, LogSummary } from './desc
 export { describeDirectory } from './directory.ts'
 export { growthOf } from './growth.ts'
 export { operateDirectory } from './operated-directory.ts'
+export { describeStoreRecord, isStoreVersion } from './store-records.ts'
 export { effectsOf, planLogTrim } from './trim-plan.ts'
 export type { OperatedLog, TrimPlan } from './trim-plan.ts'

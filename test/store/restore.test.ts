@@ -1,0 +1,96 @@
+/**
+ * A store through a backup and a restore.
+ *
+ * @module-tag ci
+ */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
+import { openStore } from '../../src/log/embedded/index.ts'
+import { openReplicatedStore } from '../../src/replicated/index.ts'
+import { restoreRights, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import { temporaryFolder } from '../harness/processes.ts'
+import { Bank, pay, payWithSnapshots, positionOf } from './wallet.fixture.ts'
+import type { Wallet } from './wallet.fixture.ts'
+
+// Simulated time would pass while a node imports these.
+await import('../../src/backup/service/archiving.ts')
+await import('../../src/backup/service/index.ts')
+
+interface Place<Opened extends Wallet> {
+  readonly open: (bank: Bank) => Promise<Opened>
+  /** Resolves with the function that restores this point. */
+  readonly backUp: (wallet: Opened) => Promise<() => Promise<void>>
+  readonly until: (isDone: () => boolean) => Promise<unknown>
+}
+
+async function expectRestored<Opened extends Wallet>({ open, backUp, until }: Place<Opened>) {
+  const bank = new Bank()
+  bank.isDown = true
+  await using first = await open(bank)
+  await payWithSnapshots(first, 'abc')
+  await expect(first.transact((tx) => tx.refuse('no'), { id: 'refused' })).rejects.toThrow('no')
+  const kept = positionOf(first)
+  const restore = await backUp(first)
+  bank.isDown = false
+  await pay(first, 'd')
+  const lost = positionOf(first)
+  await pay(first, 'e')
+  await until(() => bank.paid === 'abcde')
+  await first.close()
+  await restore()
+
+  const before = bank.events.splice(0)
+  await using restored = await open(bank)
+  expect(positionOf(restored)).toBe(kept)
+  expect(await pay(restored, 'b')).toBe(98)
+  await expect(pay(restored, 'refused')).rejects.toMatchObject({ code: 'REFUSED', message: 'no' })
+
+  // The log grows to the lost position and beyond, even with the same transaction at its offset.
+  for (const id of 'dfe') {
+    const subscribing = restored.subscribe('ahead', () => {}, { after: lost })
+    await expect(subscribing).rejects.toMatchObject({ code: 'OUT_OF_RANGE' })
+    await pay(restored, id)
+  }
+  const projected: unknown[] = []
+  await restored.subscribe('db', ({ writes }) => projected.push(writes[0]?.value?.cents), {
+    after: kept,
+  })
+  await until(() => bank.paid === 'abcdfe' && projected.length === 3)
+  expect(projected).toEqual([96, 95, 94])
+  expect(bank.events.filter(({ value }) => value !== 'f')).toEqual(before)
+}
+
+test('a restored embedded store has its rows, answers and ids of events, and refuses a lost position', () => {
+  let path = join(temporaryFolder('store'), 'wallet')
+  const url = pathToFileURL(temporaryFolder('backup')).href
+  return expectRestored({
+    open: (bank: Bank) => openStore(path, bank.settings),
+    async backUp(wallet) {
+      await (await startBackup(wallet.log, { url })).close()
+      return async () => void (await restoreLog((path += '.restored'), { url }))
+    },
+    until: async (isDone) => await expect.poll(isDone).toBe(true),
+  })
+})
+
+test(
+  'a restored replicated store has its rows, answers and ids of events, and refuses a lost position',
+  RightsWorld.with(
+    (world) =>
+      expectRestored({
+        open: (bank) => openReplicatedStore(world.client(), 'log', bank.settings),
+        async backUp() {
+          const timeMs = await world.backedUpMs()
+          return async () => {
+            await world.deleteLog()
+            await world.allowOnly(restoreRights())
+            await world.restoreLog(timeMs)
+          }
+        },
+        until: (isDone) => world.until(isDone),
+      }),
+    { hasBackup: true },
+  ),
+)
