@@ -72,7 +72,7 @@ async function play(host: Machine, open: Open, removesLock: boolean): Promise<vo
   const { clock } = host.world.machine('user').process('user').io
   const isFlushed = open === openLibrary || prng.pick([true, true, false])
   const start = (name: string, port: number) => open(host.process(name).io, port, isFlushed)
-  const pauseMs = prng.pick([10, 10, 100, 1_000])
+  const pauseMs = prng.pick([10, 50, 500, 5_000])
   const acknowledged: Array<[offset: number, value: string]> = []
   let sentCount = 0
   const write = async (writer: Writer, count: number): Promise<void> => {
@@ -85,8 +85,8 @@ async function play(host: Machine, open: Open, removesLock: boolean): Promise<vo
   volume.lockCheckMs = prng.pick([0.1, 5, 50])
   const first = await start('first', 9092)
   await write(first, 12)
-  const writing = write(first, 200).catch(() => {})
-  await sleep(clock, prng.float() * 250)
+  const writing = write(first, 1_000).catch(() => {})
+  await sleep(clock, prng.float() * (open === openNode ? 1_000 : 100))
 
   if (removesLock) await host.process('rm').io.disk.removeAsync('/data/.lock')
   else volume.hasFileLocks = false

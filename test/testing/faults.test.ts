@@ -117,7 +117,7 @@ test('a full disk refuses records until the fault ends', async () => {
 test('a full disk refuses the first record after a pause too', async () => {
   await simulate({ seed: 1, brokers: 1, topics: ['orders'] }, async ({ kafka, clock }) => {
     await kafka.topic('orders').seed(['tea'])
-    await clock.sleep('2 s')
+    await clock.sleep('3 s')
     const full = kafka.broker(1).disk.fill()
     const seeding = kafka
       .topic('orders')

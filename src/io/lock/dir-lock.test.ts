@@ -78,7 +78,7 @@ describe.each(['blocking', 'background'] as const)('with %s checks', (checks) =>
 
   test.each(Object.entries(FLUSHES))('%s fails if it outlasts the lock', async (_, flush) => {
     const scene = await locked(checks)
-    scene.volume.extraSyncMs = 1_000
+    scene.volume.extraSyncMs = 5_000
     const both = Promise.all([flush(scene), scene.second.acquire()])
     await expect(scene.world.settle(both)).rejects.toThrow('highwater.holder')
   })
@@ -101,18 +101,18 @@ test('writes to an open file share a blocking check, and a change by path has it
   expect(() => disk.writeFile('/d/new', BYTES)).toThrow('.lock was removed')
 })
 
-test('steady writes never wait for a background check', async () => {
+test('steady writes never wait for a background check, even with turns of 300 ms', async () => {
   const { world, volume, lock } = await locked('background')
-  volume.lockCheckMs = 50
+  volume.lockCheckMs = 600
   for (let count = 0; count < 40; count++) {
     expect(lock.hasLease()).toBe(true)
-    await world.run({ forMs: 50 })
+    await world.run({ forMs: 300 })
   }
 })
 
 test('a background check that hangs holds up a write, and not the event loop', async () => {
   const { world, volume, raw, file } = await locked('background')
-  await world.run({ forMs: 1_000 })
+  await world.run({ forMs: 5_000 })
   volume.lockCheckMs = 60_000
   const writing = file.writeAsync([BYTES], 4096)
   file.close()

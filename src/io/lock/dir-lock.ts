@@ -23,8 +23,8 @@ import type { FileLock, Stamp } from './file-lock.ts'
  */
 export type LockChecks = 'blocking' | 'background'
 
-/** A background check takes several turns of an event loop that may be busy. */
-const LEASE_MS: Readonly<Record<LockChecks, number>> = { blocking: 10, background: 250 }
+/** A background check must fit into half a lease. It takes two turns of a loop that may be overloaded. */
+const LEASE_MS: Readonly<Record<LockChecks, number>> = { blocking: 10, background: 2_000 }
 /** Leaves time for a write that has begun at the end of a lease. */
 const WAIT_FACTOR = 1.2
 

@@ -3,7 +3,9 @@
  * `stat` from a cache for a second or more. It is never flushed: a power cut ends its holder too.
  */
 import {
-  readFile,
+  close,
+  open,
+  read,
   readFileSync,
   readlinkSync,
   statfsSync,
@@ -31,6 +33,7 @@ const LEASE_MS_MAX = 2_000
  * a look at other processes, for which Deno asks its user.
  */
 const SHORT_MS = 20
+const STAMP_BYTES_MAX = 1024
 /** A nearly full disk needs what it has left to open the log and delete records. */
 const SPARE_BLOCKS = 16
 const SPARE_FILES = 16
@@ -40,6 +43,7 @@ export class StampFile implements Stamp {
   readonly #isHeldAsync: () => Promise<boolean>
   /** What we have left there. Empty for no file; null if the disk could not tell. */
   #text: string | null = null
+  #closed: Promise<void> | null = null
 
   constructor(dir: () => string, isHeldAsync: () => Promise<boolean>) {
     this.#dir = dir
@@ -74,13 +78,12 @@ export class StampFile implements Stamp {
   }
 
   async checkAsync(): Promise<{ isHeld: boolean; isOurs: boolean }> {
-    const reading = new Promise<string | null>((resolve) => {
-      readFile(this.#path, 'utf8', (error, text) => resolve(error ? textAfter(error) : text))
-    })
+    const reading = this.#readAsync()
     return { isHeld: await this.#isHeldAsync(), isOurs: this.#matches(await reading) }
   }
 
-  remove(): Promise<void> {
+  async remove(): Promise<void> {
+    await this.#closed
     return new Promise((resolve) => unlink(this.#path, () => resolve()))
   }
 
@@ -104,6 +107,20 @@ export class StampFile implements Stamp {
     } catch (error) {
       return textAfter(error)
     }
+  }
+
+  /** Takes two turns of the event loop, where `readFile` takes four. */
+  #readAsync(): Promise<string | null> {
+    return new Promise((resolve) => {
+      open(this.#path, 'r', (failure, descriptor) => {
+        if (failure) return resolve(textAfter(failure))
+        const bytes = Buffer.alloc(STAMP_BYTES_MAX)
+        read(descriptor, bytes, 0, bytes.length, 0, (error, count) => {
+          this.#closed = new Promise((done) => close(descriptor, () => done()))
+          resolve(error ? null : bytes.toString('utf8', 0, count))
+        })
+      })
+    })
   }
 
   #matches(text: string | null): boolean {
