@@ -7,7 +7,7 @@ import * as queueLibrary from '../queue/package/index.ts'
 import { layoutOf } from '../queue/storage/layout.ts'
 import { NEW_QUEUE_MARK } from '../queue/storage/setup.ts'
 import { checkMachine } from '../replicated/check.ts'
-import { ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
+import { openReplicatedStore, ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
 import { LIST } from '../replicated/log-world.fixture.ts'
 import * as logLibrary from '../replicated/package/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
@@ -156,6 +156,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     deleteQueue: deleteQueue(client(), layoutOf('old')),
     openLog: ReplicatedLog.open(client(), 'plain'),
     openStateMachine: world.openList(client(), 'new-log'),
+    openStore: openReplicatedStore(client(), 'store', { tables: ['rows'] }),
     checkStateMachine: checkMachine(client(), 'past', { ...LIST_2, timeoutMs: 30_000 }),
   })
   await Promise.all([takeover, ofLog])
