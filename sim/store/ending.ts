@@ -18,7 +18,10 @@ export async function checkEnding(
   const first = present(programs[0], 'There is a program')
   const writeInEach = async (when: string): Promise<void> => {
     for (const program of programs)
-      await poller.retry(`a transaction ${when}`, () => program.attempt(WRITE))
+      await poller.retry(
+        `a transaction ${when}`,
+        async () => program.isResting && program.attempt(WRITE),
+      )
   }
   for (const program of programs) program.shallRest = true
   await writeInEach('after the faults')
@@ -34,7 +37,7 @@ export async function checkEnding(
     programs.every(({ projection }) => projection.depth === model.depth),
   )
   if (plan.keepIdsMs === DAY_MS) return
-  await poller.until('the expiry of all ids', () => first.restingStore?.stats().idCount === 0)
+  await poller.until('the expiry of all ids', () => first.store?.stats().idCount === 0)
   host.count('stores whose ids all expired')
 }
 

@@ -18,6 +18,7 @@ interface Opening {
   /** What this instance has shown or answered. */
   depth: number
   shallClose: boolean
+  isResting: boolean
 }
 
 export class Program {
@@ -28,8 +29,7 @@ export class Program {
   hasWrongClock = false
   /** Its callers end, and its store stays open. */
   shallRest = false
-  /** Set while it rests. */
-  #resting: Opening | null = null
+  #opening: Opening | null = null
   readonly #scene: StoreScene
   readonly #prng: Prng
 
@@ -45,13 +45,17 @@ export class Program {
     this.process = this.#start()
   }
 
-  get restingStore(): Store | undefined {
-    return this.#resting?.store
+  get isResting(): boolean {
+    return this.#opening?.isResting === true
   }
 
-  /** Tries one transaction while it rests. Resolves with false if a fault has prevented its answer. */
+  get store(): Store | undefined {
+    return this.#opening?.store
+  }
+
+  /** Tries one transaction. Resolves with false if a fault has prevented its answer. */
   async attempt(order: Order): Promise<boolean> {
-    const opening = this.#resting
+    const opening = this.#opening
     if (opening === null || opening.shallClose) return false
     return this.#transact(opening, order).then(
       () => true,
@@ -66,7 +70,7 @@ export class Program {
     const restart = (): void => void (this.process = this.#start())
     process.own({
       die: () => {
-        this.#resting = null
+        this.#opening = null
         this.#scene.world.schedule(this.#prng.int(1, 300), 'restart a program', restart)
       },
     })
@@ -97,26 +101,26 @@ export class Program {
       snapshotBytes,
       onEvent: (event) => this.#checkEvent(event),
     })
-    const opening = { store, depth, shallClose: false }
+    const opening = { store, depth, shallClose: false, isResting: false }
     try {
       this.#note('has opened the store')
       this.#read(opening)
       if (store.log.start > 0) scene.host.count('openings of a trimmed log')
       await this.projection.follow(store, clock)
+      this.#opening = opening
       const calling = Array.from({ length: callers }, () => this.#keepCalling(opening))
       // It may close in the middle of the other calls.
       await Promise.race(calling)
       if (opening.shallClose) calling.push(store.close())
       await Promise.all(calling)
       opening.shallClose ||= !hasSubscriber
-      while (!opening.shallClose) {
-        this.#resting = opening
-        await sleep(clock, 200)
-      }
+      opening.isResting = true
+      while (!opening.shallClose) await sleep(clock, 200)
     } catch (error) {
       this.#explain(error)
     }
-    this.#resting = null
+    opening.shallClose = true
+    this.#opening = null
     await store.close()
   }
 

@@ -29,7 +29,7 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
       }),
     explains: (error) =>
       ['UNAVAILABLE', 'SNAPSHOT_FAILED'].includes(error.code) || isRefusedByFault(error),
-    onConfirmed: () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id),
+    onConfirmed: () => this.#afterAnswer(),
     limitDisks: (freeBytes) => {
       for (const { machine } of this.cluster.nodes)
         machine.volume.capacityBytes = machine.volume.usedBytes + freeBytes
@@ -85,5 +85,12 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   protected async check(): Promise<void> {
     await checkEnding(this.#store, this.#programs, this.poller, () => this.cluster.powerCut())
     this.cluster.kill()
+  }
+
+  /** The client's next request may reach an instance that has not heard of this transaction. */
+  #afterAnswer(): void {
+    const prng = this.#prng
+    this.nemesis.answered(prng.pick(this.cluster.nodes).id)
+    if (prng.chance(0.3)) this.spawn(prng.pick(this.#programs).attempt({ ending: 'look' }))
   }
 }

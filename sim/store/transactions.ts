@@ -2,6 +2,7 @@
 import type { Prng } from '../../src/base/index.ts'
 import { LogError, TransactionError } from '../../src/log/embedded/index.ts'
 import type { Transaction } from '../../src/log/embedded/index.ts'
+import { Violation } from '../violation.ts'
 import { check, checkEqual, listOf, sizeOf } from './model.ts'
 import type { Call, Rows, Run, Tables, Value } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
@@ -64,6 +65,7 @@ export async function transact(
     )
     return answered(scene, call, model.run(result.run), false)
   } catch (error) {
+    if (error instanceof Violation) throw error
     if (error instanceof TransactionError && error.code === 'REFUSED')
       return answered(scene, call, model.run(error.message), true)
     scene.world.note(`program: ${call.lastRun?.number} with ${id} fails: ${String(error)}`)
