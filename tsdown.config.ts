@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'tsdown'
 import type { Rolldown, UserConfig } from 'tsdown'
 import { THREAD_ENTRIES } from './src/base/package-files.ts'
+import { lazyStore, STORE_ENTRY } from './tools/lazy-store.ts'
 import { LIBRARIES_FILE, librariesOf } from './tools/libraries.ts'
 import { importTracedFiles, writeTracedFiles } from './tools/traced-files.ts'
 
@@ -127,8 +128,18 @@ export default defineConfig([
   // One file of its own for each module system: whoever embeds the log loads nothing of the server.
   {
     ...common,
+    plugins: [...common.plugins, lazyStore],
     entry: { 'log/index': 'src/log/embedded/index.ts' },
     format: ['esm', 'cjs'],
+    treeshake: { moduleSideEffects: false },
+    clean: false,
+  },
+  // Either log loads it at the first `openStore`.
+  {
+    ...common,
+    entry: { 'log/store': STORE_ENTRY },
+    format: ['esm', 'cjs'],
+    outputOptions: { ...common.outputOptions, codeSplitting: false },
     treeshake: { moduleSideEffects: false },
     clean: false,
   },
@@ -171,6 +182,7 @@ export default defineConfig([
   {
     ...common,
     name: 'replicated',
+    plugins: [...common.plugins, lazyStore],
     entry: { 'log/replicated': 'src/replicated/package/index.ts' },
     format: ['esm', 'cjs'],
     outputOptions: { ...common.outputOptions, codeSplitting: false },

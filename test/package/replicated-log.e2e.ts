@@ -125,16 +125,17 @@ test('a second version keeps the results of the first, and stops its copy', asyn
 })
 
 test.each(['js', 'cjs'])(
-  'the .%s files of the two logs share no storage or network code',
+  'the .%s files of the two logs share no storage or network code, and leave out the store',
   (end) => {
     const classesIn = (entry: string): string[] => {
       const path = join(project.folder, `node_modules/highwater/dist/log/${entry}.${end}`)
       const code = readFileSync(path, 'utf8')
-      return ['LogManager', 'PartitionLog', 'NodeConnection', 'KafkaServer'].filter(
+      return ['LogManager', 'PartitionLog', 'NodeConnection', 'KafkaServer', 'Transactor'].filter(
         (it) => code.includes(`${it} = class`) || code.includes(`class ${it} `),
       )
     }
     expect(classesIn('index')).toEqual(['LogManager', 'PartitionLog'])
     expect(classesIn('replicated')).toEqual(['NodeConnection'])
+    expect(classesIn('store')).toEqual(['Transactor'])
   },
 )

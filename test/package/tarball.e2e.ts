@@ -177,6 +177,28 @@ console.log(JSON.stringify([...loaded]))
   })
 })
 
+it.each(['await import', 'require'])('loads the store at its first use, after %s', async (load) => {
+  const name = `store-${load.replace(' ', '-')}`
+  write(
+    `${name}.cjs`,
+    `async function main() {
+  const { openStore, LogError, TransactionError } = ${load}('highwater/log')
+  const store = await openStore('${name}', { tables: ['a'] })
+  const errorOf = (work) => store.transact(work).catch((error) => error)
+  await store.transact((tx) => tx.set('a', 'b', 1))
+  console.log(JSON.stringify([
+    store.read((view) => view.get('a', 'b')),
+    (await errorOf((tx) => tx.refuse('no'))) instanceof TransactionError,
+    (await errorOf((tx) => tx.emit(1))) instanceof LogError,
+  ]))
+  await store.close()
+}
+main()
+`,
+  )
+  expect(JSON.parse(await node(`${name}.cjs`))).toEqual([1, true, true])
+})
+
 describe('the examples', () => {
   it.each(EXAMPLES)('%s runs as an ES module', async (name) => {
     write(`${name}.mjs`, `import 'highwater/examples/${name}/main.js'\n`)

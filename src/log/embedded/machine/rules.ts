@@ -22,7 +22,7 @@ export const TAKES_EARLIER_CHANGE = Symbol('takes earlier change')
 export const ENCODE_IN_PARTS = Symbol('encode in parts')
 
 /** Marks the rules of a store. No deploy changes them, so they have no fields and no checksum. */
-export const STORE_RULES = Symbol('store rules')
+export const STORE_RULES = Symbol.for('highwater.store.rules')
 
 export interface StoreRules {
   readonly mayCreate: boolean

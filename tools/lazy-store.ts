@@ -1,0 +1,23 @@
+/**
+ * Lets both logs load the store, `dist/log/store.js`, at its first use. The sources import it directly,
+ * because simulated time cannot wait for an `import()`. It is a build of its own, so each log stays one
+ * file. It has copies of the helpers that it imports, and shares no module's state with a log.
+ */
+import type { Rolldown } from 'tsdown'
+
+export const STORE_ENTRY = 'src/log/embedded/store/store.ts'
+
+const STAND_IN = `export const OpenedStore = {
+  open: async (host, signal) => (await LOAD_STORE()).OpenedStore.open(host, signal),
+}`
+
+export const lazyStore: Rolldown.Plugin = {
+  name: 'lazy-store',
+  load: (id) => (id.replaceAll('\\', '/').endsWith(STORE_ENTRY) ? STAND_IN : null),
+  // Jest cannot `import()`.
+  renderChunk: (code, _, { format }) =>
+    code.replace(
+      'LOAD_STORE()',
+      format === 'cjs' ? 'require("./store.cjs")' : 'import("./store.js")',
+    ),
+}
