@@ -33,7 +33,7 @@ function runOf({ model, eventIds }: StoreScene, stored: StoredTransaction<Tables
   )
 
   for (const [index, { id }] of stored.events.entries()) {
-    const source = `${run.call.id ?? run.number} ${index}`
+    const source = `${run.call.id ?? run.number} ${run.call.request} ${index}`
     if (eventIds.has(source)) checkEqual('event id', id, eventIds.get(source))
     else check(![...eventIds.values()].includes(id), 'event id', `${source} has that of another`)
     eventIds.set(source, id)

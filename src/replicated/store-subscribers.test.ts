@@ -14,7 +14,7 @@ const addAll = (store: TestStore, count: number) =>
 /** Trims all that nobody holds, with records that reach no subscriber. */
 async function trim(store: TestStore): Promise<void> {
   for (let round = 0; round < 2; round++) {
-    await store.transact(() => null, { id: `trim ${store.log.end}` })
+    await store.transact(() => null, { id: `trim ${store.log.end}`, request: null })
     await store.snapshot()
   }
 }
@@ -30,7 +30,9 @@ onBothLogs((run) => {
       await before.close()
       const store = await open({ subscribers })
       const previous = positionOf(store)
-      await answerOf(store.transact((tx) => [tx.emit('never'), tx.refuse('no')], { id: 'x' }))
+      await answerOf(
+        store.transact((tx) => [tx.emit('never'), tx.refuse('no')], { id: 'x', request: null }),
+      )
       await store.transact((tx) => {
         for (const value of [1, 2]) tx.emit(add('a', value)(tx))
         tx.delete('cents', 'old')
@@ -100,11 +102,28 @@ onBothLogs((run) => {
       await script.transact((tx) => tx.emit(1))
       await trim(script)
       await script.close()
-      await (await open({ subscribers: { payouts() {} } })).close()
-      await open({ subscribers: { bank } })
+      const renamed = await open({ subscribers: { payouts() {} } })
+      expect(await answerOf(renamed.removeSubscriber('bank'))).toBe('BUSY')
+      await renamed.close()
+      const store = await open({ subscribers: { bank } })
       await world.sleep(100)
+      expect(await store.removeSubscriber('bank')).toBe(true)
       expect(got).toMatchObject([{ events: [{ value: 1 }] }])
       expect(events()).toEqual(['log.subscriber.missing'])
+    }),
+  )
+
+  test(
+    'gives new event ids to another request that takes an expired id',
+    run(async ({ open, world }) => {
+      const ids = new Set<unknown>()
+      const bank = (it: Delivered) => ids.add(it.events[0]?.id)
+      const store = await open({ keepIdsMs: 1000, subscribers: { bank } })
+      for (const request of [1, 2]) {
+        await store.transact((tx) => tx.emit('pay'), { id: 'x', request })
+        await world.sleep(2000)
+      }
+      expect(ids.size).toBe(2)
     }),
   )
 
@@ -220,7 +239,7 @@ test(
     await writer.transact((tx) => tx.emit(1))
     await world.sleep(100)
     expect(got).toEqual([got[1], got[0]])
-    await writer.removeSubscriber('bank')
+    await writer.removeSubscriber('bank', { force: true })
     await world.sleep(2500)
     await addAll(writer, 1)
     await world.sleep(100)

@@ -119,9 +119,11 @@ onBothLogs((run) => {
       )
       const late = (tx: Tx) => Promise.resolve(add('a', 1)(tx)).then(() => add('a', 1)(tx))
       const options = [
-        { id: undefined },
-        { id: '' },
-        { id: 7 },
+        { id: undefined, request: null },
+        { id: '', request: null },
+        { id: 7, request: null },
+        ...['ada/undefined', [], ['ada', undefined], ['ada', '']].map((id) => ({ id, request: 1 })),
+        { id: 'x' },
         { request: 1 },
         { id: 'x', request: undefined },
         { id: 'x', request: new Map() },
@@ -131,7 +133,7 @@ onBothLogs((run) => {
       ]
       const calls = [
         ...[...works, late, async () => 1, null as never, ...NO_JSON.map((it) => () => it)].map(
-          (work) => store.transact<unknown>(work, { id: 'x' }),
+          (work) => store.transact<unknown>(work, { id: 'x', request: null }),
         ),
         ...options.map((it) => store.transact(add('a', 1), it as never)),
       ]
@@ -143,7 +145,7 @@ onBothLogs((run) => {
         'its function has returned',
       )
       expect(store.log.end).toBe(end)
-      expect(await store.transact(add('a', 1), { id: 'x' })).toBe(1)
+      expect(await store.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
     }),
   )
 
@@ -155,14 +157,14 @@ onBothLogs((run) => {
         Promise.all(
           [
             store
-              .transact(add('a', -1), { id: 'refused' })
+              .transact(add('a', -1), { id: 'refused', request: null })
               .catch((error: unknown) => error instanceof TransactionError && error.message),
             store.transact(add('a', 5), { id: 'paid', request: { x: 1, y: [{ p: 1, q: 2 }] } }),
             store.transact(add('a', 5), { id: 'paid', request: { y: [{ q: 2, p: 1 }], x: 1 } }),
             store.transact(add('a', 5), { id: 'paid', request: { x: '1', y: [{ p: 1, q: 2 }] } }),
-            store.transact(add('a', 5), { id: 'paid' }),
-            store.transact((tx) => void add('a', 1)(tx), { id: 'nothing' }),
-            store.transact((tx) => add('a', 1)(tx) && null, { id: 'null' }),
+            store.transact(add('a', 5), { id: 'paid', request: null }),
+            store.transact((tx) => void add('a', 1)(tx), { id: 'nothing', request: null }),
+            store.transact((tx) => add('a', 1)(tx) && null, { id: 'null', request: null }),
           ].map(answerOf),
         )
       for (let round = 0; round < 3; round++) {
@@ -182,8 +184,20 @@ onBothLogs((run) => {
       await store.erase({ dropAnswers: true })
       await store.close()
       store = await open()
-      expect(await answerOf(store.transact(add('a', 5), { id: 'null' }))).toBe('ANSWER_ERASED?')
+      expect(await answerOf(store.transact(add('a', 5), { id: 'null', request: null }))).toBe(
+        'ANSWER_ERASED?',
+      )
       expect(centsOf(store, 'a')).toBe(7)
+    }),
+  )
+
+  test(
+    'keeps the parts of an id apart',
+    run(async ({ open }) => {
+      const store = await open()
+      const ids = [['a', 'b,c'], ['a,b', 'c'], '["a","b,c"]', ['a', 'b,c']]
+      const calls = ids.map((id) => store.transact(add('a', 1), { id, request: null }))
+      expect(await Promise.all(calls)).toEqual([1, 2, 3, 1])
     }),
   )
 
@@ -192,7 +206,7 @@ onBothLogs((run) => {
     (isStored) =>
       run(async ({ open }) => {
         const store = await open()
-        await store.transact(add('b', 2), { id: 'old' })
+        await store.transact(add('b', 2), { id: 'old', request: null })
         let shown: unknown = 'not asked'
         onNextCommit(async (commit) => {
           shown = centsOf(store, 'a')
@@ -202,18 +216,18 @@ onBothLogs((run) => {
         const pay = vi.fn(add('a', 5))
         const answers = await Promise.all(
           [
-            store.transact(pay, { id: 'x' }),
-            store.transact(pay, { id: 'x' }),
+            store.transact(pay, { id: 'x', request: null }),
+            store.transact(pay, { id: 'x', request: null }),
             store.transact(look('a')),
             store.transact((tx) => tx.list('cents').length),
-            store.transact(pay, { id: 'old' }),
+            store.transact(pay, { id: 'old', request: null }),
           ].map(answerOf),
         )
         expect(answers).toEqual(
           isStored ? ['NO_SPACE?', 'NO_SPACE?', 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2],
         )
         expect([shown, pay.mock.calls.length]).toEqual([undefined, 1])
-        expect(await store.transact(pay, { id: 'x' })).toBe(5)
+        expect(await store.transact(pay, { id: 'x', request: null })).toBe(5)
       })(),
   )
 
@@ -269,10 +283,10 @@ onBothLogs((run) => {
     run(async ({ open, world, events }) => {
       // Each has a row of 66 bytes, and an id of 161.
       const store = await open({ sizeBytesMax: 2 * 227, keepIdsMs: 2000 })
-      const create = (id: string) => answerOf(store.transact(add(id, 1), { id }))
+      const create = (id: string) => answerOf(store.transact(add(id, 1), { id, request: null }))
       expect(await Promise.all(['a', 'b', 'c', 'a'].map(create))).toEqual([1, 1, 'STORE_FULL', 1])
       expect(store.stats()).toEqual({ sizeBytes: 454, sizeBytesMax: 454, rowCount: 2, idCount: 2 })
-      await store.transact((tx) => tx.delete('cents', 'b'), { id: 'delete' })
+      await store.transact((tx) => tx.delete('cents', 'b'), { id: 'delete', request: null })
       expect(await store.transact(add('a', 1))).toBe(2)
       await world.sleep(3000)
       expect(store.stats()).toMatchObject({ sizeBytes: 66, idCount: 0 })
@@ -290,15 +304,15 @@ onBothLogs((run) => {
       const first = await open({ keepIdsMs: 5000 })
       await first.transact(add('b', 1))
       await world.sleep(6000)
-      await first.transact(add('a', 1), { id: 'x' })
+      await first.transact(add('a', 1), { id: 'x', request: null })
       await first.close()
       const second = await open({ keepIdsMs: 1000 })
       const wallMs = io.clock.wallMs.bind(io.clock)
       vi.spyOn(io.clock, 'wallMs').mockImplementation(() => wallMs() + 1e10)
       await world.sleep(4500)
-      expect(await second.transact(add('a', 1), { id: 'x' })).toBe(1)
+      expect(await second.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
       await world.sleep(1500)
-      expect(await second.transact(add('a', 1), { id: 'x' })).toBe(2)
+      expect(await second.transact(add('a', 1), { id: 'x', request: null })).toBe(2)
     }),
   )
 
@@ -373,10 +387,31 @@ describe('the instances of a replicated store', () => {
       )
       expect(seen.toSorted((a, b) => a - b)).toEqual(seen.map((_, index) => index + 1))
       expect(Math.min(...counts)).toBeGreaterThanOrEqual(seen.length / 5)
-      expect(await Promise.all(stores.map((it) => it.transact(add('b', 1), { id: 'x' })))).toEqual([
-        1, 1, 1, 1,
-      ])
+      // A turn takes one record.
+      expect(stores[0]?.log.end).toBeLessThan(1.3 * seen.length)
+      expect(
+        await Promise.all(stores.map((it) => it.transact(add('b', 1), { id: 'x', request: null }))),
+      ).toEqual([1, 1, 1, 1])
       expect(events()).toEqual([])
+    }),
+  )
+
+  test(
+    'do not wait for one that has nothing more to store',
+    replicated(async ({ open, io }) => {
+      const stores = [await open(), await open(), await open()]
+      const waitsMs: number[] = []
+      await Promise.all(
+        stores.map(async (store, index) => {
+          for (let count = 0; count < 4 * (index + 1); count++) {
+            const startMs = io.clock.monotonicMs()
+            await store.transact(add('a', 1))
+            waitsMs.push(io.clock.monotonicMs() - startMs)
+          }
+        }),
+      )
+      // In simulated time. After so long, an instance is dropped from the line.
+      expect(Math.max(...waitsMs)).toBeLessThan(200)
     }),
   )
 
@@ -389,8 +424,10 @@ describe('the instances of a replicated store', () => {
         delayed.push(commit)
         return Promise.reject(new LogError('UNAVAILABLE', 'no answer', undefined, true))
       })
-      expect(await answerOf(one.transact(add('a', 1), { id: 'x' }))).toBe('UNAVAILABLE?')
-      expect(await other.transact(add('a', 1), { id: 'x' })).toBe(1)
+      expect(await answerOf(one.transact(add('a', 1), { id: 'x', request: null }))).toBe(
+        'UNAVAILABLE?',
+      )
+      expect(await other.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
       expect(await Promise.all(delayed.map((it) => answerOf(it())))).toEqual(['CONFLICT'])
     }),
   )
@@ -424,12 +461,14 @@ describe('the instances of a replicated store', () => {
     'repeat a durable answer in an outage, and end all other calls',
     replicated(async ({ open, world }) => {
       const store = await open()
-      await store.transact(add('a', 1), { id: 'x' })
+      await store.transact(add('a', 1), { id: 'x', request: null })
       world.node(1).kill()
       await world.sleep(100)
       const others = [add('a', 1), look('a'), look('b')].map((it) => answerOf(store.transact(it)))
       await world.sleep(100)
-      expect(await Promise.race([store.transact(add('a', 1), { id: 'x' }), ...others])).toBe(1)
+      expect(
+        await Promise.race([store.transact(add('a', 1), { id: 'x', request: null }), ...others]),
+      ).toBe(1)
       expect(await Promise.all(others)).toEqual(['UNAVAILABLE', 'UNAVAILABLE', 'UNAVAILABLE'])
     }),
   )

@@ -123,7 +123,9 @@ test('a store is listed, healthy and deleted as a log, and its successor has oth
   await expect.poll(() => bank.paid).toBe('a')
   await first.transact((tx) => tx.delete('accounts', 'ada'))
   await first.transact((tx) => tx.set('accounts', 'long'.repeat(5_000), { cents: 1 }))
-  await expect(first.transact((tx) => tx.refuse('no'), { id: 'b' })).rejects.toThrow('no')
+  await expect(first.transact((tx) => tx.refuse('no'), { id: 'b', request: null })).rejects.toThrow(
+    'no',
+  )
   await first.close()
   expect(await run('log describe wallet')).toMatch(
     /is created[^]*delete accounts "ada"[^]*longlong.*KiB[^]*refuse "no"/,

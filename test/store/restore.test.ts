@@ -30,7 +30,9 @@ async function expectRestored<Opened extends Wallet>({ open, backUp, until }: Pl
   bank.isDown = true
   await using first = await open(bank)
   await payWithSnapshots(first, 'abc')
-  await expect(first.transact((tx) => tx.refuse('no'), { id: 'refused' })).rejects.toThrow('no')
+  await expect(
+    first.transact((tx) => tx.refuse('no'), { id: 'refused', request: null }),
+  ).rejects.toThrow('no')
   const kept = positionOf(first)
   const restore = await backUp(first)
   bank.isDown = false

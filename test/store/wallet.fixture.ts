@@ -35,7 +35,7 @@ export function pay(wallet: Wallet, id: string): Promise<number> {
       tx.emit(id)
       return cents
     },
-    { id },
+    { id, request: null },
   )
 }
 

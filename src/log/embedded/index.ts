@@ -83,6 +83,7 @@ export type {
   RowWrite,
   StoredTransaction,
   StoreEraseOptions,
+  StoreSettings,
   StoreStats,
   StoreView,
   SubscribeOptions,

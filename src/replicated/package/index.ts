@@ -66,6 +66,7 @@ export type {
   RowWrite,
   StoredTransaction,
   StoreEraseOptions,
+  StoreSettings,
   StoreStats,
   StoreView,
   SubscribeOptions,

@@ -20,6 +20,7 @@ export function updateLine(line: string[], record: StoreRecord | null): void {
   if (record === null) line.length = 0
   else if (!record.waits) line.splice(0, line.indexOf(record.writer) + 1)
   else if (!line.includes(record.writer)) line.push(record.writer)
+  if (record?.rejoins) line.push(record.writer)
 }
 
 export class Appender {
@@ -27,6 +28,7 @@ export class Appender {
   readonly #line: string[]
   readonly #writer: string
   #commitMs = 0
+  #isPassing = false
 
   constructor(context: StoreContext, line: string[]) {
     this.#context = context
@@ -49,8 +51,13 @@ export class Appender {
       }
       const ifEnd = machine.appliedEnd
       const startMs = io.clock.monotonicMs()
+      // Joining by a record of its own would take the offset on which the next in line counts.
+      const rejoins = this.#line.length > 1
       try {
-        await machine.commit({ writer: this.#writer, ...decided }, { ifEnd })
+        await machine.commit(
+          { writer: this.#writer, ...(rejoins && { rejoins }), ...decided },
+          { ifEnd },
+        )
         this.#commitMs = io.clock.monotonicMs() - startMs
         return true
       } catch (error) {
@@ -64,12 +71,19 @@ export class Appender {
     }
   }
 
-  /** For an instance that has got its turn, and has nothing to store after all. */
-  passTurn(): void {
-    if (this.#line[0] !== this.#writer) return
-    this.#line.shift()
+  /** Gives up this instance's turn when it comes, if it has nothing to store then. */
+  async passTurn(isIdle: () => boolean): Promise<void> {
+    const { machine } = this.#context
+    const line = this.#line
+    if (this.#isPassing || !line.includes(this.#writer)) return
+    this.#isPassing = true
+    if (line[0] !== this.#writer)
+      await machine.waitFor(() => line.indexOf(this.#writer) <= 0).catch(notStored)
+    this.#isPassing = false
+    if (line[0] !== this.#writer || !isIdle()) return
+    line.shift()
     // Without this record, the others only wait a little longer.
-    this.#context.machine.commit({ writer: this.#writer }).catch(notStored)
+    await machine.commit({ writer: this.#writer }).catch(notStored)
   }
 
   /** @param lostAt the offset that another instance has taken, or -1 */

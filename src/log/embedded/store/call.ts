@@ -90,13 +90,30 @@ const UNDECIDED: Outcome = { restsOn: 'own', isError: true, value: undefined }
 function checkedHashes(options: TransactOptions): Request['hashes'] {
   const { id, request } = options
   if (!('id' in options || 'request' in options)) return null
+  if (Array.isArray(id) && id.length > 0) for (const part of id) checkId(part, 'a part of id')
+  else checkId(id, 'id')
+  if (request === undefined) {
+    throw invalid(
+      'transact',
+      'id needs request, which says what was asked for. Without it another request with this id would get the first answer. Pass null if the id says it all',
+    )
+  }
+  checkValue(request, 'take the request')
+  return hashesOf(id, request)
+}
+
+function checkId(id: unknown, subject: string): void {
   if (typeof id !== 'string' || id === '') {
     const found = id === '' ? 'empty' : id === null ? 'null' : typeof id
     throw invalid(
       'transact',
-      `id is ${found}, need a string. Without it a repeat would be applied again`,
+      `${subject} is ${found}, need a string. Without it a repeat would be applied again`,
     )
   }
-  if ('request' in options) checkValue(request, 'take the request')
-  return hashesOf(id, request)
+  if (subject === 'id' && id.endsWith('undefined')) {
+    throw invalid(
+      'transact',
+      "id ends in 'undefined', so a part seems to be missing. Pass its parts as an array, such as [user, key]",
+    )
+  }
 }

@@ -72,11 +72,13 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
 export interface TransactOptions extends CallOptions {
   /**
    * Names one request, in the whole store and for ever. A repeat gets the first answer from any instance, and its
-   * function does not run. An id that is undefined or empty is refused.
+   * function does not run. It needs `request`. Pass several parts as an array, such as `[user, key]`.
+   * An id or a part that is undefined or empty is refused, and so is a string that ends in 'undefined'.
    */
-  readonly id?: string
+  readonly id?: string | readonly string[]
   /**
-   * What was asked for, as a JSON value. It needs `id`. A repeat with another one rejects with
+   * What was asked for, as a JSON value, or null if the id says it all. It needs `id`.
+   * A repeat with another one rejects with
    * TransactionError ID_REUSED. The order of the fields does not matter.
    */
   readonly request?: unknown
@@ -235,8 +237,14 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
   ): Promise<Frozen<Result>>
   /** The subscribers of all instances, sorted by name. Their positions are stored once a second. */
   subscribers(): Promise<ReaderStatus[]>
-  /** Ends a subscriber, and gives up what it has not handled. Resolves with false if there is none. */
-  removeSubscriber(name: string): Promise<boolean>
+  /**
+   * Ends a subscriber. Resolves with false if there is none. Rejects with LogError BUSY if events wait
+   * for it, unless `force` gives them up.
+   */
+  removeSubscriber(
+    name: string,
+    options?: { readonly force?: boolean | undefined },
+  ): Promise<boolean>
   /** Stores a snapshot now. The store also does that by itself. */
   snapshot(options?: CallOptions): Promise<void>
   /**

@@ -64,6 +64,10 @@ export class Delivery {
     this.#ended = this.#run()
   }
 
+  get offset(): number {
+    return this.#offset
+  }
+
   get isStopped(): boolean {
     return this.#stop.signal.aborted
   }

@@ -32,15 +32,30 @@ export function* transactionsOf(
   for (const [index, transaction] of transactions.entries()) {
     if (!isVisible(transaction)) continue
     const position = positionOf(record.offset, index, writer)
-    const { id = position, writes = [], events = [] } = transaction
+    const { request = position, writes = [], events = [] } = transaction
     yield freeze({
       writes: writes.map(([table, key, value]) => ({ table, key, value })),
-      events: events.map((value, at) => ({ id: eventIdOf(storeId, id, at), value })),
+      events: events.map((value, at) => ({ id: eventIdOf(storeId, request, at), value })),
       position,
       previous,
     })
     previous = position
   }
+}
+
+/** Whether the log has an event from `offset` on. Rejects with LogError. */
+export async function hasEventsFrom(context: StoreContext, offset: number): Promise<boolean> {
+  const { machine, log } = context
+  await machine.sync()
+  const { appliedEnd, state } = machine
+  for (let next = offset; (next = Math.max(next, log.start)) < appliedEnd;) {
+    for (const record of await recordsAt(context, next)) {
+      for (const { events } of transactionsOf(record, state.storeId))
+        if (events.length > 0) return true
+      next += 1
+    }
+  }
+  return false
 }
 
 /**

@@ -19,8 +19,10 @@ export interface Effects {
 export interface StoreRecord<Transaction = Effects> {
   /** Random for each opening. */
   readonly writer: string
-  /** The writer joins the line of waiting instances. With any other record it leaves. */
+  /** The writer joins the line of waiting instances. Any other record ends its turn. */
   readonly waits?: true
+  /** The writer has had its turn, and goes to the end of the line. */
+  readonly rejoins?: true
   /** The position on which the rest was decided. A record without it changes no state. */
   readonly after?: string
   readonly storeId?: string
@@ -114,9 +116,9 @@ export function offsetOf(position: unknown): number {
 }
 
 /** The request's hash includes the id, so nobody can guess a request without its id. */
-export function hashesOf(id: string, request: unknown): { id: string; request: string } {
+export function hashesOf(id: unknown, request: unknown): { id: string; request: string } {
   const idText = JSON.stringify(id)
-  const requestText = request === undefined ? '' : canonicalTextOf(request)
+  const requestText = canonicalTextOf(request)
   const digest = sha256(idText, 'base64url')
   return {
     // One long slice would keep the whole digest in memory.
@@ -125,7 +127,7 @@ export function hashesOf(id: string, request: unknown): { id: string; request: s
   }
 }
 
-/** @param transaction the hash of its id, or else its position */
+/** @param transaction the hash of its request, which includes its id, or else its position */
 export function eventIdOf(storeId: string, transaction: string, index: number): string {
   return sha256(`${storeId},${transaction},${index}`, 'hex').slice(0, 32)
 }

@@ -45,7 +45,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
     if (context.settings.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
   }
 
-  /** Rejects with LogError. It calls `host.open` before its first `await`. */
+  /** Rejects with LogError. The package loads this file at the first call: see tools/lazy-store.ts. */
   static async open(host: StoreHost, signal?: AbortSignal): Promise<OpenedStore> {
     const line: string[] = []
     const stopwatch = new Stopwatch(host.io.clock)
@@ -108,8 +108,8 @@ export class OpenedStore implements AnyStore<AnyTables> {
     return this.#context.machine.readers()
   }
 
-  removeSubscriber(name: string): Promise<boolean> {
-    return this.#subscribers.remove(name)
+  removeSubscriber(name: string, options = {}): Promise<boolean> {
+    return this.#subscribers.remove(name, options)
   }
 
   stats(): StoreStats {

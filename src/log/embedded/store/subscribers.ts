@@ -7,7 +7,7 @@ import type { SubscribeOptions, Subscriber, Subscription } from './contracts.ts'
 import { Delivery } from './delivery.ts'
 import type { DeliveryStart } from './delivery.ts'
 import { closed, invalid } from './errors.ts'
-import { offsetAfter } from './feed.ts'
+import { hasEventsFrom, offsetAfter } from './feed.ts'
 import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
 import { checkSubscriber, refuseUnknown } from './settings.ts'
@@ -103,7 +103,13 @@ export class Subscribers {
     }
   }
 
-  async remove(name: string): Promise<boolean> {
+  async remove(name: string, options: { readonly force?: boolean | undefined }): Promise<boolean> {
+    const action = `remove the subscriber '${name}'`
+    refuseUnknown(action, options, { force: true })
+    if (options.force !== true && (await this.#hasWaitingEvents(name))) {
+      const message = `Cannot ${action}: it has not handled all events. Run it under this name until it has, or give them up with { force: true }`
+      throw new LogError('BUSY', message)
+    }
     await this.#deliveries.get(name)?.close()
     return this.#context.machine.removeReader(name)
   }
@@ -114,6 +120,13 @@ export class Subscribers {
     await Promise.all(
       Array.from(this.#deliveries.values(), async (it) => it?.close({ catchesUp: true })),
     )
+  }
+
+  async #hasWaitingEvents(name: string): Promise<boolean> {
+    const reader = (await this.#context.machine.readers()).find((it) => it.name === name)
+    if (reader === undefined) return false
+    const offset = Math.max(reader.offset, this.#deliveries.get(name)?.offset ?? 0)
+    return hasEventsFrom(this.#context, offset)
   }
 
   #start(start: DeliveryStart): Delivery {

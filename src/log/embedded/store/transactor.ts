@@ -121,7 +121,7 @@ export class Transactor {
       if (chore) await (timeoutMs === Infinity ? chore : within(io.clock, CHORE_WAIT_MS, chore))
     } while (this.#waiting.length + this.#again.length + this.#chores.length > 0)
     this.#draining = null
-    this.#appender.passTurn()
+    void this.#appender.passTurn(() => this.#draining === null)
   }
 
   async #runBatch(): Promise<void> {
