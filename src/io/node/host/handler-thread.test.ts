@@ -4,6 +4,7 @@ import { HandlerThread } from './handler-thread.ts'
 /** `stream` writes without end. Any other call tells its body, and how the streams stand. */
 const HANDLER = `
   import { answerParent } from '${new URL('handler-thread.ts', import.meta.url).href}'
+  process.removeAllListeners('warning')
   const seen = { written: 0, open: 0 }
   answerParent(async ({ extra, body, signal, askParent }) => {
     if (extra === 'ask') body = await Promise.all([1, 2].map((it) => askParent(it).catch(String)))
