@@ -142,7 +142,7 @@ describe('the routes', () => {
         flushTimes,
         waits: { oldestWaitMs: () => 0, recentFlushMs: () => null },
         diskReading: { state: 'ok', oldestWaitMs: 0, recentFlushMs: null },
-        probe: () => Promise.resolve(),
+        probe: () => Promise.resolve(true),
         journalStats: null,
         strays: [],
       },
