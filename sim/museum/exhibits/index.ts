@@ -83,6 +83,11 @@ import { registryForgetsHighestId } from './registry-forgets-highest-id.ts'
 import { registryMissesTombstone } from './registry-misses-tombstone.ts'
 import { changeAppliedTwice } from './change-applied-twice.ts'
 import { syncTrustsADeposedLeader } from './sync-trusts-a-deposed-leader.ts'
+import { fullDiskConfirmsARead } from './full-disk-confirms-a-read.ts'
+import { failedHandlerIsSkipped } from './failed-handler-is-skipped.ts'
+import { idsAgeByTheWallClock } from './ids-age-by-the-wall-clock.ts'
+import { storeAnswersWithoutSync } from './store-answers-without-sync.ts'
+import { storeIgnoresAConflict } from './store-ignores-a-conflict.ts'
 import { fencedWriterCommits } from './fenced-writer-commits.ts'
 import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
 import { lockWithoutATimer } from './lock-without-a-timer.ts'
@@ -220,6 +225,11 @@ export const exhibits: readonly Exhibit[] = [
   registryForgetsHighestId,
   registryMissesTombstone,
   changeAppliedTwice,
+  storeIgnoresAConflict,
+  storeAnswersWithoutSync,
+  idsAgeByTheWallClock,
+  failedHandlerIsSkipped,
+  fullDiskConfirmsARead,
   syncTrustsADeposedLeader,
   fencedWriterCommits,
   pipeliningPassesTheBudget,

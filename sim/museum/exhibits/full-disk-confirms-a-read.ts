@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const fullDiskConfirmsARead: Exhibit = {
+  name: 'full-disk-confirms-a-read',
+  title: 'A caller hears of writes of its batch that the disk has then refused',
+  source: 'a planted bug',
+  profile: 'embedded-store',
+  needs: (run) => run.faultKinds.includes('noSpace'),
+  complaint: /^(refused transaction|stale read|lost update):/,
+  seeds: 40,
+  patches: [
+    {
+      file: 'src/log/embedded/store/batch.ts',
+      find: "run.hasReadPending ? 'others' : 'state'",
+      replace: "'state'",
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const storeAnswersWithoutSync: Exhibit = {
+  name: 'store-answers-without-sync',
+  title: 'A transaction that stores nothing is answered from a state that may be old',
+  source: 'a planted bug',
+  profile: 'replicated-store',
+  complaint: /^stale read:/,
+  seeds: 40,
+  patches: [
+    {
+      file: 'src/log/embedded/store/transactor.ts',
+      find: 'await machine.sync()',
+      replace: '',
+    },
+  ],
+}

@@ -1,0 +1,22 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const storeIgnoresAConflict: Exhibit = {
+  name: 'store-ignores-a-conflict',
+  title: 'A store that has lost a race stores the transactions that it decided before',
+  source: 'a planted bug',
+  profile: 'replicated-store',
+  complaint: /^(lost update|stale read|id forgotten|rows|position):/,
+  seeds: 40,
+  patches: [
+    {
+      file: 'src/log/embedded/store/appender.ts',
+      find: 'if (machine.state.revision !== revision) return false',
+      replace: '',
+    },
+    {
+      file: 'src/log/embedded/store/state.ts',
+      find: 'if (after !== this.position) throw',
+      replace: 'if (false) throw',
+    },
+  ],
+}
