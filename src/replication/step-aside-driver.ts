@@ -16,7 +16,7 @@ import type { Uuid } from '../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import type { DiskVerdict, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
-import { asideCauseOf, replicasToRemain } from '../metadata/index.ts'
+import { asideCauseOf, replicasAwaitedBy, replicasToRemain } from '../metadata/index.ts'
 import type {
   AsideCause,
   BrokerSettings,
@@ -165,6 +165,8 @@ export class StepAside {
   }
 
   #replicasToRemain(cause: AsideCause, topic: string, image: PartitionImage): number {
+    // A slow disk may stay slow for ever, and a move to it must end.
+    if (cause === 'slow' && replicasAwaitedBy(image).includes(this.#env.nodeId)) return Infinity
     return replicasToRemain(cause, this.#env.effectiveConfigOf(topic, image).minInsyncReplicas)
   }
 

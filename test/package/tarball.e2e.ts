@@ -171,7 +171,7 @@ console.log(JSON.stringify([...loaded]))
     const own = loaded.filter((url) => url.startsWith('highwater/'))
     expect(own).toEqual(['highwater/dist/log/index.js'])
     const others = loaded.filter((url) => !url.startsWith('highwater/'))
-    const builtin = /^node:(buffer|crypto|fs|module|path|tty)$/
+    const builtin = /^node:(buffer|crypto|fs|module|path|timers|tty)$/
     const small = /^(properties-file|@node-rs\/crc32|fs-native-extensions\/prebuilds)/
     expect(others.filter((url) => !builtin.test(url) && !small.test(url))).toEqual([])
   })

@@ -3,6 +3,7 @@
  * Apache Kafka, KIP-455). While it runs, `replicas` are the targets in their order, then those that
  * will go.
  */
+import { replicasAwaitedBy } from '../../metadata/index.ts'
 
 /** The part of a partition that a reassignment concerns. */
 export interface Assignment {
@@ -30,22 +31,16 @@ export function targetReplicas({
   return replicas.filter((id) => !removingReplicas.includes(id))
 }
 
-/**
- * What the partition becomes when its reassignment can be completed now, else null. All added
- * replicas must be in sync, and where the replication factor shrinks every target must be, so that
- * the partition does not lose safety by it (KAFKA-15665, KAFKA-19975).
- */
+/** What the partition becomes when its reassignment can be completed now, else null. */
 export function completedReassignment(
   partition: Assignment,
 ): Pick<Assignment, 'replicas' | 'isr'> | null {
-  const { addingReplicas, removingReplicas } = partition
+  const { removingReplicas } = partition
   if (!isReassigning(partition)) return null
   const isr = partition.isr.filter((id) => !removingReplicas.includes(id))
   const replicas = targetReplicas(partition)
   if (isr.length === 0 || replicas.length === 0) return null
-  const isShrinking = removingReplicas.length > addingReplicas.length
-  const needed = isShrinking ? replicas : addingReplicas
-  return needed.every((id) => isr.includes(id)) ? { replicas, isr } : null
+  return replicasAwaitedBy(partition).every((id) => isr.includes(id)) ? { replicas, isr } : null
 }
 
 /**

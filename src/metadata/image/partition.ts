@@ -45,6 +45,19 @@ export function onlyRemovesReplicas({
   return removingReplicas.length > 0 && addingReplicas.length === 0
 }
 
+/**
+ * The replicas that must be in sync before a reassignment ends: the added ones. Where the replication
+ * factor shrinks, all that stay, so that the partition loses no safety (KAFKA-15665, KAFKA-19975).
+ */
+export function replicasAwaitedBy({
+  replicas,
+  addingReplicas,
+  removingReplicas,
+}: Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas'>): readonly number[] {
+  const isShrinking = removingReplicas.length > addingReplicas.length
+  return isShrinking ? replicas.filter((id) => !removingReplicas.includes(id)) : addingReplicas
+}
+
 /** Reserved directory ids (DirectoryId in Apache Kafka). */
 export const directoryIds = {
   /** Written before directories were recorded: any directory of the broker. Counts as online. */

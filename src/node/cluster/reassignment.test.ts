@@ -86,6 +86,18 @@ test('a new controller completes a move that only removes replicas, after the fl
   expect(await scene.cutPower()).toEqual([3, 4])
 })
 
+test('a move to a disk that has stepped aside as slow ends', async () => {
+  const { node, image, until, move, moved } = await started([2, 3, 4], 4)
+  node(4).machine.volume.extraSyncMs = 400
+  for (let i = 0; i < 30 && image().isr.includes(4); i++) {
+    await node(2).create(`keeps-the-disks-busy-${i}`, [2])
+    await node(2).pass(500)
+  }
+  await until(() => !image().isr.includes(4))
+  await move([2, 4])
+  await moved()
+})
+
 test('a replica with a new disk is in sync only when its copy is flushed', async () => {
   const { node, image, until, cutPower } = await started([2, 3], 3)
   await node(3).stop()

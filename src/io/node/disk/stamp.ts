@@ -13,7 +13,6 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { hostname } from 'node:os'
 import { HOLDER_FILE } from '../../lock/file-lock.ts'
 import type { Stamp } from '../../lock/file-lock.ts'
 import { nodeEntropy } from '../entropy.ts'
@@ -147,7 +146,8 @@ function leaseIn(text: string | null, ownHost: string | null): number | null {
 /** Differs between containers, and between a virtual machine and its host. Null if unknown. */
 function thisHost(): string | null {
   try {
-    if (process.platform !== 'linux') return `${process.platform} ${hostname()}`
+    if (process.platform !== 'linux')
+      return `${process.platform} ${process.getBuiltinModule('node:os').hostname()}`
     const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     return `${bootId} ${readlinkSync('/proc/self/ns/pid')}`
   } catch {
