@@ -25,3 +25,8 @@ export function readNamedFile(disk: Pick<Disk, 'stat' | 'open'>, path: string): 
     file.close()
   }
 }
+
+/** What {@link readNamedFile} needs of the seams. */
+export interface NamedFileIo {
+  readonly disk: Pick<Disk, 'stat' | 'open'>
+}

@@ -2,11 +2,12 @@
 import { pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
-import { diskRelativeTo, workingDirectory } from '../anchored-disk.ts'
+import { absolutePath, workingDirectory } from '../anchored-disk.ts'
 import { LogLimiter } from '../log-limiter.ts'
 import type { OpenStore } from '../object-store.ts'
 import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
+import { readingDisk } from './disk/reading-disk.ts'
 import { diskAtRealPath } from './disk/real-path.ts'
 import { nodeEntropy } from './entropy.ts'
 import { nodeFetchJson, nodeFetchText } from './fetch.ts'
@@ -50,9 +51,13 @@ export const nodePbkdf2: NonNullable<Io['pbkdf2']> = (...input) => promisify(pbk
 export function nodeClientIo() {
   // A client may read its key stores long after the call that named them.
   const cwd = workingDirectory()
+  const disk: typeof readingDisk = {
+    open: (path, mode) => readingDisk.open(absolutePath(cwd, path), mode),
+    stat: (path) => readingDisk.stat(absolutePath(cwd, path)),
+  }
   return {
     clock: nodeClock,
-    disk: cwd === null ? nodeDisk : diskRelativeTo(nodeDisk, cwd),
+    disk,
     network: nodeNetwork(() => {}),
     entropy: nodeEntropy,
     pbkdf2: nodePbkdf2,

@@ -3,6 +3,7 @@ import type { Io } from '../../io/index.ts'
 import type { KeyLookup } from '../../metadata/index.ts'
 import type { ClientSasl } from '../../rpc/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
+import type { NamedFileIo } from '../named-file.ts'
 import { readJaas, readMechanism, refuseCustomClass } from './keys.ts'
 import { bearerClient } from './oauth/bearer.ts'
 import { readTokenSource } from './oauth/token-source.ts'
@@ -10,7 +11,7 @@ import { plainClient } from './plain.ts'
 import { scramMechanism } from './scram-keys.ts'
 import { scramClient } from './scram.ts'
 
-export type LoginIo = Pick<Io, 'clock' | 'disk' | 'entropy' | 'pbkdf2' | 'fetchText'>
+export type LoginIo = NamedFileIo & Pick<Io, 'clock' | 'entropy' | 'pbkdf2' | 'fetchText'>
 
 const EXTENSION = 'extension_'
 

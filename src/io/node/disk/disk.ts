@@ -17,22 +17,22 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs'
-import type { Dirent, StatsFs, Stats } from 'node:fs'
+import type { Dirent, StatsFs } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { DiskError } from '../../disk.ts'
-import type { DirectoryEntry, Disk, DiskFile, DiskSpace, FileStat } from '../../disk.ts'
+import type { DirectoryEntry, Disk, DiskSpace, FileStat } from '../../disk.ts'
 import { waitingForHeldFiles } from '../../held-files.ts'
 import { NodeDiskFile } from './disk-file.ts'
 import { diskError } from '../errors.ts'
 import { logFilesMax } from '../process/limits.ts'
 import { lockFile } from './lock.ts'
-import { openLater, openNow } from './open.ts'
+import { openLater } from './open.ts'
+import { attempt, fileStat, fileStatOf, isMissing, kindOf, readingDisk } from './reading-disk.ts'
 import { syncDirectory } from './sync-directory.ts'
 import { weakFlushWarning } from './weak-flush.ts'
 
 const plainDisk: Disk = {
-  open: (path, mode): DiskFile =>
-    attempt('open', path, () => new NodeDiskFile(path, openNow(path, mode))),
+  ...readingDisk,
   openAsync: async (path, mode) => {
     const fd = await later<number>('open', path, (done) => openLater(path, mode, done))
     return new NodeDiskFile(path, fd)
@@ -40,7 +40,6 @@ const plainDisk: Disk = {
   readFile: (path) => attempt('read', path, () => readFileSync(path)),
   writeFile: (path, data) => attempt('write', path, () => writeFileSync(path, data)),
   exists: (path) => existsSync(path),
-  stat: (path) => attempt('stat', path, () => fileStat(path)),
   statAsync,
   listAsync,
   list: (path) =>
@@ -84,14 +83,6 @@ function block(delayMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs)
 }
 
-function attempt<T>(action: string, path: string, call: () => T): T {
-  try {
-    return call()
-  } catch (error) {
-    throw diskError(action, path, error)
-  }
-}
-
 /** Runs an asynchronous `node:fs` call and turns its error into a DiskError. */
 function later<T>(
   action: string,
@@ -117,17 +108,6 @@ function spaceOf(figures: StatsFs): DiskSpace {
   }
 }
 
-function fileStat(path: string): FileStat | null {
-  try {
-    const stats = statSync(path, { throwIfNoEntry: false })
-    return stats === undefined ? null : fileStatOf(stats)
-  } catch (error) {
-    // Bun and Deno throw for a path that leads through a regular file.
-    if (isMissing(error)) return null
-    throw error
-  }
-}
-
 function statAsync(path: string, action = 'stat'): Promise<FileStat | null> {
   return later(action, path, (done) =>
     stat(path, (error, stats) => {
@@ -140,15 +120,6 @@ function statAsync(path: string, action = 'stat'): Promise<FileStat | null> {
 /** Also false when the disk cannot tell. */
 async function existsAsync(path: string): Promise<boolean> {
   return (await statAsync(path).catch(() => null)) !== null
-}
-
-function fileStatOf(stats: Stats): FileStat {
-  return {
-    kind: kindOf(stats),
-    sizeBytes: stats.size,
-    modifiedMs: stats.mtimeMs,
-    device: stats.dev,
-  }
 }
 
 async function listAsync(path: string): Promise<DirectoryEntry[]> {
@@ -166,11 +137,6 @@ async function listAsync(path: string): Promise<DirectoryEntry[]> {
 function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
   if (!entry.isSymbolicLink()) return { name: entry.name, kind: kindOf(entry) }
   return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other' }
-}
-
-function kindOf(entry: Stats | Dirent): FileStat['kind'] {
-  if (entry.isFile()) return 'file'
-  return entry.isDirectory() ? 'directory' : 'other'
 }
 
 /**
@@ -240,11 +206,6 @@ function isOwnDirectory(path: string): boolean {
     if (isMissing(error)) return false
     throw error
   }
-}
-
-function isMissing(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return code === 'ENOENT' || code === 'ENOTDIR'
 }
 
 /** `StatsFs.type` of a file system in user space (FUSE, virtiofs). */

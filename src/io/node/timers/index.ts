@@ -2,7 +2,7 @@
  * The real event loop, whatever fake timers a program's test installs, before or after the import.
  * Genuine functions are saved at import. For a faked one there is another way, which no library replaces.
  */
-import timers from 'node:timers'
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { Timer } from '../../clock.ts'
 
 /** The longest delay that `setTimeout` takes; it runs longer ones at once. */
@@ -22,8 +22,8 @@ function realScheduler() {
   return { wait: inherited.wait.bind(scheduler), yield: inherited.yield.bind(scheduler) }
 }
 
-export const realImmediate: Schedule = isGenuine(timers.setImmediate, 'setImmediate')
-  ? timers.setImmediate
+export const realImmediate: Schedule = isGenuine(setImmediate, 'setImmediate')
+  ? setImmediate
   : (callback) => realScheduler().yield().then(callback)
 
 /** A tick waits until no microtask is left. An immediate does that too, more slowly. */
@@ -39,15 +39,16 @@ export const inMicrotask: (callback: () => void) => void = isGenuine(
   ? queueMicrotask.bind(globalThis)
   : (callback) => void Promise.resolve().then(callback)
 
-const { setTimeout, clearTimeout } = timers
+/** In a CommonJS bundle, an import would show a later fake. */
+const saved = { setTimeout, clearTimeout }
 
 /** @param ref whether the timer keeps the process alive */
 export function realTimeout(delayMs: number, callback: () => void, ref: boolean): Timer {
   const waitMs = Math.min(Math.max(0, delayMs), DELAY_MS_MAX)
-  if (isGenuine(setTimeout, 'setTimeout')) {
-    const timer = setTimeout(callback, waitMs)
+  if (isGenuine(saved.setTimeout, 'setTimeout')) {
+    const timer = saved.setTimeout(callback, waitMs)
     if (!ref) timer.unref()
-    return { cancel: () => clearTimeout(timer) }
+    return { cancel: () => saved.clearTimeout(timer) }
   }
   const control = new AbortController()
   const options = { signal: control.signal, ref }

@@ -5,6 +5,7 @@ import type { Io, WebRequest } from '../../../io/index.ts'
 import type { KeyLookup } from '../../../metadata/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
 import { readNamedFile } from '../../named-file.ts'
+import type { NamedFileIo } from '../../named-file.ts'
 
 /** Half of the time that a connection has for its login. */
 const TIMEOUT_MS = 5_000
@@ -38,7 +39,7 @@ export async function askProvider(
   return fetchText({ url, timeoutMs: TIMEOUT_MS, ...content })
 }
 
-export function readFileAt({ disk }: Pick<Io, 'disk'>, url: URL): string {
+export function readFileAt({ disk }: NamedFileIo, url: URL): string {
   return textOfFile(readNamedFile(disk, fileURLToPath(url)))
 }
 

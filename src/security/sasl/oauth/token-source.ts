@@ -2,6 +2,7 @@
 import type { Io } from '../../../io/index.ts'
 import type { KeyLookup } from '../../../metadata/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
+import type { NamedFileIo } from '../../named-file.ts'
 import {
   askProvider,
   parseObject,
@@ -19,7 +20,7 @@ export interface TokenSource {
   onRefused?(): void
 }
 
-type TokenIo = Pick<Io, 'clock' | 'disk' | 'fetchText'>
+type TokenIo = NamedFileIo & Pick<Io, 'clock' | 'fetchText'>
 
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url'
 const CLIENT_ID = 'sasl.oauthbearer.client.credentials.client.id'
