@@ -143,16 +143,16 @@ function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
  * Also creates missing parents. Node's `recursive` option loops for ever under a directory that
  * allows no new entries, such as `/proc`.
  */
-function makeDirectories(path: string): void {
+function makeDirectories(path: string, mayLackParent = true): void {
   try {
     mkdirSync(path)
   } catch (error) {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
     const parent = dirname(path)
-    const lacksParent = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(parent)
+    const lacksParent = mayLackParent && (error as NodeJS.ErrnoException).code === 'ENOENT'
     if (!lacksParent || parent === path) throw error
     makeDirectories(parent)
-    makeDirectories(path)
+    makeDirectories(path, false)
   }
 }
 
