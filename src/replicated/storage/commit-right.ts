@@ -20,7 +20,7 @@ export class CommitRight {
   /** As of the opening, or the last {@link check}. Null too if the broker does not tell the rights. */
   get refusal(): string | null {
     if (!this.#isMissing) return null
-    return `This user may not commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
+    return `This user lacks the rights to commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
   }
 
   /** Asks again while the right is missing. Rejects with LogError, such as NOT_ALLOWED. */
