@@ -31,6 +31,8 @@ test.for([
   ['is slow beside an unmeasured peer', null, 60, SLOW, { flushMs: -1 }],
   ['is slow beside an overloaded peer', null, 60, SLOW, { longestWaitMs: 1_500 }],
   ['seems slow to a busy node', null, 60, { ...SLOW, timeoutMultiplier: 4 }, {}],
+  ['seems slow because of long turns', null, 60, { ...SLOW, loopMs: 250 }, {}],
+  ['is slow beside short turns', 'slow', 8, { ...SLOW, loopMs: 50 }, {}],
   ['hangs', 'hanging', 1, HANGING, {}],
   ['hangs together with its peer', null, 1, HANGING, { flushMs: 1_000 }],
   ['stalls as its peer did lately', null, 1, HANGING, { longestWaitMs: 2_000 }],

@@ -31,6 +31,8 @@ export interface DiskSample {
   readonly probeWaitMs: number
   /** How long the last probe took; null if none has succeeded lately. */
   readonly probeMs: number | null
+  /** How long a probe would take on the fastest disk, because the event loop is busy. */
+  readonly loopMs?: number
   /** See `FailureDetector.timeoutMultiplier`. A busy node learns late that a call has ended. */
   readonly timeoutMultiplier: number
 }
@@ -152,6 +154,6 @@ export class DiskHealth {
   }
 }
 
-function isSlow({ probeMs, probeWaitMs, timeoutMultiplier }: DiskSample): boolean {
-  return Math.max(probeMs ?? 0, probeWaitMs) >= SLOW_MS * timeoutMultiplier
+function isSlow({ probeMs, probeWaitMs, loopMs = 0, timeoutMultiplier }: DiskSample): boolean {
+  return Math.max(probeMs ?? 0, probeWaitMs) - loopMs >= SLOW_MS * timeoutMultiplier
 }

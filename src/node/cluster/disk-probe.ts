@@ -1,8 +1,12 @@
 /** Times the probes of one log dir. One runs at a time, and none is ever given up. */
+import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { DiskHealth } from '../../liveness/index.ts'
 import type { DiskSample, FailureDetector } from '../../liveness/index.ts'
 import type { LogDirStatus } from '../../log/index.ts'
+
+/** A probe takes up to this many turns of the event loop on any disk, with a check of the lock. */
+const PROBE_TURNS = 6
 
 export class DiskProbe {
   readonly dir: LogDirStatus
@@ -13,6 +17,8 @@ export class DiskProbe {
   readonly #detector: FailureDetector
   #startedMs: number | null = null
   #lastMs: number | null = null
+  #turnsStartedMs: number | null = null
+  #turnsMs = 0
 
   constructor(dir: LogDirStatus, clock: Clock, detector: FailureDetector) {
     this.dir = dir
@@ -31,6 +37,7 @@ export class DiskProbe {
   }
 
   start(): void {
+    if (this.#turnsStartedMs === null) void this.#timeTurns()
     if (this.#startedMs !== null) return
     this.#startedMs = this.#clock.monotonicMs()
     this.idle = this.dir.probe().then((hasWorked) => {
@@ -50,11 +57,23 @@ export class DiskProbe {
       oldestWaitMs: this.dir.waits.oldestWaitMs(),
       probeWaitMs: this.#waitMs,
       probeMs: this.#lastMs,
+      loopMs: Math.max(this.#turnsMs, this.#elapsedMs(this.#turnsStartedMs)),
       timeoutMultiplier: this.#detector.timeoutMultiplier,
     }
   }
 
   get #waitMs(): number {
-    return this.#startedMs === null ? 0 : this.#detector.elapsedExcludingPausesMs(this.#startedMs)
+    return this.#elapsedMs(this.#startedMs)
+  }
+
+  async #timeTurns(): Promise<void> {
+    this.#turnsStartedMs = this.#clock.monotonicMs()
+    for (let turn = 0; turn < PROBE_TURNS; turn++) await nextTurn(this.#clock)
+    this.#turnsMs = this.#elapsedMs(this.#turnsStartedMs)
+    this.#turnsStartedMs = null
+  }
+
+  #elapsedMs(startedMs: number | null): number {
+    return startedMs === null ? 0 : this.#detector.elapsedExcludingPausesMs(startedMs)
   }
 }
