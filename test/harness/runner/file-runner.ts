@@ -1,5 +1,5 @@
 import { TestRunner } from 'vitest'
-import type { RunnerTestFile, RunnerTestSuite } from 'vitest'
+import type { RunnerTestSuite } from 'vitest'
 
 import { watchPorts } from './open-ports.ts'
 
@@ -10,8 +10,7 @@ import { watchPorts } from './open-ports.ts'
 export default class FileRunner extends TestRunner {
   #portsLeftOpen = watchPorts()
 
-  override onCollectStart(file: RunnerTestFile): void {
-    super.onCollectStart(file)
+  onBeforeCollect(): void {
     this.#portsLeftOpen = watchPorts()
   }
 
