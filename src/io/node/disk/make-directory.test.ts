@@ -14,7 +14,7 @@ test.for(['before', 'after'])(
     const spy = vi.spyOn(fs, 'mkdirSync').mockImplementationOnce((path) => {
       if (when === 'before') makeParent()
       try {
-        return void mkdirSync(path)
+        return mkdirSync(path, {})
       } finally {
         makeParent()
       }
