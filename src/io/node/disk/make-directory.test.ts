@@ -14,7 +14,8 @@ test.for(['before', 'after'])(
     const spy = vi.spyOn(fs, 'mkdirSync').mockImplementationOnce((path) => {
       if (when === 'before') makeParent()
       try {
-        return mkdirSync(path, {})
+        mkdirSync(path)
+        return undefined
       } finally {
         makeParent()
       }
