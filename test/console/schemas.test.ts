@@ -1,16 +1,17 @@
 /** The console's calls about schemas, through its port and its thread, with an outside registry. */
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { TestClient } from '../harness/client.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { once } from '../harness/once.ts'
 import { freePorts } from '../harness/processes.ts'
 import { startRegistry } from '../harness/registry.ts'
+import type { Registry } from '../harness/registry.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const MANY = Array.from({ length: 10_000 }, (_, index) => `many-${index}-value`)
 const ORDERS = ['orders-eu-value', 'orders-shop.Order', 'orders-value']
-const outside = await startRegistry({
+const ANSWERS = {
   '/subjects': [...MANY, ...ORDERS, 'secret-value'],
   '/config': { compatibilityLevel: 'FULL' },
   '/config/orders-value': { compatibilityLevel: 'NONE' },
@@ -25,6 +26,10 @@ const outside = await startRegistry({
   '/subjects/orders-value/versions/3/referencedby': [8, 9],
   '/schemas/ids/8/versions': [{ subject: 'secret-value', version: 1 }],
   '/schemas/ids/9/versions': [{ subject: 'orders-eu-value', version: 2 }],
+}
+let outside: Registry
+beforeAll(async () => {
+  outside = await startRegistry(ANSWERS)
 })
 const [httpPort = 0, registryPort = 0] = await freePorts(2)
 const origin = `http://127.0.0.1:${httpPort}`
