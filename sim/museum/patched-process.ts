@@ -27,4 +27,5 @@ for (const seed of seeds.map(Number)) {
   findings.push({ seed, complaint: failure.message })
   if (exhibit.complaint.test(failure.message)) break
 }
-console.log(JSON.stringify(findings))
+// A simulated program that stops in the middle of a call may leave a real timer, as in `../main.ts`.
+process.stdout.write(`${JSON.stringify(findings)}\n`, () => process.exit())
