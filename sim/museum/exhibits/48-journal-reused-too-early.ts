@@ -7,7 +7,7 @@ export const journalReusedTooEarly: Exhibit = {
   source: 'ARIES (1992): a log may be cut only behind the oldest dirty page',
   profile: 'storage',
   needs: (run) => flushesBeforeAck(run, 128 * 1024) && losesPower(run),
-  complaint: /^group offset:/,
+  complaint: /^(lost|group offset):/,
   seeds: 60,
   patches: [
     {
