@@ -55,8 +55,15 @@ async function show(exhibit: Exhibit): Promise<Finding | null> {
   const first = recorded === undefined ? [] : [recorded]
   if (values.record !== true) return firstFinding(exhibit, first)
 
-  let seeds = [...new Set([...first, ...(await candidatesFor(exhibit))])]
-  for (;;) {
+  const kept = await recordFirstFinding(exhibit, first)
+  if (kept !== null) return kept
+  // Drawing the candidates can take longer than a run.
+  const others = (await candidatesFor(exhibit)).filter((seed) => seed !== recorded)
+  return recordFirstFinding(exhibit, others)
+}
+
+async function recordFirstFinding(exhibit: Exhibit, seeds: number[]): Promise<Finding | null> {
+  while (seeds.length > 0) {
     const finding = await firstFinding(exhibit, seeds)
     if (finding === null) return null
     if (await passesUnpatched(exhibit, finding.seed)) {
@@ -69,6 +76,7 @@ async function show(exhibit: Exhibit): Promise<Finding | null> {
     process.exitCode = 1
     seeds = seeds.slice(seeds.indexOf(finding.seed) + 1)
   }
+  return null
 }
 
 async function firstFinding(exhibit: Exhibit, seeds: readonly number[]): Promise<Finding | null> {
