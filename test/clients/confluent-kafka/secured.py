@@ -14,7 +14,14 @@ def check(error, _message=None):
 def connect(topic, keys):
     config = {**keys, "error_cb": check}
     consumer = Consumer(
-        {**config, "group.id": topic, "auto.offset.reset": "earliest", "enable.auto.commit": False}
+        {
+            **config,
+            "group.id": topic,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            # It does not poll while the other clients are being installed.
+            "max.poll.interval.ms": 3_600_000,
+        }
     )
     consumer.subscribe([topic])
     return Producer(config), consumer
