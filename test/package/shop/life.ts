@@ -64,6 +64,8 @@ export async function live(
       await buyers.check()
     } catch (cause) {
       const lines = [`'${name}' has failed in ${site.path()}`, ...newWarnings().slice(-8)]
+      const shop = site.instance?.child
+      if (shop?.running === false) lines.push(`The shop has ${shop.lastWords()}`)
       throw new Error(lines.join('\n'), { cause })
     }
     for (const line of [...heldWarnings.splice(0), ...newWarnings(), ...buyers.failures.splice(0)])
