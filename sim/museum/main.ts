@@ -35,6 +35,8 @@ if (missed.length > 0) {
   if (values.record !== true) console.log('to find new seeds: node sim/museum/main.ts --record')
   process.exitCode = 1
 }
+// An unpatched run may leave a real timer, as in `../main.ts`.
+process.stdout.write('', () => process.exit())
 
 async function work(): Promise<void> {
   for (const exhibit of queue) {
