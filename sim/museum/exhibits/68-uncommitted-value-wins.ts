@@ -1,10 +1,11 @@
 import type { Exhibit } from '../exhibit.ts'
 
-export const uncommittedValueWins: Exhibit = {
+export const uncommittedValueWins: Exhibit<'compaction'> = {
   name: 'uncommitted-value-wins',
   title: 'A record above the high watermark replaces an older value, and is then truncated',
   source: "Kafka's LogCleanerManager.cleanableOffsets",
   profile: 'compaction',
+  needs: (run) => run.replicas > 1,
   complaint: /^compaction: key/,
   seeds: 20,
   patches: [
