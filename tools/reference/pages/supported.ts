@@ -138,7 +138,7 @@ const CLIENTS = [
   ['Java', '4.3.1', '2.1'],
   ['librdkafka', 'kcat as Debian packages it; confluent-kafka for Python 2.16', '1.8.2'],
   ['KafkaJS', '2.2', '1.15'],
-  ['@platformatic/kafka', '2.12', ''],
+  ['@platformatic/kafka', '2.15', ''],
   ['franz-go', '1.22', ''],
   ['kafka-python', '3.0, on a secured cluster', '2.0.2'],
 ]
@@ -220,6 +220,8 @@ The last column has the releases for which KIP-896 chose those versions. They ar
 ${table(['client', 'tested in CI', 'oldest that should work'], CLIENTS)}
 
 A client that is told which Kafka version to speak, such as Sarama, needs 2.1 or later there.
+
+With SASL, take @platformatic/kafka 2.15 or later. Version 2.12 ends your process with an unhandled \`error\` event if a broker stops in the middle of a login.
 
 ## Tools
 
