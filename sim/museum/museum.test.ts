@@ -35,6 +35,12 @@ test('each exhibit has a unique name', () => {
   expect(new Set(exhibits.map(({ name }) => name)).size).toBe(exhibits.length)
 })
 
+test('each exhibit has a recorded seed', () => {
+  const seeds = recordedSeeds()
+  const without = exhibits.map(({ name }) => name).filter((name) => !(name in seeds))
+  expect(without, ADVICE).toEqual([])
+})
+
 test('a process that fails before it runs a seed has found nothing', async () => {
   const unknown = { ...exhibitNamed('second-vote'), name: 'no-such-bug' }
   await expect(search(unknown, [1])).rejects.toThrow('no exhibit has that name')
