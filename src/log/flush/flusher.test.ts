@@ -115,7 +115,8 @@ test(
         longestMs = Math.max(longestMs, world.nowMs - startedMs)
         await world.run({ forMs: 200 })
       }
-      expect(unflushed()).toBe(0)
+      await world.run({ forMs: endMs - world.nowMs })
+      expect([unflushed(), world.nowMs]).toEqual([0, expect.closeTo(endMs)])
       return longestMs
     }
     // The journal declines new logs, so each syncs its own segment and directory.
