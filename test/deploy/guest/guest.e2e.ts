@@ -5,10 +5,13 @@
  * @module-tag long
  */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { beforeEach, test } from 'vitest'
 
 import { stepsOfPage } from '../../docs/pages.ts'
 import { once } from '../../harness/once.ts'
+import { projectRoot } from '../../harness/processes.ts'
 import { addCheckout, INPUT, prepareDisks, whyNoGuest } from './disks.ts'
 import { Guest } from './guest.ts'
 import { Load } from './load.ts'
@@ -85,11 +88,13 @@ test('guest, systemd: an invalid configuration fails the start, and is tried aga
 })
 
 test('guest, systemd: with the advice on a late disk, the node waits for it and formats nothing else', async () => {
+  const manual = readFileSync(join(projectRoot, 'docs/operations/deploy.md'), 'utf8')
+  const advice = /`(ExecStartPre=.*?)`/.exec(manual)?.[1] ?? assert.fail('The advice is gone')
   await installService('log.dirs=/mnt/disk-1')
   await guest.runOk(`
     install -d -o highwater /mnt/disk-1
     mkdir /etc/systemd/system/highwater.service.d
-    printf '%s\\n' '[Service]' ReadWritePaths=/mnt/disk-1 'ExecStartPre=+mountpoint /mnt/disk-1' \\
+    printf '%s\\n' '[Service]' ReadWritePaths=/mnt/disk-1 '${advice}' \\
       > /etc/systemd/system/highwater.service.d/disk.conf
     systemctl daemon-reload`)
   assert.notEqual((await guest.run('systemctl start highwater')).code, 0)
