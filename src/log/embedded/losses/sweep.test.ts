@@ -45,7 +45,10 @@ async function write(shop: Shop, prng: Prng): Promise<void> {
   for (;;) {
     const before = journal()
     await shop.commit(1)
-    if (before && before.length > 64 * 1024 && !before.equals(journal() as Buffer)) return
+    if (!before || before.length <= 64 * 1024) continue
+    // A journal that grows changes even if the commit has bypassed it.
+    const after = journal() as Buffer
+    if (after.length === before.length && !after.equals(before)) return
   }
 }
 
