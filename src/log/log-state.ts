@@ -4,6 +4,7 @@ import type { AsyncDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { Checkpoints } from './dirs/checkpoints.ts'
 import type { DirHealth } from './dirs/dir-health.ts'
+import type { DurableEndFile } from './dirs/durable-end-file.ts'
 import type { Trash } from './dirs/trash.ts'
 import type { DirWriter } from './disk/dir-writer.ts'
 import type { DiskReserve } from './disk/reserve.ts'
@@ -117,6 +118,8 @@ export interface LogDirContext {
    * partitions. Null when it is disabled.
    */
   readonly journal: CommitJournal | null
+  /** Only an embedded log has one. */
+  readonly durableEndFile: DurableEndFile | null
   /**
    * Disk space set aside so that data can still be deleted on a full disk. Null if there is none.
    */

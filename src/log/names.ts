@@ -45,6 +45,8 @@ export const CONTIGUOUS_MARKER_FILE = 'highwater.contiguous'
  * at shutdown.
  */
 export const RESERVE_FILE = 'highwater.reserve'
+/** How far an embedded log has fsynced its segments. It is removed at a clean close. */
+export const DURABLE_END_FILE = 'highwater.flushed'
 /** A node flushes this file to measure its disk. It is removed at shutdown. */
 export const PROBE_FILE = 'highwater.probe'
 /**

@@ -12,6 +12,11 @@ export const snapshotOfAnotherHistory: Exhibit = {
   seeds: 300,
   patches: [
     {
+      file: 'src/log/embedded/losses/inspect.ts',
+      find: 'markedEnd, ...this.#snapshots)',
+      replace: 'markedEnd)',
+    },
+    {
       file: 'src/log/embedded/open-log.ts',
       find: 'await snapshots.setAsideAbove(partition.logEnd)',
       replace: '[]',

@@ -63,7 +63,8 @@ export function register(program: Command): void {
 const HELP = `
 Files: segments (.log), .index, .timeindex, .txnindex, producer snapshots (.snapshot), metadata snapshots
   (.checkpoint), leader-epoch and offset checkpoints, partition.metadata, meta.properties, quorum-state,
-  the commit journal (highwater.journal), highwater.contiguous, highwater.lost, highwater.reserve, a restore's marker.
+  the commit journal (highwater.journal), highwater.contiguous, highwater.flushed, highwater.lost,
+  highwater.reserve, a restore's marker.
 Every CRC is checked, and every entry of an offset index against its segment. Problems are lines of their own; with
 any, the exit code is 1. With --format json every line is an object with the name of its file.
 ${examples(

@@ -39,6 +39,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['highwater.address', 'json'],
   ['highwater.move', 'json'],
   ['highwater.lost', 'json'],
+  ['highwater.flushed', 'json'],
   ['highwater.journal', 'journal'],
   ['highwater.contiguous', 'contiguousMark'],
   ['highwater.probe', 'probe'],

@@ -34,6 +34,7 @@ import { CoalescingTask } from '../tasks/coalescing-task.ts'
 import { Checkpoints } from './checkpoints.ts'
 import { throwLockError } from './dir-lock.ts'
 import { DirHealth } from './dir-health.ts'
+import { DurableEndFile } from './durable-end-file.ts'
 import {
   readCleanShutdown,
   removeCleanShutdown,
@@ -80,6 +81,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
    * partitions. Null if it is disabled.
    */
   readonly journal: Journal | null
+  readonly durableEndFile: DurableEndFile | null
   readonly commitQueue: GroupCommitQueue
   /**
    * A ballast file that reserves disk space, so that the node can still delete data on a full disk.
@@ -156,6 +158,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
+    this.durableEndFile = options.isEmbedded === true ? new DurableEndFile(disk, path) : null
     this.commitQueue = new GroupCommitQueue(clock, this.journal, options.isEmbedded)
     this.writer.queue.beforeRun = () => this.commitQueue.runRoundIfDue()
   }
@@ -184,6 +187,8 @@ export class LogDir implements LogDirContext, LogDirStatus {
         await writeContiguousMarker(disk, this.path)
       }
       await removeResizeTempFile(disk, this.path)
+      // Recovery may cut the log below this file's offset. Both branches fsync the directory.
+      if (this.durableEndFile !== null) await this.durableEndFile.remove()
       if (lastShutdown.clean) {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
@@ -336,6 +341,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
 
   async #markClean(brokerEpoch: number): Promise<void> {
     await removeContiguousMarker(this.disk, this.path)
+    if (this.durableEndFile !== null) await this.durableEndFile.remove()
     await writeCleanShutdown(this.disk, this.path, brokerEpoch)
   }
 

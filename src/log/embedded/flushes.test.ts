@@ -37,7 +37,7 @@ test(
     async (open, machine) => {
       const log = await open({ blockingFlush: true, journalBytes: 256 * 1024 })
       for (let count = 0; count < 40; count++) await log.commit('a')
-      expect(unflushed(machine.volume, /\.log$|journal|log-0$/)).toEqual([
+      expect(unflushed(machine.volume, /\.log$|journal$|log-0$/)).toEqual([
         expect.stringMatching(/^content .*log$/),
       ])
       machine.powerCut(0)
@@ -175,4 +175,18 @@ test.for(['/d/log-0', '/d/log-0/00000000000000000000.log'])(
         [],
       ])
     })(),
+)
+
+test(
+  'a truncation durably removes the old highwater.flushed first',
+  onMachine(async (open, { volume }) => {
+    const log = await open()
+    for (const value of 'abc') await log.commit(value)
+    // That writes a checkpoint, whose fsync of the directory makes the file's name durable.
+    await log.truncateBefore(1)
+    for (const value of 'def') await log.commit(value)
+    const early = unflushedBefore(volume, 'rename', /flushed\.tmp$/, /flushed$|content.*flushed/)
+    await log.truncateFrom(4)
+    expect(early()).toEqual([])
+  }),
 )

@@ -228,6 +228,8 @@ async function openPartition(
   const retention = new Retention(storage)
   if (retention.hasReaders) await retention.rewindToEnd()
   parts.reserve.open(() => partition.sizeBytes + snapshots.sizeBytes())
+  const { health, durableEndFile } = partition.state.env
+  await health.withErrorHandling(async () => durableEndFile?.create(partition.durableEnd))
   return new OpenedLog({
     ...parts,
     partition,

@@ -59,7 +59,8 @@ describe('an embedded log under simulated power cuts', () => {
       const log = await world.settle(openLog('/d/log', { io: cutting.io }))
       await world.settle(log.appendAll(['a', 'b', 'c']).durable)
       log.truncateFrom(0).catch(() => undefined)
-      await world.run({ forMs: seed / 5 })
+      for (let step = 0; step < 1000 && log.end > 0; step++) await world.run({ forMs: 0.1 })
+      await world.run({ forMs: seed / 10 })
       cutting.kill()
       const found = (await world.settle(open('looking'))).end
       machine.powerCut()

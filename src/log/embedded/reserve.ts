@@ -13,7 +13,7 @@ import type { Disk, DiskFile, DiskSpace, OpenMode } from '../../io/index.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { removeDeletedFiles, rollPast } from '../erasure/first-segment.ts'
 import { LogError } from '../errors.ts'
-import { JOURNAL_FILE, RESERVE_FILE } from '../names.ts'
+import { DURABLE_END_FILE, JOURNAL_FILE, RESERVE_FILE } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { LogIo } from './options.ts'
 
@@ -184,7 +184,7 @@ export class Reserve {
   }
 }
 
-/** Sends the writes of all files but segments and the journal to `drawing`. */
+/** Sends the writes to `drawing`, except those that only commits need. */
 class DrawingDisk extends ForwardingDisk {
   readonly #drawing: Disk
   readonly #onRenamed: () => void
@@ -196,11 +196,11 @@ class DrawingDisk extends ForwardingDisk {
   }
 
   override open(path: string, mode: OpenMode): DiskFile {
-    return holdsRecords(path) ? super.open(path, mode) : this.#drawing.open(path, mode)
+    return servesCommits(path) ? super.open(path, mode) : this.#drawing.open(path, mode)
   }
 
   override openAsync(path: string, mode: OpenMode): Promise<DiskFile> {
-    return holdsRecords(path) ? super.openAsync(path, mode) : this.#drawing.openAsync(path, mode)
+    return servesCommits(path) ? super.openAsync(path, mode) : this.#drawing.openAsync(path, mode)
   }
 
   override writeFile(path: string, data: Uint8Array): void {
@@ -217,6 +217,6 @@ class DrawingDisk extends ForwardingDisk {
   }
 }
 
-function holdsRecords(path: string): boolean {
-  return path.endsWith('.log') || path.includes(JOURNAL_FILE)
+function servesCommits(path: string): boolean {
+  return path.endsWith('.log') || path.includes(JOURNAL_FILE) || path.includes(DURABLE_END_FILE)
 }

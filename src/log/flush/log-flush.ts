@@ -175,6 +175,7 @@ export async function syncRecords(log: LogState): Promise<void> {
   }
   if (target.logEnd > offsets.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
   offsets.advanceDurableEnd(target)
+  env.durableEndFile?.advance(target.logEnd)
 }
 
 async function runFullFlush(log: LogState): Promise<void> {

@@ -155,6 +155,7 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
     loweredTo = truncation.recoveryPointMax
     await lowerCleanerCheckpoint(log, loweredTo)
     await lowerRecoveryPoint(log, loweredTo)
+    if (env.durableEndFile !== null) await env.durableEndFile.lowerTo(loweredTo)
     // Make sure that a replay of the commit journal (the log dir's shared write-ahead file) after a
     // crash cannot bring the truncated records back.
     await env.journal?.detachLog(log)

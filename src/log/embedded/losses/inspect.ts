@@ -123,8 +123,8 @@ class Inspection {
 
   async findLoss(start: number, recoveryPoint: number, markedEnd: number): Promise<Loss | null> {
     const files = this.#files
-    const { journalEnd } = files
-    const offsetEnd = Math.max(start, recoveryPoint, journalEnd, markedEnd, ...this.#snapshots)
+    const { durableEnd } = files
+    const offsetEnd = Math.max(start, recoveryPoint, durableEnd, markedEnd, ...this.#snapshots)
     const flushedEnd = Math.max(start, recoveryPoint)
     const tailEnd = await files.soundEnd(flushedEnd, offsetEnd)
     const isWhole =
@@ -132,11 +132,11 @@ class Inspection {
     const lacksStart = (files.segments[0] ?? 0) > start
     if (isWhole && !lacksStart && !this.#options.isThorough) return null
     // That is damage, which recovery must not cut off as a torn tail.
-    if (tailEnd < journalEnd)
-      this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, journalEnd)
+    if (tailEnd < durableEnd)
+      this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, durableEnd)
     // Recovery goes on after a snapshot up to the recovery point, which counts only with this file.
     const snapshotMax = files.has(META_PROPERTIES)
-      ? Math.max(tailEnd, journalEnd)
+      ? Math.max(tailEnd, durableEnd)
       : await files.soundEnd(start, offsetEnd)
     const snapshot = this.#snapshots.find(
       (it) => it >= start && it <= snapshotMax && files.readSnapshot(it) !== null,

@@ -161,7 +161,8 @@ test("a flipped bit in the leader epoch of a killed log's last batch costs no la
     await shop.open()
     await shop.commit(1)
     shop.host.volume.flipBit(SEGMENT, position + 15, 0)
-    await shop.open()
+    await expect(shop.open()).rejects.toMatchObject(refusalAt(150))
+    await shop.open({ acceptLossFrom: 150 })
     await shop.expectToGoOn()
   }))
 

@@ -4,12 +4,19 @@ import type { Disk, DiskFile } from '../../../io/index.ts'
 import { offsetEndOf, wholeBatches } from '../../../records/index.ts'
 import type { BatchHeader } from '../../../records/index.ts'
 import { scanForDamage } from '../../damage/damage-scan.ts'
+import { decodeDurableEnd } from '../../dirs/durable-end-file.ts'
 import { readPartitionMetadata } from '../../dirs/partition-metadata.ts'
 import { runReadsAsync } from '../../disk/read-steps.ts'
 import type { ReadableFile } from '../../disk/read-steps.ts'
 import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
 import type { DataEntry } from '../../journal/format.ts'
-import { CLEAN_SHUTDOWN_FILE, INDEX_SUFFIX, JOURNAL_FILE, offsetFileName } from '../../names.ts'
+import {
+  CLEAN_SHUTDOWN_FILE,
+  DURABLE_END_FILE,
+  INDEX_SUFFIX,
+  JOURNAL_FILE,
+  offsetFileName,
+} from '../../names.ts'
 import { decodeOffsetEntries } from '../../segments/offset-index.ts'
 import { scanBatches } from '../../segments/scan.ts'
 import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
@@ -21,8 +28,8 @@ export class StoredFiles extends ReadOnlyLogFiles {
   readonly isClean: boolean
   /** The base offsets, ascending. */
   readonly segments: readonly number[]
-  /** The offset after the journal's last record. All earlier records were durable before that one. */
-  readonly journalEnd: number = 0
+  /** After a crash, the journal or `highwater.flushed` shows that all below this offset was durable. */
+  readonly durableEnd: number
   readonly #disk: Disk
   readonly #path: string
   /** What the replay of the journal will write. */
@@ -36,13 +43,14 @@ export class StoredFiles extends ReadOnlyLogFiles {
     this.#disk = disk
     this.#path = path
     this.isClean = this.has(CLEAN_SHUTDOWN_FILE)
+    this.durableEnd = this.isClean ? 0 : decodeDurableEnd(this.bytesOf(DURABLE_END_FILE))
     this.segments = nullIfMissing(() => this.segmentBaseOffsets()) ?? []
     const journal = this.isClean ? null : this.bytesOf(JOURNAL_FILE)
     const decoded = journal && decodeHeader(journal)
     if (journal === null || decoded?.kind !== 'header') return
     const writes = planReplay(readFrames(journal, decoded.header)).writes.get(PARTITION_DIR) ?? []
     const lastBatch = [...wholeBatches(writes.at(-1)?.bytes ?? Buffer.alloc(0))].at(-1)
-    if (lastBatch !== undefined) this.journalEnd = offsetEndOf(lastBatch)
+    if (lastBatch !== undefined) this.durableEnd = Math.max(this.durableEnd, offsetEndOf(lastBatch))
     const id = readPartitionMetadata(disk, `${path}/${PARTITION_DIR}`)
     this.#writes = writes.filter(({ topicId }) => id === null || [id, ZERO_UUID].includes(topicId))
   }

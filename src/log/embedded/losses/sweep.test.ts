@@ -39,17 +39,8 @@ async function write(shop: Shop, prng: Prng): Promise<void> {
     await (prng.chance(0.2) ? shop.list.erase() : shop.list.snapshot())
   }
   await shop.commit(prng.int(3, 12), prng.int(1, 4))
-  // The end of a killed log is known only if the journal has it.
-  const journal = () =>
-    shop.disk.exists('/d/highwater.journal') && shop.disk.readFile('/d/highwater.journal')
-  for (;;) {
-    const before = journal()
-    await shop.commit(1)
-    if (!before || before.length <= 64 * 1024) continue
-    // A journal that grows changes even if the commit has bypassed it.
-    const after = journal() as Buffer
-    if (after.length === before.length && !after.equals(before)) return
-  }
+  // Only a log with many commits has a journal.
+  await shop.commit(prng.pick([0, 40]))
 }
 
 /** Removes the harmed file if the refusal says so. */

@@ -1,0 +1,83 @@
+/**
+ * `highwater.flushed` holds an offset below which an embedded log's records are durable. A commit
+ * that bypasses the journal is only in its segment, so without this file recovery would take damage
+ * to it for a torn write, and cut it off. A broker has no such file.
+ *
+ * Commits write the file but never fsync it, which would double their time. So it is exact after a
+ * crash of the process, and may be too low or missing after a power cut. It is never too high.
+ */
+import { crc32c } from '../../base/index.ts'
+import { DiskError, replaceAtomically } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import { DURABLE_END_FILE } from '../names.ts'
+
+/** Each write has this size, and so needs no new space. */
+const FILE_BYTES = 48
+
+export class DurableEndFile {
+  readonly #disk: Disk
+  readonly #dirPath: string
+  readonly #path: string
+  /** No crash can leave a higher offset in the file. */
+  #offset = 0
+
+  constructor(disk: Disk, dirPath: string) {
+    this.#disk = disk
+    this.#dirPath = dirPath
+    this.#path = `${dirPath}/${DURABLE_END_FILE}`
+  }
+
+  /** The removal of the last file must be durable. Rejects with DiskError. */
+  async create(offset: number): Promise<void> {
+    this.#offset = offset
+    try {
+      // After a power cut, a file that was never fsynced may show the block of an earlier one.
+      await replaceAtomically(this.#disk, this.#path, encode(offset))
+    } catch (error) {
+      // A log must open and truncate on a full disk.
+      if (!(error instanceof DiskError && error.code === 'NO_SPACE')) throw error
+      await this.#disk.removeAsync(`${this.#path}.tmp`)
+    }
+  }
+
+  /** Call it after the records' fsync, and before their commits are answered. */
+  advance(offset: number): void {
+    if (offset <= this.#offset) return
+    this.#offset = offset
+    try {
+      const file = this.#disk.open(this.#path, 'write')
+      try {
+        file.write([encode(offset)], 0)
+      } finally {
+        file.close()
+      }
+    } catch (error) {
+      // The records are durable, so their commits must not fail.
+      if (!(error instanceof DiskError)) throw error
+    }
+  }
+
+  /** Call it before a truncation, under the log's exclusive lock. Rejects with DiskError. */
+  async lowerTo(offset: number): Promise<void> {
+    if (offset >= this.#offset) return
+    await this.remove()
+    await this.#disk.syncDirectory(this.#dirPath)
+    await this.create(offset)
+  }
+
+  /** The next fsync of the directory makes that durable. Rejects with DiskError. */
+  async remove(): Promise<void> {
+    if (this.#disk.stat(this.#path) !== null) await this.#disk.removeAsync(this.#path)
+  }
+}
+
+/** Returns 0 for a missing or damaged file. */
+export function decodeDurableEnd(bytes: Buffer | null): number {
+  const offset = Number(/\d+/.exec(bytes?.toString('latin1', 0, FILE_BYTES) ?? '')?.[0] ?? 0)
+  return bytes?.equals(encode(offset)) === true ? offset : 0
+}
+
+function encode(offset: number): Buffer {
+  const crc = crc32c(Buffer.from(String(offset)))
+  return Buffer.from(`${JSON.stringify({ offset, crc }).padEnd(FILE_BYTES - 1)}\n`)
+}
