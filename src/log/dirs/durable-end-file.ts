@@ -8,7 +8,7 @@
  */
 import { crc32c } from '../../base/index.ts'
 import { DiskError, replaceAtomically } from '../../io/index.ts'
-import type { Disk } from '../../io/index.ts'
+import type { Disk, DiskFile } from '../../io/index.ts'
 import { DURABLE_END_FILE } from '../names.ts'
 
 /** Each write has this size, and so needs no new space. */
@@ -20,6 +20,9 @@ export class DurableEndFile {
   readonly #path: string
   /** No crash can leave a higher offset in the file. */
   #offset = 0
+  #file: DiskFile | null = null
+  /** True if an attempt to create or replace the file has failed. */
+  #isMissing = false
 
   constructor(disk: Disk, dirPath: string) {
     this.#disk = disk
@@ -27,54 +30,77 @@ export class DurableEndFile {
     this.#path = `${dirPath}/${DURABLE_END_FILE}`
   }
 
-  /** The removal of the last file must be durable. Rejects with DiskError. */
+  /** The removal of a file with a higher offset must be durable. Rejects with DiskError. */
   async create(offset: number): Promise<void> {
     this.#offset = offset
     try {
       // After a power cut, a file that was never fsynced may show the block of an earlier one.
       await replaceAtomically(this.#disk, this.#path, encode(offset))
+      this.close()
+      this.#isMissing = false
+      if (this.#offset > offset) this.#write()
     } catch (error) {
       // A log must open and truncate on a full disk.
-      if (!(error instanceof DiskError && error.code === 'NO_SPACE')) throw error
+      if (!(error instanceof DiskError && ['NO_SPACE', 'TOO_MANY_FILES'].includes(error.code)))
+        throw error
       await this.#disk.removeAsync(`${this.#path}.tmp`)
+      this.#isMissing = true
     }
+  }
+
+  /** Call it under the log's lock, in the mode `fullFlush`. Rejects with DiskError. */
+  async createIfMissing(): Promise<void> {
+    if (this.#isMissing) await this.create(this.#offset)
   }
 
   /** Call it after the records' fsync, and before their commits are answered. */
   advance(offset: number): void {
     if (offset <= this.#offset) return
     this.#offset = offset
-    try {
-      const file = this.#disk.open(this.#path, 'write')
-      try {
-        file.write([encode(offset)], 0)
-      } finally {
-        file.close()
-      }
-    } catch (error) {
-      // The records are durable, so their commits must not fail.
-      if (!(error instanceof DiskError)) throw error
-    }
+    this.#write()
   }
 
   /** Call it before a truncation, under the log's exclusive lock. Rejects with DiskError. */
   async lowerTo(offset: number): Promise<void> {
     if (offset >= this.#offset) return
     await this.remove()
+    this.#isMissing = true
     await this.#disk.syncDirectory(this.#dirPath)
     await this.create(offset)
   }
 
   /** The next fsync of the directory makes that durable. Rejects with DiskError. */
   async remove(): Promise<void> {
+    this.close()
     if (this.#disk.stat(this.#path) !== null) await this.#disk.removeAsync(this.#path)
+  }
+
+  close(): void {
+    this.#file?.close()
+    this.#file = null
+  }
+
+  #write(): void {
+    try {
+      this.#file ??= this.#disk.open(this.#path, 'write')
+      this.#file.write([encode(this.#offset)], 0)
+    } catch (error) {
+      // The records are durable, so their commits must not fail.
+      if (!(error instanceof DiskError)) throw error
+    }
   }
 }
 
-/** Returns 0 for a missing or damaged file. */
-export function decodeDurableEnd(bytes: Buffer | null): number {
-  const offset = Number(/\d+/.exec(bytes?.toString('latin1', 0, FILE_BYTES) ?? '')?.[0] ?? 0)
-  return bytes?.equals(encode(offset)) === true ? offset : 0
+/** Returns 0 for a missing or damaged file. Throws DiskError. */
+export function readDurableEnd(disk: Disk, dirPath: string): number {
+  try {
+    const bytes = disk.readFile(`${dirPath}/${DURABLE_END_FILE}`)
+    const offset = Number(/\d+/.exec(bytes.toString('latin1', 0, FILE_BYTES))?.[0] ?? 0)
+    return bytes.equals(encode(offset)) ? offset : 0
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'NOT_FOUND') return 0
+    throw error
+  }
 }
 
 function encode(offset: number): Buffer {

@@ -355,6 +355,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       await this.writer.whenQueueDrained().catch(() => undefined)
       await this.reserve?.stop()
       this.journal?.close()
+      this.durableEndFile?.close()
       this.trash.close()
       this.#diskWatch.close()
       // Nobody has closed the logs of a failed log dir.

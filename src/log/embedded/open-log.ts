@@ -229,7 +229,9 @@ async function openPartition(
   if (retention.hasReaders) await retention.rewindToEnd()
   parts.reserve.open(() => partition.sizeBytes + snapshots.sizeBytes())
   const { health, durableEndFile } = partition.state.env
-  await health.withErrorHandling(async () => durableEndFile?.create(partition.durableEnd))
+  await partition.state.lock.run('fullFlush', () =>
+    health.withErrorHandling(async () => durableEndFile?.create(partition.durableEnd)),
+  )
   return new OpenedLog({
     ...parts,
     partition,

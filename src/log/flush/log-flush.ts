@@ -198,6 +198,7 @@ async function runFullFlush(log: LogState): Promise<void> {
   await syncRecords(log)
   await syncIndexes(log)
   await env.health.awaitOrTakeOffline(log.snapshots.sync())
+  if (env.durableEndFile !== null) await env.durableEndFile.createIfMissing()
 
   log.offsets.advanceRecoveryPoint(logEnd)
   flushState.bytesSinceFullFlush -= bytesSinceFullFlush

@@ -7,11 +7,13 @@ import { basename } from 'node:path'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { decodeOffsetCheckpoint, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
+import { readDurableEnd } from '../dirs/durable-end-file.ts'
 import { LogError } from '../errors.ts'
 import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
   CLEANER_CHECKPOINT_FILE,
   CLEAN_SHUTDOWN_FILE,
+  DURABLE_END_FILE,
   HIGH_WATERMARK_CHECKPOINT_FILE,
   LOG_START_CHECKPOINT_FILE,
   LOG_SUFFIX,
@@ -50,6 +52,9 @@ export async function* verifyLogDir(
   }
   yield* verifyMetaProperties(disk, dir)
   const isCleanShutdown = disk.exists(`${dir}/${CLEAN_SHUTDOWN_FILE}`)
+  // Only an embedded log has this file, and it has one partition.
+  const hasDurableEnd = !isCleanShutdown && entries.some(({ name }) => name === DURABLE_END_FILE)
+  const durableEnd = hasDurableEnd ? readDurableEnd(disk, dir) : 0
   const checkpoints = new Map<string, Map<string, number>>()
   for (const name of [
     RECOVERY_POINT_CHECKPOINT_FILE,
@@ -71,8 +76,9 @@ export async function* verifyLogDir(
   for (const { name } of partitions.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const offsetIn = (fileName: string): number | null =>
       checkpoints.get(fileName)?.get(name) ?? null
+    const recoveryPoint = offsetIn(RECOVERY_POINT_CHECKPOINT_FILE)
     const offsets = {
-      recoveryPoint: offsetIn(RECOVERY_POINT_CHECKPOINT_FILE),
+      recoveryPoint: durableEnd > (recoveryPoint ?? 0) ? durableEnd : recoveryPoint,
       logStart: offsetIn(LOG_START_CHECKPOINT_FILE),
       highWatermark: offsetIn(HIGH_WATERMARK_CHECKPOINT_FILE),
       firstDirtyOffset: offsetIn(CLEANER_CHECKPOINT_FILE),

@@ -4,19 +4,13 @@ import type { Disk, DiskFile } from '../../../io/index.ts'
 import { offsetEndOf, wholeBatches } from '../../../records/index.ts'
 import type { BatchHeader } from '../../../records/index.ts'
 import { scanForDamage } from '../../damage/damage-scan.ts'
-import { decodeDurableEnd } from '../../dirs/durable-end-file.ts'
+import { readDurableEnd } from '../../dirs/durable-end-file.ts'
 import { readPartitionMetadata } from '../../dirs/partition-metadata.ts'
 import { runReadsAsync } from '../../disk/read-steps.ts'
 import type { ReadableFile } from '../../disk/read-steps.ts'
 import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
 import type { DataEntry } from '../../journal/format.ts'
-import {
-  CLEAN_SHUTDOWN_FILE,
-  DURABLE_END_FILE,
-  INDEX_SUFFIX,
-  JOURNAL_FILE,
-  offsetFileName,
-} from '../../names.ts'
+import { CLEAN_SHUTDOWN_FILE, INDEX_SUFFIX, JOURNAL_FILE, offsetFileName } from '../../names.ts'
 import { decodeOffsetEntries } from '../../segments/offset-index.ts'
 import { scanBatches } from '../../segments/scan.ts'
 import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
@@ -43,7 +37,7 @@ export class StoredFiles extends ReadOnlyLogFiles {
     this.#disk = disk
     this.#path = path
     this.isClean = this.has(CLEAN_SHUTDOWN_FILE)
-    this.durableEnd = this.isClean ? 0 : decodeDurableEnd(this.bytesOf(DURABLE_END_FILE))
+    this.durableEnd = this.isClean ? 0 : readDurableEnd(disk, path)
     this.segments = nullIfMissing(() => this.segmentBaseOffsets()) ?? []
     const journal = this.isClean ? null : this.bytesOf(JOURNAL_FILE)
     const decoded = journal && decodeHeader(journal)

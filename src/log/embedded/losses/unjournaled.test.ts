@@ -1,5 +1,7 @@
 /** The commits that bypass the journal are only in their segment when the program is killed. */
 import { describe, expect, test } from 'vitest'
+import { sleep } from '../../../io/index.ts'
+import { verifyLogDir } from '../../verify/verify-log-dir.ts'
 import { openLog } from '../index.ts'
 import type { Log } from '../index.ts'
 import { Shop, upTo } from './shop.fixture.ts'
@@ -95,4 +97,31 @@ test('a wrong digit in highwater.flushed is no loss', () =>
     expect(text).toContain(':3,')
     shop.disk.writeFile(FLUSHED, Buffer.from(text.replace(':3,', ':7,')))
     expect(await shop.open()).toEqual(upTo(3))
+  }))
+
+test('`log verify` calls a flipped bit in such a commit damage', () =>
+  withShop(async (shop) => {
+    await commit(await openLog('/d', shop.restart()), 3)
+    const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
+    const verify = async () => {
+      const found = []
+      for await (const { severity } of verifyLogDir(shop.disk, '/d', totals)) found.push(severity)
+      return found
+    }
+    expect(await verify()).not.toContain('damage')
+    HARMS['a flipped bit']?.(shop, lastSegment(shop))
+    expect(await verify()).toContain('damage')
+  }))
+
+test('a file for which the opening had no room is made later', () =>
+  withShop(async (shop) => {
+    const effect = { kind: 'fail', code: 'NO_SPACE' } as const
+    shop.host.volume.inject({ operations: ['write'], path: /flushed/, effect })
+    const options = shop.restart()
+    const log = await openLog('/d', options)
+    await commit(log, 1)
+    expect(shop.files().filter((file) => file.startsWith(FLUSHED))).toEqual([])
+    await sleep(options.io.clock, 6000)
+    await commit(log, 1)
+    expect(shop.disk.readFile(FLUSHED).toString()).toContain(':2,')
   }))
