@@ -8,7 +8,8 @@
  */
 import { crc32c } from '../../base/index.ts'
 import { DiskError, replaceAtomically } from '../../io/index.ts'
-import type { Disk, DiskFile } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import type { CachedFile, FileCache } from '../disk/file-cache.ts'
 import { DURABLE_END_FILE } from '../names.ts'
 
 /** Each write has this size, and so needs no new space. */
@@ -18,16 +19,19 @@ export class DurableEndFile {
   readonly #disk: Disk
   readonly #dirPath: string
   readonly #path: string
+  readonly #files: FileCache
+  readonly #file: CachedFile
   /** No crash can leave a higher offset in the file. */
   #offset = 0
-  #file: DiskFile | null = null
   /** True if an attempt to create or replace the file has failed. */
   #isMissing = false
 
-  constructor(disk: Disk, dirPath: string) {
-    this.#disk = disk
+  constructor(files: FileCache, dirPath: string) {
+    this.#disk = files.disk
     this.#dirPath = dirPath
     this.#path = `${dirPath}/${DURABLE_END_FILE}`
+    this.#files = files
+    this.#file = { path: this.#path, handle: null, wasRecentlyUsed: false, pins: 0 }
   }
 
   /** The removal of a file with a higher offset must be durable. Rejects with DiskError. */
@@ -36,7 +40,7 @@ export class DurableEndFile {
     try {
       // After a power cut, a file that was never fsynced may show the block of an earlier one.
       await replaceAtomically(this.#disk, this.#path, encode(offset))
-      this.close()
+      this.#files.close(this.#file)
       this.#isMissing = false
       if (this.#offset > offset) this.#write()
     } catch (error) {
@@ -71,19 +75,13 @@ export class DurableEndFile {
 
   /** The next fsync of the directory makes that durable. Rejects with DiskError. */
   async remove(): Promise<void> {
-    this.close()
+    this.#files.close(this.#file)
     if (this.#disk.stat(this.#path) !== null) await this.#disk.removeAsync(this.#path)
-  }
-
-  close(): void {
-    this.#file?.close()
-    this.#file = null
   }
 
   #write(): void {
     try {
-      this.#file ??= this.#disk.open(this.#path, 'write')
-      this.#file.write([encode(this.#offset)], 0)
+      this.#files.getOrOpen(this.#file).write([encode(this.#offset)], 0)
     } catch (error) {
       // The records are durable, so their commits must not fail.
       if (!(error instanceof DiskError)) throw error

@@ -158,7 +158,8 @@ export class LogDir implements LogDirContext, LogDirStatus {
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
-    this.durableEndFile = options.isEmbedded === true ? new DurableEndFile(disk, path) : null
+    this.durableEndFile =
+      options.isEmbedded === true ? new DurableEndFile(this.writer.files, path) : null
     this.commitQueue = new GroupCommitQueue(clock, this.journal, options.isEmbedded)
     this.writer.queue.beforeRun = () => this.commitQueue.runRoundIfDue()
   }
@@ -355,7 +356,6 @@ export class LogDir implements LogDirContext, LogDirStatus {
       await this.writer.whenQueueDrained().catch(() => undefined)
       await this.reserve?.stop()
       this.journal?.close()
-      this.durableEndFile?.close()
       this.trash.close()
       this.#diskWatch.close()
       // Nobody has closed the logs of a failed log dir.
