@@ -1,5 +1,6 @@
 /** The background flusher has more busy logs than it can settle when they are due. */
 import { expect, test } from 'vitest'
+import { msUntilNextMultiple } from '../../base/index.ts'
 import { World } from '../../../sim/index.ts'
 import { isLong } from '../../../test/harness/depth.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
@@ -115,8 +116,7 @@ test(
         longestMs = Math.max(longestMs, world.nowMs - startedMs)
         await world.run({ forMs: 200 })
       }
-      await world.run({ forMs: endMs - world.nowMs })
-      expect([unflushed(), world.nowMs]).toEqual([0, expect.closeTo(endMs)])
+      expect(unflushed()).toBe(0)
       return longestMs
     }
     // The journal declines new logs, so each syncs its own segment and directory.
@@ -132,5 +132,17 @@ test('flush.ms holds for more logs than the flusher can fully flush in that time
   const { world, appendToAll, unflushed } = await manyLogs(40, config)
   appendToAll()
   await world.run({ forMs: 1500 })
+  expect(unflushed()).toBe(0)
+})
+
+test.for([0, 60, 130, 240])('flush.ms holds for a record %i ms after a tick', async (afterMs) => {
+  const config = { ...LOG_CONFIG_DEFAULTS, flushMs: 1000 }
+  const { world, appendToAll, unflushed } = await manyLogs(1, config)
+  await world.run({ forMs: msUntilNextMultiple(world.nowMs, 250) + afterMs })
+  appendToAll()
+  await world.run({ forMs: 700 })
+  expect(unflushed()).toBe(1)
+  // The flush itself takes a few syncs.
+  await world.run({ forMs: 320 })
   expect(unflushed()).toBe(0)
 })

@@ -5,7 +5,7 @@
  *
  * - it has many bytes above its recovery point,
  * - the log dir has many such bytes, and this log has the most,
- * - it is "aged": it has been dirty for five seconds, or for its `flush.ms`, or
+ * - it is "aged": by the next tick it would be dirty for over five seconds, or its `flush.ms`, or
  * - the flush is "requested": the log has a new leader epoch, or `scheduleFullFlush` was called.
  *
  * A full flush takes several fsyncs, so each tick starts only a few for aged logs and a few for
@@ -92,6 +92,8 @@ export class Flusher {
   #tick(): void {
     this.#timer = null
     const nowMs = this.#clock.monotonicMs()
+    const untilNextTickMs = msUntilNextMultiple(nowMs, TICK_MS)
+    const nextTickMs = nowMs + untilNextTickMs
     let sumBytes = 0
     const queueLengths = { aged: 0, requested: 0 }
     let largest: LogState | null = null
@@ -106,7 +108,7 @@ export class Flusher {
       const { flushMs } = log.config
       const isRequested =
         log.flushState.dirtySinceMs === FLUSH_REQUESTED_DIRTY_SINCE_MS || hasNewEpoch(log)
-      const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, DIRTY_AGE_MS_MAX)
+      const isAged = nextTickMs - log.flushState.dirtySinceMs > Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (!isRequested && !isAged) continue
       const queuePosition = isRequested ? queueLengths.requested++ : queueLengths.aged++
       const flushRecordsAfterMs =
@@ -114,7 +116,7 @@ export class Flusher {
       if (queuePosition < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
       else if (
         log.offsets.durableEnd < log.offsets.logEnd &&
-        nowMs - unflushedSinceMs >= flushRecordsAfterMs
+        nextTickMs - unflushedSinceMs > flushRecordsAfterMs
       ) {
         this.#recordsFlushQueue.add(log)
       }
@@ -122,7 +124,7 @@ export class Flusher {
     this.#startRecordsFlushes()
     if (sumBytes >= DIR_RECOVERY_BYTES_MAX && largest !== null) this.#enqueueFullFlush(largest)
     if (this.#dirtyLogs.size > 0)
-      this.#timer = this.#clock.after(msUntilNextMultiple(nowMs, TICK_MS), () => this.#tick())
+      this.#timer = this.#clock.after(untilNextTickMs, () => this.#tick())
   }
 
   #startRecordsFlushes(): void {
