@@ -6,6 +6,11 @@ import type { LogError } from '../errors.ts'
  */
 export const BYTES_SINCE_FULL_FLUSH_MAX = 64 * 1024 * 1024
 /**
+ * How often the Flusher looks at the logs that need a flush. A log with a shorter `flush.ms` cannot
+ * wait for that, and tells the Flusher of each append.
+ */
+export const FLUSHER_TICK_MS = 250
+/**
  * A value for {@link FlushState.dirtySinceMs} that lies so far in the past that the Flusher
  * schedules a full flush of the log at its next tick.
  */

@@ -1,5 +1,5 @@
 /** The background flusher has more busy logs than it can settle when they are due. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { msUntilNextMultiple } from '../../base/index.ts'
 import { World } from '../../../sim/index.ts'
 import { isLong } from '../../../test/harness/depth.ts'
@@ -95,7 +95,7 @@ async function manyLogs(count: number, config = LOG_CONFIG_DEFAULTS) {
     for (const log of logs) log.append({ ...one, buffer: Buffer.from(one.buffer) }, EPOCH)
   }
   const unflushed = (): number => logs.filter((log) => log.durableEnd < log.logEnd).length
-  return { world, machine, open, appendToAll, unflushed }
+  return { world, machine, manager, clock: io.clock, open, appendToAll, unflushed }
 }
 
 test(
@@ -145,4 +145,43 @@ test.for([0, 60, 130, 240])('flush.ms holds for a record %i ms after a tick', as
   // The flush itself takes a few syncs.
   await world.run({ forMs: 320 })
   expect(unflushed()).toBe(0)
+})
+
+test.for([0, 1, 20, 100, 249, 250, 400])(
+  'with flush.ms=%i no record waits longer, whenever it comes',
+  async (flushMs) => {
+    const { world, open } = await manyLogs(0, { ...LOG_CONFIG_DEFAULTS, flushMs })
+    const log = await world.settle(open(0))
+    const appendedMs: number[] = []
+    let longestMs = 0
+    // Bursts of three records, at each phase of the tick, with pauses in which the log gets clean.
+    for (let step = 0; step < 3360; step++) {
+      if ([0, 7, 33].includes(step % 560)) {
+        log.append(batch(), EPOCH)
+        appendedMs.push(world.nowMs)
+      }
+      await world.run({ forMs: 1 })
+      longestMs = Math.max(longestMs, world.nowMs - (appendedMs[log.durableEnd] ?? Infinity))
+    }
+    // The flush itself takes a few syncs.
+    expect(longestMs).toBeLessThan(flushMs + 20)
+    expect(log.durableEnd).toBe(appendedMs.length)
+  },
+)
+
+test('a short flush.ms holds for many logs, and leaves no timer behind a close', async () => {
+  const config = { ...LOG_CONFIG_DEFAULTS, flushMs: 50 }
+  const { world, manager, clock, appendToAll, unflushed } = await manyLogs(40, config)
+  appendToAll()
+  await world.run({ forMs: 45 })
+  expect(unflushed()).toBe(40)
+  await world.run({ forMs: 150 })
+  expect(unflushed()).toBe(0)
+
+  const after = vi.spyOn(clock, 'after')
+  appendToAll()
+  const cancels = after.mock.results.map(({ value }) => vi.spyOn(value, 'cancel'))
+  await world.settle(manager.close())
+  expect(cancels.length).toBeGreaterThanOrEqual(40)
+  for (const cancel of cancels) expect(cancel).toHaveBeenCalled()
 })

@@ -10,14 +10,19 @@
  *
  * A full flush takes several fsyncs, so each tick starts only a few for aged logs and a few for
  * requested flushes. A log that is far back in that queue gets a cheaper records-only flush
- * meanwhile, which advances its `durableEnd` (the offset below which records are fsynced).
+ * meanwhile, which advances its `durableEnd` (the offset below which records are fsynced). So does a
+ * log whose `flush.ms` is shorter than a tick, by a timer of its own.
  */
 import { msUntilNextMultiple } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { FLUSH_REQUESTED_DIRTY_SINCE_MS, BYTES_SINCE_FULL_FLUSH_MAX } from './backlog.ts'
+import {
+  FLUSH_REQUESTED_DIRTY_SINCE_MS,
+  BYTES_SINCE_FULL_FLUSH_MAX,
+  FLUSHER_TICK_MS,
+} from './backlog.ts'
 
 /**
  * When all logs together have this many bytes above their recovery points, the log with the most
@@ -25,7 +30,6 @@ import { FLUSH_REQUESTED_DIRTY_SINCE_MS, BYTES_SINCE_FULL_FLUSH_MAX } from './ba
  */
 const DIR_RECOVERY_BYTES_MAX = 256 * 1024 * 1024
 const DIRTY_AGE_MS_MAX = 5000
-const TICK_MS = 250
 /**
  * How many full flushes one tick starts for aged logs, and how many more for requested flushes. Ten
  * thousand logs with one write each must not monopolize the disk.
@@ -58,6 +62,7 @@ export class Flusher {
   readonly #fullFlushQueue = new Set<LogState>()
   readonly #flushing = new Set<LogState>()
   readonly #recordsFlushQueue = new Set<LogState>()
+  readonly #recordsFlushTimers = new Map<LogState, Timer>()
   #recordsFlushWeight = 0
   #workerCount = 0
   #timer: Timer | null = null
@@ -74,7 +79,8 @@ export class Flusher {
   track(log: LogState): void {
     if (this.#isClosed) return
     if (!this.#dirtyLogs.has(log)) this.#dirtyLogs.set(log, this.#clock.monotonicMs())
-    this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
+    this.#timer ??= this.#clock.after(FLUSHER_TICK_MS, () => this.#tick())
+    if (log.config.flushMs < FLUSHER_TICK_MS) this.#flushRecordsWhenDue(log)
     if (log.flushState.bytesSinceFullFlush >= BYTES_SINCE_FULL_FLUSH_MAX)
       this.#enqueueFullFlush(log)
   }
@@ -87,12 +93,26 @@ export class Flusher {
     this.#dirtyLogs.clear()
     this.#fullFlushQueue.clear()
     this.#recordsFlushQueue.clear()
+    for (const timer of this.#recordsFlushTimers.values()) timer.cancel()
+    this.#recordsFlushTimers.clear()
+  }
+
+  /** A timer that runs already is for an older record, and its flush covers the newer ones. */
+  #flushRecordsWhenDue(log: LogState): void {
+    if (this.#recordsFlushTimers.has(log)) return
+    const timer = this.#clock.after(log.config.flushMs, () => {
+      this.#recordsFlushTimers.delete(log)
+      if (log.offsets.durableEnd >= log.offsets.logEnd) return
+      this.#recordsFlushQueue.add(log)
+      this.#startRecordsFlushes()
+    })
+    this.#recordsFlushTimers.set(log, timer)
   }
 
   #tick(): void {
     this.#timer = null
     const nowMs = this.#clock.monotonicMs()
-    const untilNextTickMs = msUntilNextMultiple(nowMs, TICK_MS)
+    const untilNextTickMs = msUntilNextMultiple(nowMs, FLUSHER_TICK_MS)
     const nextTickMs = nowMs + untilNextTickMs
     let sumBytes = 0
     const queueLengths = { aged: 0, requested: 0 }

@@ -27,7 +27,7 @@ import type {
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
 import { RecentlyWrittenRange } from '../read/recently-written-range.ts'
-import { BYTES_SINCE_FULL_FLUSH_MAX } from '../flush/backlog.ts'
+import { BYTES_SINCE_FULL_FLUSH_MAX, FLUSHER_TICK_MS } from '../flush/backlog.ts'
 
 export interface AppendOptions {
   readonly leaderEpoch: number
@@ -437,8 +437,10 @@ function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
   flushState.bytesSinceSnapshot += sizeBytes
   const wasFullyFlushed = flushState.dirtySinceMs === null
   flushState.dirtySinceMs ??= nowMs
-  if (wasFullyFlushed || flushState.bytesSinceFullFlush >= BYTES_SINCE_FULL_FLUSH_MAX)
-    env.enqueueFullFlush(log)
+  const isDueBeforeTick =
+    flushState.bytesSinceFullFlush >= BYTES_SINCE_FULL_FLUSH_MAX ||
+    log.config.flushMs < FLUSHER_TICK_MS
+  if (wasFullyFlushed || isDueBeforeTick) env.enqueueFullFlush(log)
 }
 
 /**
