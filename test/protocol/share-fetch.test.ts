@@ -84,7 +84,7 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
         expect(await b.fetch({ topics: [], forgottenTopicsData })).toBe('')
         expect(await b.fetch({ shareSessionEpoch: -1 })).toBe('')
         expect(await b.fetch({ groupId: 'none', shareSessionEpoch: 0 })).toBe(
-          'UNKNOWN_SERVER_ERROR',
+          'OFFSET_NOT_AVAILABLE',
         )
       },
       { settings: { 'group.share.max.share.sessions': '1', 'group.share.max.size': '1' } },

@@ -539,7 +539,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'share.state_unavailable': [
     "A partition's leader cannot read or store what a share group has done, and delivers nothing meanwhile.",
-    'Check the leaders and in-sync replicas of `__share_group_state`.',
+    'Check the leaders and in-sync replicas of `__share_group_state`. If the group has no state, its coordinator makes it again within a minute.',
   ],
   'tls.connect.failed': [
     'TLS to another node failed.',

@@ -28,8 +28,11 @@ const RECORDS_PER_FETCH = 500
 const WAIT_MS = 500
 /** Pause before partitions without a leader are looked up again while others are read. */
 const LEADER_RETRY_MS = 1_000
-/** The consumer gives up after a partition has failed for this long. */
-const FAILING_MS_MAX = 60_000
+/**
+ * The consumer gives up after a partition has failed for this long. The group's coordinator may
+ * take a minute and a heartbeat to find that the partition's state is lost.
+ */
+const FAILING_MS_MAX = 90_000
 /** A first fetch can come back empty only because the leader was loading the queue's state. */
 const EMPTY_FETCHES_AT_END = 2
 

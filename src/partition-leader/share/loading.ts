@@ -18,7 +18,8 @@ export interface LoadedState extends StoredState {
 
 /**
  * The read fences all earlier leaders. A refusal has a code that clients survive in a ShareFetch:
- * Java's consumer throws at COORDINATOR_NOT_AVAILABLE, which Apache Kafka sends.
+ * Java's consumer throws at COORDINATOR_NOT_AVAILABLE, which Apache Kafka sends. A missing
+ * state is worth a retry too, since the group's coordinator makes a lost one again.
  */
 export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedState | Refusal> {
   const askedMs = env.node.io.clock.monotonicMs()
@@ -27,10 +28,6 @@ export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedSta
   if (errorCode === errorCodes.FENCED_LEADER_EPOCH || !isLed(led)) return NOT_LEADER
   if (errorCode !== 0) {
     const message = `Cannot read the state of ${nameOf(led)}: ${stored.errorMessage ?? `error ${errorCode}`}`
-    // No member of the group has subscribed to the topic, or the offsets were deleted.
-    if (errorCode === errorCodes.INVALID_REQUEST) {
-      return refusal(errorCodes.UNKNOWN_SERVER_ERROR, message)
-    }
     env.log.log('warn', 'share.state_unavailable', message)
     return refusal(errorCodes.OFFSET_NOT_AVAILABLE, message)
   }
