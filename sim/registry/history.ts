@@ -86,6 +86,7 @@ function sequelsOf(courses: readonly Course[], open: readonly Call[]): Course[] 
   const add = (state: Subject, done: Iterable<Call>): void => {
     // A call that changes nothing may as well take the first moment that fits its answer.
     const fitting = open.filter((call) => {
+      if (hasRegistered(call)) return false
       const [answer, next] = step(state, call.request)
       return next === undefined && call.answer === answer
     })
@@ -96,10 +97,19 @@ function sequelsOf(courses: readonly Course[], open: readonly Call[]): Course[] 
   for (const { state, done } of found.values()) {
     for (const call of open.filter((it) => !done.has(it))) {
       const [answer, next] = step(state, call.request)
-      if (next !== undefined && (call.answer ?? answer) === answer) add(next, [...done, call])
+      if (next === undefined && !hasRegistered(call)) continue
+      if ((call.answer ?? answer) === answer) add(next ?? state, [...done, call])
     }
   }
   return [...found.values()]
+}
+
+/**
+ * Only here does the answer not tell whether the call has changed anything. It may have found its
+ * version, or have made it again after a permanent deletion.
+ */
+function hasRegistered({ request, answer }: Call): boolean {
+  return request.kind === 'register' && answer?.startsWith('v') === true
 }
 
 function impossible(call: Call, courses: readonly Course[]): Violation {
