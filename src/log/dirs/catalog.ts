@@ -345,14 +345,15 @@ export class LogRegistry {
 
   /**
    * Completes the deletions that a crash interrupted. Their checkpoint entries must be removed too,
-   * or they would be mistaken for those of a lost partition.
+   * or they would be mistaken for those of a lost partition. Entries stay if they may belong to
+   * another directory of that partition in the same log dir.
    */
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
     const wasDeleted = originalNameMatcher(deleted)
     const names = [...dir.checkpoints.loadedPartitionNames()].filter(
       (name) =>
         this.#namesByDir.get(dir)?.has(name) !== true &&
-        !this.moveDirs.has(name) &&
+        !this.moveDirs.hasInLogDir(name, dir) &&
         wasDeleted(name),
     )
     // A full disk must not prevent startup.

@@ -159,6 +159,13 @@ export class MoveDirRegistry {
     return this.#renamedSources.has(name) || this.#futures.some((future) => future.name === name)
   }
 
+  /** True if this log dir holds a future or a renamed source of the partition. */
+  hasInLogDir(name: string, dir: LogDir): boolean {
+    return [...(this.#renamedSources.get(name) ?? []), ...this.#futures].some(
+      (moveDir) => moveDir.name === name && moveDir.dir === dir,
+    )
+  }
+
   /** The partitions that have a future or a renamed source on this node, but no log. */
   missingLogs(hasLog: (name: string) => boolean): MissingLog[] {
     return [...[...this.#renamedSources.values()].flat(), ...this.#futures]

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
 import { flushFully } from '../flush/log-flush.ts'
 import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixture.ts'
 import { runCompaction, scrub } from '../maintenance.ts'
@@ -285,6 +286,32 @@ test.each(['t-0', 'u-0'])(
     }
     const log = await scene.run(() => scene.start().then(() => scene.log()))
     expect(log).toMatchObject({ logDir: '/b', logStart: 2, highWatermark: 3 })
+  },
+)
+
+test.each([
+  ['future', '/a'],
+  ['future', '/b'],
+  ['delete', '/a'],
+  ['delete', '/b'],
+])(
+  'a deleted log does not count as lost once the -%s directory of its move is gone from %s',
+  async (suffix, logDir) => {
+    const scene = new Scene()
+    await scene.run(async () => {
+      await (await scene.start()).close()
+      // A full disk has kept the deletion from removing the log's checkpoint entries.
+      scene.disk.makeDirectory(`/a/t-0.${'d'.repeat(32)}-delete`)
+      scene.disk.writeFile('/a/replication-offset-checkpoint', Buffer.from('0\n1\nt 0 3\n'))
+      const leftover = FUTURE.replace('/b', logDir).replace('future', suffix)
+      scene.disk.makeDirectory(leftover)
+      scene.disk.writeFile(`${leftover}/partition.metadata`, encodePartitionMetadata(TOPIC_ID))
+
+      await (await scene.start()).moves.confirm(T0, null)
+      await scene.until(() => scene.directories().join() === `${logDir}/t-0-stray`)
+      scene.crash('kill')
+      expect((await scene.start()).missing()).toEqual([])
+    })
   },
 )
 
