@@ -64,6 +64,16 @@ export class Scene extends ClusterScene<GroupsProfile> {
     const length = this.topics.get(topic)?.partitionCount ?? 0
     return Array.from({ length }, (_, partition) => ({ topic, partition }))
   }
+
+  /**
+   * The state of the shard that coordinates the group, to be compared by identity: each loading
+   * makes a new one. Null if no node has it, or any node is loading it.
+   */
+  loadedShardOf(groupId: string): object | null {
+    const all = this.cluster.nodes.flatMap(({ running }) => running?.parts.membership.groups ?? [])
+    if (all.some((groups) => groups.isLoading(groupId))) return null
+    return all.flatMap((groups) => groups.shardStateIfConfirmedLeader(groupId) ?? [])[0] ?? null
+  }
 }
 
 /** A client that can also send a request just once, and that misbehaves until the faults end. */

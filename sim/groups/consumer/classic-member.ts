@@ -53,11 +53,16 @@ export class ClassicMember extends Member {
   }
 
   async #heartbeat(): Promise<void> {
-    const askedMs = this.caller.nowMs
+    const { nowMs: askedMs, scene } = this.caller
+    const shard = scene.loadedShardOf(CONSUMER_GROUP)
     const request = { ...this.#self, generationId: this.epoch }
     const answer = await this.ask([kafka.HeartbeatRequest, kafka.HeartbeatResponse], request)
     if (answer === null) return
     if (answer.errorCode !== 0) return this.#failed('Heartbeat', answer.errorCode)
+    // As in Apache Kafka, a loading coordinator accepts any heartbeat, even that of a member which
+    // was removed before. So that answer extends a lease, but begins none.
+    const wasLoaded = shard !== null && shard === scene.loadedShardOf(CONSUMER_GROUP)
+    if (!wasLoaded && !this.isSure) return
     this.#renew(askedMs)
     this.seat.owners.confirm(this)
     this.restedMs = askedMs
