@@ -20,6 +20,8 @@ import { Scene } from './scene.ts'
 
 /** It also takes plain records. Groups commit offsets for the other, so a lost tail rewinds none. */
 const MIXED = { topic: TOPIC, partition: 1 }
+/** On slow disks every transaction may exceed its timeout, so the cut waits only this long for one. */
+const SLOW_DISKS_WAIT_MS = 30_000
 
 export const transactionCuts: Simulation<ClusterProfile> = {
   name: 'transaction-cuts',
@@ -109,7 +111,12 @@ class TransactionCutsScenario extends Scenario<Scene> {
 
   #awaitCommits(count: number): Promise<void> {
     const target = this.#commitCount + count
-    return this.poller.until('a commit', () => this.#commitCount >= target)
+    const isSlow = this.cluster.nodes.some(({ machine }) => machine.volume.extraSyncMs > 0)
+    const endMs = isSlow ? this.world.nowMs + SLOW_DISKS_WAIT_MS : Infinity
+    return this.poller.until(
+      'a commit',
+      () => this.#commitCount >= target || this.world.nowMs > endMs,
+    )
   }
 
   /** A cut may take these, so the replicas come back with different ends. */
