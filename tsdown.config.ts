@@ -129,7 +129,7 @@ export default defineConfig([
   {
     ...common,
     plugins: [...common.plugins, lazyStore],
-    entry: { 'log/index': 'src/log/embedded/index.ts' },
+    entry: { 'log/index': 'src/embedded/index.ts' },
     format: ['esm', 'cjs'],
     treeshake: { moduleSideEffects: false },
     clean: false,
@@ -208,7 +208,7 @@ export default defineConfig([
     name: 'types',
     outExtensions: () => ({ js }),
     entry: {
-      'log/index': 'src/log/embedded/index.ts',
+      'log/index': 'src/embedded/index.ts',
       'log/backup': 'src/archive/embedded/index.ts',
       'log/replicated': 'src/replicated/package/index.ts',
       node: 'src/node/embedded/index.ts',

@@ -4,8 +4,8 @@
  * crashes on it, and must be able to commit again.
  */
 import type { Prng } from '../src/base/index.ts'
-import { LogError } from '../src/log/embedded/index.ts'
-import type { StateMachine } from '../src/log/embedded/index.ts'
+import { LogError } from '../src/embedded/index.ts'
+import type { StateMachine } from '../src/embedded/index.ts'
 import { Violation } from './violation.ts'
 
 export const WAYS_BACK = ['removeReader', 'keepChangesMs', 'erase'] as const

@@ -3,7 +3,7 @@
  * profile. It decides which one a program runs, and compares each result with every later replay.
  */
 import type { Prng } from '../src/base/index.ts'
-import type { MachineVersion } from '../src/log/embedded/index.ts'
+import type { MachineVersion } from '../src/embedded/index.ts'
 import type { World } from './index.ts'
 import { checkDamageKept, intact, spoil } from './spoiling.ts'
 import type { Bug, Fragile } from './spoiling.ts'

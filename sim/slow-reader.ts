@@ -1,8 +1,8 @@
 /** A named reader that falls behind the snapshots, for the embedded and the replicated profile. */
 import type { Prng } from '../src/base/index.ts'
-import { LogError } from '../src/log/embedded/index.ts'
-import type { ChangeReader, StoredChange } from '../src/log/embedded/index.ts'
-import type { MachineHistory } from '../src/log/embedded/machine/index.ts'
+import { LogError } from '../src/embedded/index.ts'
+import type { ChangeReader, StoredChange } from '../src/embedded/index.ts'
+import type { MachineHistory } from '../src/machine/index.ts'
 import type { Change, Releases, Result } from './releases.ts'
 import { Violation } from './violation.ts'
 

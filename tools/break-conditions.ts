@@ -40,7 +40,10 @@ const CLIENT_USERS = [
 
 /** For each room, the simulator's profile and the other test files that use it, without `.test.ts`. */
 const ROOMS: Partial<Record<string, { profile?: string; users?: readonly string[] }>> = {
-  log: { profile: 'storage' },
+  log: { profile: 'storage', users: ['src/embedded/**/*'] },
+  machine: { profile: 'embedded', users: ['src/{store,embedded,replicated}/**/*', ...LOG_USERS] },
+  store: { profile: 'embedded-store', users: ['test/store/*'] },
+  embedded: { profile: 'embedded', users: ['src/{store,archive}/**/*', ...LOG_USERS] },
   replication: { profile: 'cluster' },
   quorum: { profile: 'cluster' },
   controller: { profile: 'cluster' },

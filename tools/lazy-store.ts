@@ -5,7 +5,7 @@
  */
 import type { Rolldown } from 'tsdown'
 
-export const STORE_ENTRY = 'src/log/embedded/store/store.ts'
+export const STORE_ENTRY = 'src/store/store.ts'
 
 const STAND_IN = `export const OpenedStore = {
   open: async (host, signal) => (await LOAD_STORE()).OpenedStore.open(host, signal),

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { nodeDisk } from '../../src/io/index.ts'
-import type * as embedded from '../../src/log/embedded/index.ts'
+import type * as embedded from '../../src/embedded/index.ts'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { peersFolder } from './peers.ts'
 

@@ -1,10 +1,10 @@
 /** The examples as numbered operations: operation n does the same whenever it is run, and after k of them the state is known. */
 import { isDeepStrictEqual } from 'node:util'
+import type { LogIo } from '../../src/embedded/index.ts'
 import { openCache } from '../cache/cache.js'
 import { openStore } from '../kv/kv.js'
 import { openOutbox } from '../outbox/outbox.js'
 import { openPages, ROOM_BYTES } from '../pages/pages.js'
-import type { LogIo } from '../../src/log/embedded/index.ts'
 
 export interface Subject {
   /** Operation `number`, counted from 0. Resolves when the example acknowledges it. */

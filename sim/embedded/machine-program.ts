@@ -1,8 +1,8 @@
 /** The other program of the embedded profile: several callers use one state machine. */
 import type { Prng } from '../../src/base/index.ts'
-import { LogError, openStateMachine } from '../../src/log/embedded/index.ts'
-import type { StateMachine } from '../../src/log/embedded/index.ts'
-import type { OpenedLog } from '../../src/log/embedded/log.ts'
+import { LogError, openStateMachine } from '../../src/embedded/index.ts'
+import type { StateMachine } from '../../src/embedded/index.ts'
+import type { OpenedLog } from '../../src/embedded/log.ts'
 import { sleep } from '../../src/io/index.ts'
 import { erases } from '../erasing.ts'
 import { SEGMENT_BYTES } from '../full-disk.ts'

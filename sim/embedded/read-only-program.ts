@@ -1,8 +1,8 @@
 /** A second process, which follows the state machine with `readOnly` while its writer comes and goes. */
+import { LogError, openStateMachine } from '../../src/embedded/index.ts'
+import type { ReadOnlyStateMachine } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { Disk } from '../../src/io/index.ts'
-import { LogError, openStateMachine } from '../../src/log/embedded/index.ts'
-import type { ReadOnlyStateMachine } from '../../src/log/embedded/index.ts'
 import type { SimProcess } from '../index.ts'
 import type { State } from '../releases.ts'
 import { Violation } from '../violation.ts'

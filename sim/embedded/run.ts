@@ -3,7 +3,7 @@
  * done.
  */
 import type { Prng } from '../../src/base/index.ts'
-import { snapshotOffsetOf } from '../../src/log/index.ts'
+import { snapshotOffsetOf } from '../../src/embedded/directory/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { FullDisk } from '../full-disk.ts'
 import { Trace, World } from '../index.ts'

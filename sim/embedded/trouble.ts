@@ -1,6 +1,6 @@
 /** What both programs of the embedded profile share. */
-import { LogError } from '../../src/log/embedded/index.ts'
-import type { LogErrorCode } from '../../src/log/embedded/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
+import type { LogErrorCode } from '../../src/embedded/index.ts'
 import type { SimProcess } from '../index.ts'
 import type { EmbeddedProfile } from './profile.ts'
 

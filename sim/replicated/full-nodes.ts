@@ -1,8 +1,8 @@
 /** Plays `../full-disk.ts` on the nodes that have a replica of the log. */
 import { alterConfigs } from '../../src/client/admin/index.ts'
 import { retry } from '../../src/client/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { LogError } from '../../src/log/embedded/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { partitionOf } from '../cluster/leader-faults.ts'

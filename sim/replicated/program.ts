@@ -1,8 +1,8 @@
 /** A user's program, on a machine of its own. It runs a copy of the state machine, and is restarted. */
 import type { Prng } from '../../src/base/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
+import type { LogEvent } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { LogError } from '../../src/log/embedded/index.ts'
-import type { LogEvent } from '../../src/log/embedded/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import { erases, isRefusedByFault } from '../erasing.ts'
 import type { Machine, SimProcess, World } from '../index.ts'

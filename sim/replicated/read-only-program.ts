@@ -1,8 +1,8 @@
 /** A program that opens the log with `readOnly`: with any release's rules, or with none. */
 import type { Prng } from '../../src/base/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
+import type { LogEvent } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { LogError } from '../../src/log/embedded/index.ts'
-import type { LogEvent } from '../../src/log/embedded/index.ts'
 import { readRecords, wholeBatches } from '../../src/records/index.ts'
 import { ReadOnlyMachine } from '../../src/replicated/index.ts'
 import type { Machine, SimProcess } from '../index.ts'

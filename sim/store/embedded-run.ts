@@ -1,6 +1,6 @@
 /** Runs one seed with a store in a directory. */
+import { openStore } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { openStore } from '../../src/log/embedded/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { MachineFaults } from '../embedded/faults.ts'
 import { PATH, TROUBLE } from '../embedded/trouble.ts'

@@ -4,7 +4,7 @@
  * of a run, that one and its ancestors are durable, and all durable runs must lie on one path.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { StoreStats, StoreView, TableReader } from '../../src/log/embedded/index.ts'
+import type { StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
 import { Violation } from '../violation.ts'
 import type { StorePlan } from './profile.ts'
 

@@ -1,8 +1,8 @@
 /** A user's program on either log. It starts again after each crash, and opens its store again and again. */
 import type { Prng } from '../../src/base/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
+import type { LogEvent } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { LogError } from '../../src/log/embedded/index.ts'
-import type { LogEvent } from '../../src/log/embedded/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
 import { check } from './model.ts'
 import { DAY_MS } from './profile.ts'

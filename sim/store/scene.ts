@@ -1,5 +1,5 @@
-import type { AnyStore, LogError, LogEvent } from '../../src/log/embedded/index.ts'
-import type { StoreSettings } from '../../src/log/embedded/store/index.ts'
+import type { AnyStore, LogError, LogEvent } from '../../src/embedded/index.ts'
+import type { StoreSettings } from '../../src/store/index.ts'
 import type { SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { Model } from './model.ts'

@@ -1,9 +1,9 @@
 /** A declared subscriber and a projection, which are slow at times, and fail. Both check what they get. */
 import type { Prng } from '../../src/base/index.ts'
+import { LogError } from '../../src/embedded/index.ts'
+import type { StoredTransaction, Subscriber } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { Clock } from '../../src/io/index.ts'
-import { LogError } from '../../src/log/embedded/index.ts'
-import type { StoredTransaction, Subscriber } from '../../src/log/embedded/index.ts'
 import { check, checkEqual } from './model.ts'
 import type { Run, Tables } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'

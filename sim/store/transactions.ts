@@ -1,7 +1,7 @@
 /** Random transactions, and the checks of their answers. No two runs of a function do the same. */
 import type { Prng } from '../../src/base/index.ts'
-import { LogError, TransactionError } from '../../src/log/embedded/index.ts'
-import type { Transaction } from '../../src/log/embedded/index.ts'
+import { LogError, TransactionError } from '../../src/embedded/index.ts'
+import type { Transaction } from '../../src/embedded/index.ts'
 import { Violation } from '../violation.ts'
 import { check, checkEqual, listOf, sizeOf } from './model.ts'
 import type { Call, Rows, Run, Tables, Value } from './model.ts'

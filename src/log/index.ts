@@ -2,21 +2,6 @@ export { syncAncestors } from './dirs/log-dir.ts'
 export type { AppendOptions } from './write/append.ts'
 export { LOG_CONFIG_DEFAULTS } from './config.ts'
 export type { LogConfig } from './config.ts'
-export {
-  EMBEDDED_IDENTITY,
-  EMBEDDED_TOPIC,
-  BACKUP_STATE_FILE,
-  LOG_INTERNALS,
-  BACKUP_TRUNCATION_MARKER_FILE,
-  READERS_FILE,
-} from './embedded/internals.ts'
-export type { LogInternals } from './embedded/internals.ts'
-export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
-export {
-  decodeSnapshot,
-  SNAPSHOT_HEADER_BYTES,
-  snapshotOffsetOf,
-} from './embedded/snapshot-store.ts'
 export { isDiskFull, LogError } from './errors.ts'
 export { readJournal } from './journal/replay.ts'
 export type { JournalFrame } from './journal/replay.ts'
@@ -39,6 +24,8 @@ export {
   encodeMetaProperties,
   ZOOKEEPER_LOG_DIR_MESSAGE,
   parseMetaProperties,
+  checkClusterAndNodeId,
+  readMetaProperties,
 } from './dirs/meta-properties.ts'
 export type { MetaProperties } from './dirs/meta-properties.ts'
 export { listPartitionDirs, removePartitionDir, inspectLogDir } from './dirs/partition-dirs.ts'
@@ -52,6 +39,19 @@ export {
   parsePartitionDirName,
   RESTORED_MARKER_FILE,
   RESTORING_MARKER_FILE,
+  CLEAN_SHUTDOWN_FILE,
+  DURABLE_END_FILE,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  INDEX_SUFFIX,
+  JOURNAL_FILE,
+  LEADER_EPOCH_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  LOG_SUFFIX,
+  offsetFileName,
+  offsetOfFileName,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+  RESERVE_FILE,
+  SWAP_SUFFIX,
 } from './names.ts'
 export { LogBuilder } from './restore/log-builder.ts'
 export type { LogSpec } from './restore/log-builder.ts'
@@ -63,7 +63,12 @@ export {
 } from './restore/log-dir.ts'
 export type { DirSuffix } from './names.ts'
 export { Throttler } from './tasks/throttler.ts'
-export { copyToQuarantineDir } from './maintenance.ts'
+export {
+  copyToQuarantineDir,
+  applyRetention,
+  checkpointRecoveryPoint,
+  closeLog,
+} from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
 export type { FetchBatches } from './damage/replacement.ts'
 // `CutTail` describes the torn or corrupt end of a log that recovery truncated.
@@ -91,3 +96,33 @@ export type { LogOffsetsAndSize, StoredLog } from './dirs/stored-log.ts'
 export type { VerifyFinding } from './verify/verify-segment.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'
 export type { Erasure } from './erasure/eraser.ts'
+export { scanForDamage } from './damage/damage-scan.ts'
+export {
+  decodeEpochCheckpoint,
+  decodeOffsetCheckpoint,
+  encodeCheckpoint,
+} from './dirs/checkpoint-text.ts'
+export { readDurableEnd } from './dirs/durable-end-file.ts'
+export { readDataLossMarker, removeCleanShutdown, writeDataLossMarker } from './dirs/markers.ts'
+export { readPartitionMetadata } from './dirs/partition-metadata.ts'
+export { diskWithReserve } from './disk/disk-with-reserve.ts'
+export { runReadsAsync } from './disk/read-steps.ts'
+export type { ReadableFile } from './disk/read-steps.ts'
+export { removeDeletedFiles, rollPast } from './erasure/first-segment.ts'
+export { retryWithoutDescriptors } from './flush/descriptor-retry.ts'
+export { saveEpochs } from './flush/log-flush.ts'
+export { journalPath } from './journal/file.ts'
+export {
+  decodeHeader,
+  PAGE_BYTES,
+  pagesOfNextChange,
+  planReplay,
+  readFrames,
+} from './journal/format.ts'
+export type { DataEntry } from './journal/format.ts'
+export { checkUsable, closedError } from './log-state.ts'
+export type { DurabilityWaiter, LogState } from './log-state.ts'
+export { decodeOffsetEntries } from './segments/offset-index.ts'
+export { scanBatches } from './segments/scan.ts'
+export { CoalescingTask } from './tasks/coalescing-task.ts'
+export { KeyedQueue } from './tasks/keyed-queue.ts'

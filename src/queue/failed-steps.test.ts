@@ -1,7 +1,7 @@
 /** One step of a worker or a call fails, is slow, or cannot decide. The simulator mixes such faults. */
 import { afterEach, expect, it, vi } from 'vitest'
 import { createTopic, deleteRecords } from '../client/admin/index.ts'
-import { LogError } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
 import { ReplicatedMachine } from '../replicated/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { QueueError } from './errors.ts'

@@ -11,15 +11,10 @@ import type {
   RecordInput,
   SaveSnapshotOptions as EmbeddedSaveSnapshotOptions,
   StateAt,
-} from '../log/embedded/machine/index.ts'
+} from '../machine/index.ts'
 import type { Codec } from '../records/index.ts'
 
-export type {
-  CallOptions,
-  CommitOptions,
-  EraseOptions,
-  UpgradeOptions,
-} from '../log/embedded/machine/index.ts'
+export type { CallOptions, CommitOptions, EraseOptions, UpgradeOptions } from '../machine/index.ts'
 
 /** The options that do not concern the connection. */
 export interface LogSettings extends CallOptions {

@@ -6,8 +6,8 @@ import {
   MachineDefinition,
   RuleCheck,
   RUNNING,
-} from '../log/embedded/machine/index.ts'
-import type { Fingerprint, MachineCheck } from '../log/embedded/machine/index.ts'
+} from '../machine/index.ts'
+import type { Fingerprint, MachineCheck } from '../machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'

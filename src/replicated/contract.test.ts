@@ -1,6 +1,6 @@
 /** One suite for the embedded log and the replicated one: what they share must mean the same. */
 import { describe, expect, test } from 'vitest'
-import * as embedded from '../log/embedded/index.ts'
+import * as embedded from '../embedded/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'

@@ -1,6 +1,6 @@
 /** Rules that were edited without a new version, beside instances that have the right ones. */
 import { expect, test, vi } from 'vitest'
-import type { LogEvent } from '../log/embedded/index.ts'
+import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { indexedAccounts } from './mistakes-suite.fixture.ts'

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
 import { filesWith, MARK } from '../../test/harness/traces.ts'
-import { openLog, openStateMachine } from '../log/embedded/index.ts'
+import { openLog, openStateMachine } from '../embedded/index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
 import { openStore } from './storage/store.ts'

@@ -6,12 +6,12 @@ import {
   isRetriable,
   AuthenticationError,
 } from '../client/index.ts'
-import { LogError } from '../log/embedded/machine/index.ts'
-import type { LogErrorCode } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
+import type { LogErrorCode } from '../log/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { RpcError } from '../rpc/index.ts'
 
-export { abortable, aborted, ofCommit } from '../log/embedded/machine/index.ts'
+export { abortable, aborted, ofCommit } from '../machine/index.ts'
 
 const CODES = new Map<number, LogErrorCode>([
   [errorCodes.TOPIC_AUTHORIZATION_FAILED, 'NOT_ALLOWED'],

@@ -4,8 +4,9 @@
  */
 import { crc32c, randomUuid } from '../base/index.ts'
 import type { Timer } from '../io/index.ts'
-import { checksumInSteps, LogError, RUNNING } from '../log/embedded/machine/index.ts'
-import type { AppliedState, SnapshotEncoder } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
+import { checksumInSteps, RUNNING } from '../machine/index.ts'
+import type { AppliedState, SnapshotEncoder } from '../machine/index.ts'
 import type { Store } from './storage/store.ts'
 
 const DELAY_MS = 5_000

@@ -1,6 +1,6 @@
 /** Feeds a machine the committed batches of its log, through any outage, until the machine stops. */
-import { LogError } from '../log/embedded/machine/index.ts'
-import type { MachineStatus } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
+import type { MachineStatus } from '../machine/index.ts'
 import { Reader } from './partition/reader.ts'
 import type { Batch } from './partition/reader.ts'
 import type { Store } from './storage/store.ts'

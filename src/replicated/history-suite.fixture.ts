@@ -1,7 +1,7 @@
 /** What history and named readers promise, on each place where a state machine can live. */
 import { expect } from 'vitest'
-import type { LogEvent, StateMachine, StoredChange } from '../log/embedded/index.ts'
-import type { MachineHistory } from '../log/embedded/machine/index.ts'
+import type { LogEvent, StateMachine, StoredChange } from '../embedded/index.ts'
+import type { MachineHistory } from '../machine/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { codeOf, failureOf, LIST } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'

@@ -1,6 +1,6 @@
 /** History and named readers in simulated time. `test/queue/history.e2e.ts` has real brokers. */
 import { describe, expect, test } from 'vitest'
-import { openLog, openStateMachine } from '../log/embedded/index.ts'
+import { openLog, openStateMachine } from '../embedded/index.ts'
 import {
   allOf,
   fill,

@@ -1,8 +1,8 @@
 /** One program, with one type, gets the same answers from the embedded and the replicated machine. */
 import { describe, expect, test } from 'vitest'
-import { openStateMachine } from '../log/embedded/index.ts'
-import type { AnyStateMachine, ReadableStateMachine } from '../log/embedded/index.ts'
-import type { MachineOptions } from '../log/embedded/machine/index.ts'
+import { openStateMachine } from '../embedded/index.ts'
+import type { AnyStateMachine, ReadableStateMachine } from '../embedded/index.ts'
+import type { MachineOptions } from '../machine/index.ts'
 import { fill, lettersOf } from './history-suite.fixture.ts'
 import { ReadOnlyMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld } from './log-world.fixture.ts'

@@ -1,14 +1,10 @@
 /** Implements {@link Log}, where the members are documented. */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import {
-  checkMachineTruncation,
-  disableWriteMethods,
-  LogError,
-  outOfRangeError,
-  CoalescingTask,
-} from '../log/embedded/machine/index.ts'
-import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
+import { checkMachineTruncation } from '../embedded/directory/index.ts'
+import { LogError, CoalescingTask } from '../log/index.ts'
+import { disableWriteMethods, outOfRangeError } from '../machine/index.ts'
+import type { LogRecord, RecordInput, StateAt } from '../machine/index.ts'
 import type {
   CallOptions,
   CommitOptions,

@@ -1,6 +1,6 @@
 /** What instances leave in `NAME.meta` stays small. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { encodeUpgrade } from '../log/embedded/machine/index.ts'
+import { encodeUpgrade } from '../machine/index.ts'
 import { inWorld } from '../queue/queue-world.fixture.ts'
 import { readTo } from './history-suite.fixture.ts'
 import type { ReplicatedMachine } from './index.ts'

@@ -1,8 +1,8 @@
-/** Puts a store (`log/embedded/store`) on a replicated state machine. */
+/** Puts a store (`src/store`) on a replicated state machine. */
 import type { ClusterClient } from '../client/index.ts'
 import type { ConnectionOptions } from '../client/options/index.ts'
-import { OpenedStore, settingsOf } from '../log/embedded/store/index.ts'
-import type { AnyStore, StoreMachineOptions, StoreSettings } from '../log/embedded/store/index.ts'
+import { OpenedStore, settingsOf } from '../store/index.ts'
+import type { AnyStore, StoreMachineOptions, StoreSettings } from '../store/index.ts'
 import type { Log, LogSettings } from './api.ts'
 import type { ReplicatedLog } from './log.ts'
 import { ReadOnlyMachine } from './read-only/state-machine.ts'

@@ -1,6 +1,6 @@
 /** What results promise to callers and readers, on each place where a state machine can live. */
 import { expect } from 'vitest'
-import type { AnyStateMachine, ChangeWithResult, LogEvent } from '../log/embedded/index.ts'
+import type { AnyStateMachine, ChangeWithResult, LogEvent } from '../embedded/index.ts'
 import { allOf } from './history-suite.fixture.ts'
 import { expectRefusal } from './versions-suite.fixture.ts'
 

@@ -2,7 +2,7 @@
 import { deserialize, serialize } from 'node:v8'
 import * as v from 'valibot'
 import { expect } from 'vitest'
-import type { StateMachine } from '../log/embedded/index.ts'
+import type { StateMachine } from '../embedded/index.ts'
 import { allOf } from './history-suite.fixture.ts'
 import { expectRefusal, run, V1, V2 } from './versions-suite.fixture.ts'
 import type { Place } from './versions-suite.fixture.ts'

@@ -6,8 +6,9 @@
  * that stores it.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { LogError, CoalescingTask, splitSnapshot } from '../log/embedded/machine/index.ts'
-import type { AppliedState, Fingerprint, MachineDefinition } from '../log/embedded/machine/index.ts'
+import { LogError, CoalescingTask } from '../log/index.ts'
+import { splitSnapshot } from '../machine/index.ts'
+import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
 import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'

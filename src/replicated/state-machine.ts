@@ -7,6 +7,7 @@
 import { assert } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
+import { LogError } from '../log/index.ts'
 import {
   AppliedState,
   CALL_OPTIONS,
@@ -15,7 +16,6 @@ import {
   countFailedSnapshot,
   ERASE_OPTIONS,
   History,
-  LogError,
   MachineDefinition,
   MachineStatus,
   NOT_APPLIED,
@@ -24,14 +24,14 @@ import {
   UPGRADE_OPTIONS,
   upgradeOf,
   versionAt,
-} from '../log/embedded/machine/index.ts'
+} from '../machine/index.ts'
 import type {
   ChangesOptions,
   Commit,
   EncodedChange,
   LogRecord,
   OpenReaderOptions,
-} from '../log/embedded/machine/index.ts'
+} from '../machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import type {
   CallOptions,
@@ -44,14 +44,14 @@ import type {
 import { replayInto } from './check.ts'
 import { eraseMachine } from './erasure.ts'
 import { abortable, ofCommit } from './errors.ts'
-import { Follower } from './follower.ts'
 import { Fingerprinter } from './fingerprinter.ts'
+import { Follower } from './follower.ts'
 import { ReplicatedLog } from './log.ts'
 import { MetaLimit } from './meta-limit.ts'
 import type { Batch } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
-import { StopReporter } from './stop-reporter.ts'
 import type { DueSnapshot } from './snapshotter.ts'
+import { StopReporter } from './stop-reporter.ts'
 import { openStore } from './storage/store.ts'
 import type { Store } from './storage/store.ts'
 import { upgradeLog } from './upgrader.ts'

@@ -4,7 +4,7 @@
  */
 import { within } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
-import { LogError } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
 import type { StoredStops } from './storage/stops.ts'
 
 /** The program waits no longer for a report. */

@@ -4,8 +4,9 @@
  */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { CoalescingTask, upgradeOf, versionOf } from '../log/embedded/machine/index.ts'
-import type { LogRecord, ReaderPosition } from '../log/embedded/machine/index.ts'
+import { CoalescingTask } from '../log/index.ts'
+import { upgradeOf, versionOf } from '../machine/index.ts'
+import type { LogRecord, ReaderPosition } from '../machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'

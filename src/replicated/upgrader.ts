@@ -5,8 +5,9 @@
  * the log. If another commit takes that offset, the record that came too late asks all copies to
  * pause their commits, and the next attempt finds the log quiet. Only progress depends on the pause.
  */
-import { encodeUpgrade, LogError } from '../log/embedded/machine/index.ts'
-import type { AppliedState } from '../log/embedded/machine/index.ts'
+import { LogError } from '../log/index.ts'
+import { encodeUpgrade } from '../machine/index.ts'
+import type { AppliedState } from '../machine/index.ts'
 import type { Store } from './storage/store.ts'
 
 const ATTEMPTS_MAX = 10

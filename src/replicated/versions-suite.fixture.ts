@@ -5,7 +5,7 @@
 import { deserialize, serialize } from 'node:v8'
 import * as v from 'valibot'
 import { expect } from 'vitest'
-import type { LogEvent, MachineCheck, StateAt, StateMachine } from '../log/embedded/index.ts'
+import type { LogEvent, MachineCheck, StateAt, StateMachine } from '../embedded/index.ts'
 import { failureOf } from './log-world.fixture.ts'
 
 type Machine = Pick<

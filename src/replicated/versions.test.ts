@@ -1,7 +1,7 @@
 /** Versions of both state machines on the simulated world: the shared suite, races and crashes. */
 import { describe, expect, test } from 'vitest'
-import { checkStateMachine, openLog, openStateMachine } from '../log/embedded/index.ts'
-import type { LogEvent } from '../log/embedded/index.ts'
+import { checkStateMachine, openLog, openStateMachine } from '../embedded/index.ts'
+import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedMachine } from './index.ts'
 import { failureOf, LogWorld } from './log-world.fixture.ts'

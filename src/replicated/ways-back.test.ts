@@ -6,11 +6,12 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 import { alterConfigs, deleteRecords, deleteTopics } from '../client/admin/index.ts'
-import { openLog } from '../log/embedded/index.ts'
-import type { LogEvent } from '../log/embedded/index.ts'
+import { openLog } from '../embedded/index.ts'
+import type { LogEvent } from '../embedded/index.ts'
 import { checkMachine } from './check.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { valuesOf } from './log-world.fixture.ts'
+import { MISTAKE_STORIES } from './mistakes-suite.fixture.ts'
 import {
   cancelMoveToCluster,
   cancelMoveToDirectory,
@@ -18,7 +19,6 @@ import {
   moveToDirectory,
 } from './move/move.ts'
 import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
-import { MISTAKE_STORIES } from './mistakes-suite.fixture.ts'
 import { openStore } from './storage/store.ts'
 import {
   expectRefusal,

@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { openLog } from '../../src/log/embedded/index.ts'
+import { openLog } from '../../src/embedded/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, onTestFinished, test } from 'vitest'
 
-import * as embedded from '../../src/log/embedded/index.ts'
+import * as embedded from '../../src/embedded/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { required } from '../harness/install.ts'

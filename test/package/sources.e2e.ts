@@ -10,7 +10,7 @@ import { projectRoot, run } from '../harness/processes.ts'
 /** They use the parts of Node that differ between its versions. */
 const NEAR_NODE = ['src/io/', 'src/records/compression/']
 /** Their simulated faults judge our own logic, not Node's. The clients' tests run their code. */
-const SIMULATED_ROOMS = ['log', 'node', 'quorum', 'replication']
+const SIMULATED_ROOMS = ['log', 'machine', 'store', 'embedded', 'node', 'quorum', 'replication']
 const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
   .filter((room) => room !== 'README.md' && room !== 'io' && !SIMULATED_ROOMS.includes(room))
   .map((room) => `src/${room}/`)

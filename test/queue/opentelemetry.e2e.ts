@@ -5,7 +5,7 @@ import type { Attributes, Link, SpanContext, SpanStatus } from '@opentelemetry/a
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
 import { hostInstrumentation, sleep } from '../../src/io/index.ts'
-import * as embedded from '../../src/log/embedded/index.ts'
+import * as embedded from '../../src/embedded/index.ts'
 import { FinalError } from '../../src/queue/index.ts'
 import { failureOf, inWorld } from '../../src/queue/queue-world.fixture.ts'
 import * as replicated from '../../src/replicated/package/index.ts'

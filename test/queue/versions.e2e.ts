@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 
 import { restoreLog, startBackup } from '../../src/archive/embedded/index.ts'
-import * as embedded from '../../src/log/embedded/index.ts'
+import * as embedded from '../../src/embedded/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
 import { spoiledBy } from '../../src/replicated/mistakes-suite.fixture.ts'
 import { SNAPSHOT_STORIES } from '../../src/replicated/snapshot-suite.fixture.ts'

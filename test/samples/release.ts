@@ -1,10 +1,11 @@
 /** What a story needs of a version of Highwater, so that it runs on a released commit and on the sources. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 import type * as backup from '../../src/archive/embedded/index.ts'
 import type * as io from '../../src/io/index.ts'
-import type * as log from '../../src/log/embedded/index.ts'
+import type * as log from '../../src/embedded/index.ts'
 import type * as embeddedNode from '../../src/node/embedded/index.ts'
 import type * as node from '../../src/node/index.ts'
 import type * as queue from '../../src/queue/package/index.ts'
@@ -13,8 +14,8 @@ import type * as replicated from '../../src/replicated/package/index.ts'
 
 interface Modules {
   'archive/embedded': typeof backup
+  embedded: typeof log
   io: typeof io
-  'log/embedded': typeof log
   node: typeof node
   'node/embedded': typeof embeddedNode
   'queue/package': typeof queue
@@ -42,7 +43,9 @@ export interface Story {
 }
 
 export function load<Room extends keyof Modules>(scene: Scene, room: Room): Promise<Modules[Room]> {
-  return import(pathToFileURL(join(scene.sources, room, 'index.ts')).href)
+  // Up to 0.6, the embedded log lay in the room `log`.
+  const isInLog = room === 'embedded' && !existsSync(join(scene.sources, room))
+  return import(pathToFileURL(join(scene.sources, isInLog ? 'log' : '', room, 'index.ts')).href)
 }
 
 /** Every sample is written at this time, and opened an hour later, so nothing in it ever expires. */

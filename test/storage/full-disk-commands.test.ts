@@ -16,7 +16,7 @@ import {
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeDisk } from '../../src/io/index.ts'
-import * as embedded from '../../src/log/embedded/index.ts'
+import * as embedded from '../../src/embedded/index.ts'
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
 import { openStateMachine } from '../../src/replicated/package/index.ts'
 import type { StateMachine } from '../../src/replicated/package/index.ts'

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import type { TestContext } from 'vitest'
 import { World } from '../../sim/index.ts'
+import { openLog, openStateMachine } from '../../src/embedded/index.ts'
+import type { LogEvent } from '../../src/embedded/index.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import type { Io } from '../../src/io/index.ts'
-import { openLog, openStateMachine } from '../../src/log/embedded/index.ts'
-import type { LogEvent } from '../../src/log/embedded/index.ts'
 import { commitUntilFull, fillUp, onExt4, SALE, SHOP } from './full-disk.fixture.ts'
 
 const DISK_MIB = 6

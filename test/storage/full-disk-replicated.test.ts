@@ -1,8 +1,8 @@
 /** A replicated state machine's ways back from full nodes, in the simulated world. */
 import { expect, test } from 'vitest'
 import { alterConfigs } from '../../src/client/admin/index.ts'
-import { planLogTrim } from '../../src/log/embedded/description/index.ts'
-import type { OperatedLog } from '../../src/log/embedded/description/index.ts'
+import { planLogTrim } from '../../src/machine/description/index.ts'
+import type { OperatedLog } from '../../src/machine/description/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import {
   describeLog,

@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import * as embedded from '../../src/log/embedded/index.ts'
+import * as embedded from '../../src/embedded/index.ts'
 import * as replicated from '../../src/replicated/package/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'

@@ -1,6 +1,6 @@
 /** A small wallet whose bank can be down, on either log. */
-import type { AnyStore, EmittedEvent } from '../../src/log/embedded/index.ts'
-import type { StoreSettings } from '../../src/log/embedded/store/index.ts'
+import type { AnyStore, EmittedEvent } from '../../src/embedded/index.ts'
+import type { StoreSettings } from '../../src/store/index.ts'
 
 export type Tables = { accounts: { cents: number } }
 export type Wallet = AnyStore<Tables, string>

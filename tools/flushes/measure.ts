@@ -13,9 +13,9 @@ const MAY_NOTICE =
   /power[ -]?cut|cutPower|crash.?point|f(data)?sync|O_DSYNC|syncDirectory|'sync'|durableEnd|flush/i
 /** The nearest first. The museum is not among them: any change of timing shifts its seeds. */
 const STAGES = [
-  'src/log/{flush,embedded}/{power-cut,undone-*}.test.ts',
+  'src/{log/flush,embedded}/{power-cut,undone-*}.test.ts',
   'src/**/flushes.test.ts',
-  'src/{io,log}/**/*.test.ts',
+  'src/{io,log,machine,store,embedded}/**/*.test.ts',
   'src/{archive,quorum,replication,backup,node,http,cli}/**/*.test.ts',
   'test/cli/power-cut.test.ts',
   '{sim/{storage,embedded,compaction},test/storage}/*.test.ts',

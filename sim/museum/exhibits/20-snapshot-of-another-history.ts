@@ -12,22 +12,22 @@ export const snapshotOfAnotherHistory: Exhibit = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/embedded/losses/inspect.ts',
+      file: 'src/embedded/losses/inspect.ts',
       find: 'markedEnd, ...this.#snapshots)',
       replace: 'markedEnd)',
     },
     {
-      file: 'src/log/embedded/open-log.ts',
+      file: 'src/embedded/open-log.ts',
       find: 'await snapshots.setAsideAbove(partition.logEnd)',
       replace: '[]',
     },
     {
-      file: 'src/log/embedded/log.ts',
+      file: 'src/embedded/log.ts',
       find: '      await this.#snapshots.dropAbove(offset)\n',
       replace: '',
     },
     {
-      file: 'src/log/embedded/log.ts',
+      file: 'src/embedded/log.ts',
       find: 'await this.#partition.truncateTo(offset, lastBatch)',
       replace:
         'await this.#partition.truncateTo(offset, lastBatch)\nawait this.#snapshots.dropAbove(offset)',

@@ -9,7 +9,7 @@ export const failedHandlerIsSkipped: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/embedded/store/delivery.ts',
+      file: 'src/store/delivery.ts',
       find: 'await handler(',
       replace: 'this.#position = transaction.position; await handler(',
     },

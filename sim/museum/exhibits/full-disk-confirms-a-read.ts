@@ -10,7 +10,7 @@ export const fullDiskConfirmsARead: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/embedded/store/batch.ts',
+      file: 'src/store/batch.ts',
       find: "run.hasReadPending ? 'others' : 'state'",
       replace: "'state'",
     },

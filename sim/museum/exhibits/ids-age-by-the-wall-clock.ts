@@ -10,7 +10,7 @@ export const idsAgeByTheWallClock: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/embedded/store/stopwatch.ts',
+      file: 'src/store/stopwatch.ts',
       find: 'Math.min(this.runningMs, this.#clock.wallMs() - this.#wallMs)',
       replace: 'this.#clock.wallMs() - this.#wallMs',
     },

@@ -9,7 +9,7 @@ export const storeAnswersWithoutSync: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/embedded/store/transactor.ts',
+      file: 'src/store/transactor.ts',
       find: 'await machine.sync()',
       replace: '',
     },

@@ -9,12 +9,12 @@ export const storeIgnoresAConflict: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/embedded/store/appender.ts',
+      file: 'src/store/appender.ts',
       find: 'if (machine.state.revision !== revision) return false',
       replace: '',
     },
     {
-      file: 'src/log/embedded/store/state.ts',
+      file: 'src/store/state.ts',
       find: 'if (after !== this.position) throw',
       replace: 'if (false) throw',
     },

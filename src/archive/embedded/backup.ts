@@ -1,9 +1,13 @@
 /** Implements {@link Backup}, where the members are documented. */
+import {
+  BACKUP_STATE_FILE,
+  LOG_INTERNALS,
+  snapshotOffsetOf,
+} from '../../embedded/directory/index.ts'
+import type { LogInternals } from '../../embedded/directory/index.ts'
+import type { Log } from '../../embedded/index.ts'
 import { inMicrotask } from '../../io/index.ts'
 import type { ObjectStore, Timer } from '../../io/index.ts'
-import type { Log } from '../../log/embedded/index.ts'
-import { BACKUP_STATE_FILE, LOG_INTERNALS, snapshotOffsetOf } from '../../log/index.ts'
-import type { LogInternals } from '../../log/index.ts'
 import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
 import { ArchiveError } from '../errors.ts'

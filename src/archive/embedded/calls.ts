@@ -1,8 +1,8 @@
 /** What all calls of a program share. */
+import { EMBEDDED_TOPIC } from '../../embedded/directory/index.ts'
+import type { LogEvent } from '../../embedded/index.ts'
 import { inMicrotask, nodeOpenStore, withProcessKeptAlive } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
-import type { LogEvent } from '../../log/embedded/index.ts'
-import { EMBEDDED_TOPIC } from '../../log/index.ts'
 import { parseArchiveKey } from '../format/cipher.ts'
 import type { Point } from '../point.ts'
 import type { BackupPoint, StoreOptions } from './contracts.ts'

@@ -1,6 +1,6 @@
 /** The backup of an embedded log, as a program sees it. */
+import type { LogEvent, LogIo } from '../../embedded/index.ts'
 import type { S3Settings } from '../../io/index.ts'
-import type { LogEvent, LogIo } from '../../log/embedded/index.ts'
 import type { PointSummary } from '../point.ts'
 
 export interface StoreOptions {

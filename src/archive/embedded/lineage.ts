@@ -5,9 +5,9 @@
  * The stamps change at each run, and a watcher such as nodemon restarts a program that writes a `.json`
  * file. So they have a file of their own. Those in `backup.json` are from Highwater 0.5 or earlier.
  */
+import { BACKUP_STATE_FILE } from '../../embedded/directory/index.ts'
 import { writeDurably } from '../../io/index.ts'
-import type { LogIo } from '../../log/embedded/machine/index.ts'
-import { BACKUP_STATE_FILE } from '../../log/index.ts'
+import type { LogIo } from '../../machine/index.ts'
 import { isArchiveId } from '../format/identity.ts'
 import { BackupError } from './errors.ts'
 

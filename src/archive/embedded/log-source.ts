@@ -1,13 +1,13 @@
 /** An open embedded log as the archiver's source: its durable records, and its snapshots and readers as files. */
-import type { Disk } from '../../io/index.ts'
 import {
   decodeSnapshot,
   READERS_FILE,
   SNAPSHOT_HEADER_BYTES,
   snapshotOffsetOf,
   BACKUP_TRUNCATION_MARKER_FILE,
-} from '../../log/index.ts'
-import type { LogInternals } from '../../log/index.ts'
+} from '../../embedded/directory/index.ts'
+import type { LogInternals } from '../../embedded/directory/index.ts'
+import type { Disk } from '../../io/index.ts'
 import { offsetEndOf, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { Ancestry, Fetched, Reading, Source, SourceFile, FetchRange } from '../source.ts'

@@ -1,7 +1,7 @@
 /** The options that each call knows. All take those of `startBackup`, so that they can share them. */
 import type { S3Settings } from '../../io/index.ts'
-import { optionCheckFor } from '../../log/embedded/machine/index.ts'
-import type { OptionNames } from '../../log/embedded/machine/index.ts'
+import { optionCheckFor } from '../../machine/index.ts'
+import type { OptionNames } from '../../machine/index.ts'
 import type {
   ArchiveOptions,
   Backup,

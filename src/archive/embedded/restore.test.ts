@@ -7,8 +7,8 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { unflushedBy } from '../../../test/harness/real-flushes.ts'
+import { openLog, openStateMachine } from '../../embedded/index.ts'
 import { nodeIo } from '../../io/node/index.ts'
-import { openLog, openStateMachine } from '../../log/embedded/index.ts'
 import { restoreLog, startBackup, verifyArchive } from './index.ts'
 
 /** An archive with one pack for each of the records a, b and c, and then one for a snapshot. */

@@ -1,23 +1,25 @@
 /** Writes a log's directory from a point. A marker is written first and removed last. */
 import { randomUuid } from '../../base/index.ts'
+import {
+  EMBEDDED_IDENTITY,
+  ioOf,
+  READERS_FILE,
+  snapshotOffsetOf,
+} from '../../embedded/directory/index.ts'
 import { DirLock, HOLDER_FILE, writeDurably } from '../../io/index.ts'
 import type { Disk, Entropy } from '../../io/index.ts'
-import { ioOf } from '../../log/embedded/machine/index.ts'
 import {
   RESTORED_LOG_DIR_FILES,
-  EMBEDDED_DEFAULTS,
-  EMBEDDED_IDENTITY,
   encodeMetaProperties,
   finishLogDir,
   LOCK_FILE,
   LOG_CONFIG_DEFAULTS,
   LogBuilder,
   META_PROPERTIES,
-  READERS_FILE,
   RESTORING_MARKER_FILE,
-  snapshotOffsetOf,
   syncAncestors,
 } from '../../log/index.ts'
+import { DEFAULTS as EMBEDDED_DEFAULTS } from '../../machine/index.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
 import { sizeOf } from '../point.ts'
 import type { Block, Point } from '../point.ts'

@@ -20,7 +20,7 @@ import {
 } from '../../client/admin/index.ts'
 import type { OwnerName } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import type { ReaderStatus } from '../../log/embedded/machine/index.ts'
+import type { ReaderStatus } from '../../machine/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
 import { damageWarnings, findDamage, missingRanges } from '../damage.ts'

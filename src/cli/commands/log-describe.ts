@@ -1,13 +1,10 @@
 import type { Command } from 'commander'
 import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
+import { describeDirectory } from '../../embedded/description/index.ts'
 import { nodeIo } from '../../io/index.ts'
-import {
-  describeDirectory,
-  describeStoreRecord,
-  isStoreVersion,
-} from '../../log/embedded/description/index.ts'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
+import { describeStoreRecord, isStoreVersion } from '../../store/description/index.ts'
 import {
   countArgument,
   examples,

@@ -2,10 +2,11 @@
 import { statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { counted, someOf } from '../../base/index.ts'
+import { operateDirectory } from '../../embedded/description/index.ts'
 import { nodeIo } from '../../io/index.ts'
-import { effectsOf, operateDirectory, planLogTrim } from '../../log/embedded/description/index.ts'
-import type { OperatedLog } from '../../log/embedded/description/index.ts'
 import { LogError } from '../../log/index.ts'
+import { effectsOf, planLogTrim } from '../../machine/description/index.ts'
+import type { OperatedLog } from '../../machine/description/index.ts'
 import { findLog, operateLog } from '../../replicated/inspect/index.ts'
 import {
   examples,

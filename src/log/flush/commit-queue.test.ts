@@ -2,8 +2,8 @@
 import { promiseHooks } from 'node:v8'
 import { afterEach, describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { openLog } from '../../embedded/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { openLog } from '../embedded/index.ts'
 import type { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import {

@@ -1,7 +1,7 @@
 /** @module-tag ci */
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { FetchLoop } from '../../client/consumer/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
 import { ReplicatedMachine } from '../../replicated/index.ts'
 import { inWorld } from '../queue-world.fixture.ts'
 import { deleteAllRecords, expectLostJobsToReturn } from '../rows-suite.fixture.ts'

@@ -11,7 +11,7 @@ import {
   TAKES_EARLIER_CHANGE,
   upgradeOf,
   versionOf,
-} from '../../log/embedded/machine/index.ts'
+} from '../../machine/index.ts'
 import type { MachineSettings } from '../api.ts'
 import type { ReplicatedLog } from '../log.ts'
 import { ReplicatedMachine } from '../state-machine.ts'

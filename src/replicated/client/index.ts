@@ -1,5 +1,6 @@
 /** The log and the machine without the moves, which need the embedded log's engine. */
-export type { LogError, LogRecord } from '../../log/embedded/machine/index.ts'
+export type { LogError } from '../../log/index.ts'
+export type { LogRecord } from '../../machine/index.ts'
 export type { LogSettings } from '../api.ts'
 export { ReplicatedLog } from '../log.ts'
 export { ReplicatedMachine } from '../state-machine.ts'

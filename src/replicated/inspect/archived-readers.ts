@@ -1,5 +1,5 @@
-import { RetentionTable } from '../../log/embedded/machine/index.ts'
-import type { LogRecord, ReaderStatus } from '../../log/embedded/machine/index.ts'
+import { RetentionTable } from '../../machine/index.ts'
+import type { LogRecord, ReaderStatus } from '../../machine/index.ts'
 import { decodeEntry, decodeHeader } from '../storage/format.ts'
 import { META } from '../storage/topics.ts'
 

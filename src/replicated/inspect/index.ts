@@ -1,8 +1,8 @@
 /** Replicated logs as the commands, the doctor and the console see them. */
-export type { ChangeRow, LogDescription } from '../../log/embedded/description/index.ts'
+export type { ChangeRow, LogDescription } from '../../machine/description/index.ts'
 export { inspectLog } from './inspected-log.ts'
 export { deleteLog, describeLog, findLog, listLogs, sizesOf, statusesOf } from './logs.ts'
 export type { LogStatus } from './logs.ts'
 export { operateLog, planTopicTrim } from './operated-log.ts'
-export { effectsOf } from '../../log/embedded/description/index.ts'
+export { effectsOf } from '../../machine/description/index.ts'
 export { readersIn } from './archived-readers.ts'

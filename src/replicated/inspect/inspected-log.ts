@@ -5,13 +5,9 @@
 import { minInsyncReplicas } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { describeRecords, growthOf } from '../../log/embedded/description/index.ts'
-import type {
-  ChangesQuery,
-  LogDescription,
-  LogSummary,
-} from '../../log/embedded/description/index.ts'
-import type { Retention } from '../../log/embedded/machine/index.ts'
+import { describeRecords, growthOf } from '../../machine/description/index.ts'
+import type { ChangesQuery, LogDescription, LogSummary } from '../../machine/description/index.ts'
+import type { Retention } from '../../machine/index.ts'
 import { asLogError } from '../errors.ts'
 import { Partition } from '../partition/partition.ts'
 import type { Topic } from '../partition/partition.ts'

@@ -11,12 +11,9 @@ import {
 import type { Owner } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import type {
-  ChangesQuery,
-  LogDescription,
-  LogSummary,
-} from '../../log/embedded/description/index.ts'
-import { DISPUTE, LogError } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import type { ChangesQuery, LogDescription, LogSummary } from '../../machine/description/index.ts'
+import { DISPUTE } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { describeState } from '../storage/header.ts'
 import { inspectLog } from './inspected-log.ts'

@@ -1,12 +1,7 @@
 /** Copies the records, snapshots and readers of one log to another, whichever of them is on a cluster. */
 import { isDeepStrictEqual } from 'node:util'
-import { LogError } from '../../log/embedded/machine/index.ts'
-import type {
-  LogRecord,
-  RecordInput,
-  Retention,
-  StateAt,
-} from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import type { LogRecord, RecordInput, Retention, StateAt } from '../../machine/index.ts'
 
 /** Records are written in groups of about this size, which fit the default batch size of both logs. */
 const GROUP_BYTES = 512 * 1024

@@ -1,6 +1,6 @@
 /** A move that fails at a chosen step, or whose copy is wrong. `move.test.ts` cuts the power at many moments. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { openLog } from '../../log/embedded/index.ts'
+import { openLog } from '../../embedded/index.ts'
 import { ReplicatedLog } from '../index.ts'
 import { failureOf, LogWorld, valuesOf } from '../log-world.fixture.ts'
 import { StoredHeader } from '../storage/header.ts'

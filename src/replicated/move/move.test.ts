@@ -3,8 +3,8 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { describeTopics } from '../../client/admin/index.ts'
 import { END, listOffsets } from '../../client/offsets/index.ts'
-import { openLog, openStateMachine } from '../../log/embedded/index.ts'
-import type { LogRecord } from '../../log/embedded/index.ts'
+import { openLog, openStateMachine } from '../../embedded/index.ts'
+import type { LogRecord } from '../../embedded/index.ts'
 import { actAsApacheKafka, codeOf, failureOf, LIST, LogWorld } from '../log-world.fixture.ts'
 import {
   cancelMoveToCluster,

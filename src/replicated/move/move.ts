@@ -10,12 +10,13 @@ import {
   describeMove,
   hasEmbeddedLog,
   isMachineDirectory,
-  LogError,
   openIgnoringMoveMarker,
   readMoveMarker,
   writeMoveMarker,
-} from '../../log/embedded/machine/index.ts'
-import type { EmbeddedLog, LogIo, MoveMarker } from '../../log/embedded/machine/index.ts'
+} from '../../embedded/directory/index.ts'
+import type { EmbeddedLog, MoveMarker } from '../../embedded/directory/index.ts'
+import { LogError } from '../../log/index.ts'
+import type { LogIo } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { describeState } from '../storage/header.ts'
 import { openStore } from '../storage/store.ts'

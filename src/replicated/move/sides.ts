@@ -1,8 +1,11 @@
 /** What a move does to the directory, and to the log in the cluster. */
 import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
-import { emitOrWarn, LogError, SnapshotStore } from '../../log/embedded/machine/index.ts'
-import type { EmbeddedLog, LogIo } from '../../log/embedded/machine/index.ts'
+import { SnapshotStore } from '../../embedded/directory/index.ts'
+import type { EmbeddedLog } from '../../embedded/directory/index.ts'
+import { LogError } from '../../log/index.ts'
+import { emitOrWarn } from '../../machine/index.ts'
+import type { LogIo } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasCode } from '../errors.ts'
 import { ReplicatedLog } from '../log.ts'

@@ -8,8 +8,8 @@ export type {
   RecordHeader,
   SchemaResult,
   StateOf,
-} from '../../log/embedded/index.ts'
-export { LogError } from '../../log/embedded/machine/index.ts'
+} from '../../embedded/index.ts'
+export { LogError } from '../../log/index.ts'
 export type {
   AnyStateMachine,
   Bytes,
@@ -17,7 +17,6 @@ export type {
   ChangesOptions,
   ChangeWithResult,
   FollowOptions,
-  LogErrorCode,
   LogEvent,
   LogRecord,
   MachineCheck,
@@ -31,7 +30,8 @@ export type {
   Serializer,
   StateAt,
   StoredChange,
-} from '../../log/embedded/machine/index.ts'
+} from '../../machine/index.ts'
+export type { LogErrorCode } from '../../log/index.ts'
 export type {
   CallOptions,
   CommitOptions,
@@ -55,7 +55,7 @@ export type {
   ReadOnlyStateMachine,
 } from '../read-only/api.ts'
 export { checkStateMachine, openLog, openStateMachine, openStore } from './open.ts'
-export { TransactionError } from '../../log/embedded/store/index.ts'
+export { TransactionError } from '../../store/index.ts'
 export type {
   AnyStore,
   EmittedEvent,
@@ -76,5 +76,5 @@ export type {
   Transaction,
   TransactOptions,
   TransactionErrorCode,
-} from '../../log/embedded/store/index.ts'
+} from '../../store/index.ts'
 export type { Store, StoreOptions } from '../open-store.ts'

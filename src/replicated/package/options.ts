@@ -1,7 +1,8 @@
 /** Checks what a program passes. */
 import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options/index.ts'
 import type { Rule, Rules } from '../../client/options/index.ts'
-import { LogError, optionCheckFor } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import { optionCheckFor } from '../../machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
 import type { StoreOptions } from '../open-store.ts'
 import type { ReadOnlyHistoryOptions, ReadOnlyOptions } from '../read-only/api.ts'

@@ -3,8 +3,9 @@ import { assert } from '../../base/index.ts'
 import { sendFetch } from '../../client/consumer/index.ts'
 import type { FetchedPartition, FetchPosition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
-import { LogError, outOfRangeError } from '../../log/embedded/machine/index.ts'
-import type { LogRecord } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import { outOfRangeError } from '../../machine/index.ts'
+import type { LogRecord } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
   isControl,

@@ -9,7 +9,7 @@
 import { assert, INT32_MAX, present } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
 import { errorCodes, InitProducerIdRequest, InitProducerIdResponse } from '../../protocol/index.ts'
 import { buildBatch } from '../../records/index.ts'
 import type { BatchHeader, Codec, RecordDraft } from '../../records/index.ts'

@@ -1,8 +1,9 @@
 /** Queues the commits to one partition. Those that come while a batch is on its way share the next. */
 import { assert } from '../../base/index.ts'
 import { nextTurn, within } from '../../io/index.ts'
-import { checkCommitOptions, encodeRecords, LogError } from '../../log/embedded/machine/index.ts'
-import type { RecordInput } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import { checkCommitOptions, encodeRecords } from '../../machine/index.ts'
+import type { RecordInput } from '../../machine/index.ts'
 import { readRecords } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import type { CommitOptions } from '../api.ts'

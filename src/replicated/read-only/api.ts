@@ -5,7 +5,7 @@ import type {
   MachineOptions,
   ReadableStateMachine,
   Serializer,
-} from '../../log/embedded/machine/index.ts'
+} from '../../machine/index.ts'
 import type { Log, LogSettings } from '../api.ts'
 
 /** The writer's options may be passed too, so that both can share them. Those for writing do nothing. */

@@ -1,13 +1,8 @@
 /** Tells which of a log's records are changes, and of which version. That needs no rules and no state. */
 import { assert } from '../../base/index.ts'
-import {
-  LogError,
-  splitSnapshot,
-  upgradeOf,
-  versionAt,
-  versionOf,
-} from '../../log/embedded/machine/index.ts'
-import type { LogRecord, StateAt, Upgrade } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import { splitSnapshot, upgradeOf, versionAt, versionOf } from '../../machine/index.ts'
+import type { LogRecord, StateAt, Upgrade } from '../../machine/index.ts'
 import type { SnapshotFilter } from '../storage/snapshots.ts'
 import type { ReadOnlyHistoryOptions } from './api.ts'
 

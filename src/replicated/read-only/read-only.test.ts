@@ -1,7 +1,7 @@
 /** What only `readOnly` on a cluster has. `../interface.test.ts` has what it shares with the embedded log. */
 import { expect, test } from 'vitest'
 import { ask, grant } from '../../../test/harness/rights/requests.ts'
-import { encodeUpgrade } from '../../log/embedded/machine/index.ts'
+import { encodeUpgrade } from '../../machine/index.ts'
 import { inWorld } from '../../queue/queue-world.fixture.ts'
 import { allOf, fill, lettersOf } from '../history-suite.fixture.ts'
 import { ReadOnlyMachine, ReplicatedLog, ReplicatedMachine } from '../index.ts'

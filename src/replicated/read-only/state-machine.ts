@@ -3,22 +3,18 @@
  * `ReadOnlyHistory`. It has none of the parts that store snapshots, upgrades, fingerprints or stops.
  */
 import type { ClusterClient } from '../../client/index.ts'
+import { LogError } from '../../log/index.ts'
 import {
   AppliedState,
   CALL_OPTIONS,
   disableWriteMethods,
   History,
-  LogError,
   MachineDefinition,
   MachineStatus,
   RuleCheck,
   shownStateOf,
-} from '../../log/embedded/machine/index.ts'
-import type {
-  ChangesOptions,
-  OpenReaderOptions,
-  ShownState,
-} from '../../log/embedded/machine/index.ts'
+} from '../../machine/index.ts'
+import type { ChangesOptions, OpenReaderOptions, ShownState } from '../../machine/index.ts'
 import type { CallOptions, LogSettings, MachineSettings } from '../api.ts'
 import { abortable } from '../errors.ts'
 import { Follower } from '../follower.ts'

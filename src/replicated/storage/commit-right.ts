@@ -4,7 +4,7 @@
  */
 import { isMissingRight } from '../../client/admin/index.ts'
 import type { TopicMetadata } from '../../client/index.ts'
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
 import { asLogError } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 

@@ -3,8 +3,8 @@
  * each is the offset below which its writer has checked or accepted the others, which it replaces.
  * That of a running instance replaces none of a clean close, and also its own earlier ones.
  */
-import { decodeFingerprint, encodeFingerprint, RUNNING } from '../../log/embedded/machine/index.ts'
-import type { Fingerprint, ListedFingerprint } from '../../log/embedded/machine/index.ts'
+import { decodeFingerprint, encodeFingerprint, RUNNING } from '../../machine/index.ts'
+import type { Fingerprint, ListedFingerprint } from '../../machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'

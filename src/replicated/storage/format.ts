@@ -1,5 +1,5 @@
 /** The records of `NAME.meta`. They are a public promise: see the README. */
-import type { Entry, LogRecord } from '../../log/embedded/machine/index.ts'
+import type { Entry, LogRecord } from '../../machine/index.ts'
 
 /** A program refuses a log with a higher number. It ignores fields that it does not know. */
 export const FORMAT = 1

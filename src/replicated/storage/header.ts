@@ -1,5 +1,5 @@
 /** The partition that says where a log's offsets begin, and whether the log is in this cluster. */
-import { LogError } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
 import { Writer } from '../partition/writer.ts'

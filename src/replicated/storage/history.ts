@@ -1,6 +1,6 @@
 /** Joins a log's snapshots and its retention, each of which needs the other on a full disk. */
-import { Retention } from '../../log/embedded/machine/index.ts'
-import type { LogEvent } from '../../log/embedded/machine/index.ts'
+import { Retention } from '../../machine/index.ts'
+import type { LogEvent } from '../../machine/index.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ClusterRetention } from './retention.ts'
 import { Snapshots } from './snapshots.ts'

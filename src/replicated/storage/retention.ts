@@ -4,8 +4,8 @@
  * with them. If progress is lost, a reader repeats changes, but is never forgotten.
  */
 import { checkError } from '../../client/index.ts'
-import { DISPUTE, RetentionTable } from '../../log/embedded/machine/index.ts'
-import type { Entry, RetentionStorage } from '../../log/embedded/machine/index.ts'
+import { DISPUTE, RetentionTable } from '../../machine/index.ts'
+import type { Entry, RetentionStorage } from '../../machine/index.ts'
 import { sendListOffsets } from '../../rpc/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'

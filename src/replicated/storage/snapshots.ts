@@ -4,8 +4,9 @@
  */
 import { constants } from 'node:buffer'
 import { assert, crc32c, randomUuid } from '../../base/index.ts'
-import { LogError, measureSnapshot } from '../../log/embedded/machine/index.ts'
-import type { LogEvent, LogRecord, Retention } from '../../log/embedded/machine/index.ts'
+import { LogError } from '../../log/index.ts'
+import { measureSnapshot } from '../../machine/index.ts'
+import type { LogEvent, LogRecord, Retention } from '../../machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { Reader, recordsOf } from '../partition/reader.ts'

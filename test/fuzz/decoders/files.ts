@@ -1,6 +1,7 @@
 /** The small files of log dirs and partitions: checkpoints, snapshots, identities, names. */
 import { crc32c, partitionName, randomUuid, uuidFromBytes } from '../../../src/base/index.ts'
 import type { Prng } from '../../../src/base/index.ts'
+import { SnapshotStore } from '../../../src/embedded/snapshot-store.ts'
 import {
   decodeEpochCheckpoint,
   decodeOffsetCheckpoint,
@@ -8,9 +9,12 @@ import {
   encodeEpochCheckpoint,
 } from '../../../src/log/dirs/checkpoint-text.ts'
 import { readCleanShutdown } from '../../../src/log/dirs/markers.ts'
-import { SnapshotStore } from '../../../src/log/embedded/snapshot-store.ts'
-import { encodeMetaProperties, LogError } from '../../../src/log/index.ts'
 import { readMetaProperties } from '../../../src/log/dirs/meta-properties.ts'
+import {
+  readPartitionMetadata,
+  encodePartitionMetadata,
+} from '../../../src/log/dirs/partition-metadata.ts'
+import { encodeMetaProperties, LogError } from '../../../src/log/index.ts'
 import {
   CLEAN_SHUTDOWN_FILE,
   META_PROPERTIES,
@@ -19,10 +23,6 @@ import {
   PARTITION_METADATA,
   parsePartitionDirName,
 } from '../../../src/log/names.ts'
-import {
-  readPartitionMetadata,
-  encodePartitionMetadata,
-} from '../../../src/log/dirs/partition-metadata.ts'
 import { newProducerEntry } from '../../../src/log/producers/producer-entry.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/log/producers/producer-snapshot.ts'
 import { MemoryDisk } from './memory-disk.ts'

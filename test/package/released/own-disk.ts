@@ -2,8 +2,8 @@
  * A program with a disk of its own, in each of the usual styles. It is checked with these names,
  * and again with each `Later` replaced by `Async`.
  */
-import { machineIo } from '../../../src/log/embedded/index.ts'
-import type { Disk, DiskFile } from '../../../src/log/embedded/index.ts'
+import { machineIo } from '../../../src/embedded/index.ts'
+import type { Disk, DiskFile } from '../../../src/embedded/index.ts'
 
 type Note = (call: string) => void
 

@@ -23,7 +23,7 @@ export const logBackup: Story = {
   since: 3,
   async write(scene) {
     mkdirSync(storeOf(scene))
-    const log = await (await load(scene, 'log/embedded')).openLog(join(scene.folder, 'log'))
+    const log = await (await load(scene, 'embedded')).openLog(join(scene.folder, 'log'))
     const { startBackup } = await load(scene, 'archive/embedded')
     await fillLog(log)
     const backup = await startBackup(log, { url: urlOf(scene), encryptionKey })
@@ -33,7 +33,7 @@ export const logBackup: Story = {
     await log.close()
   },
   async ask(scene) {
-    const { openLog } = await load(scene, 'log/embedded')
+    const { openLog } = await load(scene, 'embedded')
     const { listPoints, restoreLog, startBackup, verifyArchive } = await load(
       scene,
       'archive/embedded',

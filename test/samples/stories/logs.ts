@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 
-import type { Log, LogRecord } from '../../../src/log/embedded/index.ts'
+import type { Log, LogRecord } from '../../../src/embedded/index.ts'
 import type { ReplicatedLog } from '../../../src/replicated/index.ts'
 import { leaveToJournal, pack, unpack } from '../files.ts'
 import { withNode } from '../node.ts'
@@ -40,7 +40,7 @@ function textOf({ offset, key, value, headers, timestampMs }: LogRecord): string
 export const closedLog: Story = {
   since: 1,
   async write(scene) {
-    const { openLog } = await load(scene, 'log/embedded')
+    const { openLog } = await load(scene, 'embedded')
     for (const compression of ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
       const log = await openLog(scene.folder, { compression })
       await (log.end === 0 ? fillLog(log) : log.commit(compression.repeat(12)))
@@ -54,7 +54,7 @@ export const closedLog: Story = {
     await log.close()
   },
   async ask(scene) {
-    const { openLog } = await load(scene, 'log/embedded')
+    const { openLog } = await load(scene, 'embedded')
     let log = await openLog(scene.folder)
     const found = await contentsOf(log)
     const cutInsideCommit = await refusalOf(log.truncateFrom(log.end - 2))
@@ -71,7 +71,7 @@ export const closedLog: Story = {
 export const killedLog: Story = {
   since: 1,
   async write(scene) {
-    const log = await (await load(scene, 'log/embedded')).openLog(scene.folder)
+    const log = await (await load(scene, 'embedded')).openLog(scene.folder)
     // The journal is prepared in the background.
     for (let index = 0; index < 100; index++)
       await Promise.all([log.commit(`${index}`), setTimeout(5)])
@@ -82,7 +82,7 @@ export const killedLog: Story = {
     if (scene.format >= 3) leaveToJournal(scene.folder, 'log-0')
   },
   async ask(scene) {
-    const log = await (await load(scene, 'log/embedded')).openLog(scene.folder)
+    const log = await (await load(scene, 'embedded')).openLog(scene.folder)
     await log.commit('new')
     const values = await listOf(log.iterate(0), ({ value }) => String(value))
     await log.close()
@@ -95,7 +95,7 @@ export const replicatedLog: Story = {
   write: (scene) =>
     withNode(scene, {}, async ({ brokers }) => {
       for (const name of ['moved', 'returned']) {
-        const log = await (await load(scene, 'log/embedded')).openLog(join(scene.folder, name))
+        const log = await (await load(scene, 'embedded')).openLog(join(scene.folder, name))
         await fillLog(log)
         await log.close()
         await scene.command('log', 'move', join(scene.folder, name), '--to', name, '-b', brokers)
@@ -109,7 +109,7 @@ export const replicatedLog: Story = {
     }),
   ask: (scene) =>
     withNode(scene, {}, async ({ brokers }) => {
-      const embedded = await load(scene, 'log/embedded')
+      const embedded = await load(scene, 'embedded')
       const { openLog } = await load(scene, 'replicated/package')
       const log = await openLog('moved', { brokers, exclusive: true })
       await log.commit('new')

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { MachineStop } from '../../../src/base/index.ts'
-import type { LogEvent, StateMachine } from '../../../src/log/embedded/index.ts'
+import type { LogEvent, StateMachine } from '../../../src/embedded/index.ts'
 import { withNode } from '../node.ts'
 import { listOf, load, refusalOf } from '../release.ts'
 import type { Scene, Story } from '../release.ts'
@@ -143,7 +143,7 @@ async function ask({ format, open, describe }: Place): Promise<object> {
 }
 
 async function inFolder<T>(scene: Scene, work: (place: Place) => Promise<T>): Promise<T> {
-  const { openStateMachine } = await load(scene, 'log/embedded')
+  const { openStateMachine } = await load(scene, 'embedded')
   return work({
     format: scene.format,
     open: (name, rules) => openStateMachine(join(scene.folder, name), rules),

@@ -1,11 +1,7 @@
 /** Stores: rows and answers in a snapshot and after it, erased answers, and events that wait. */
 import { join } from 'node:path'
 
-import type {
-  AnyStore,
-  StoreSettings,
-  TransactionError,
-} from '../../../src/log/embedded/store/index.ts'
+import type { AnyStore, StoreSettings, TransactionError } from '../../../src/store/index.ts'
 import { withNode } from '../node.ts'
 import { load } from '../release.ts'
 import type { Scene, Story } from '../release.ts'
@@ -58,7 +54,7 @@ async function ask(open: Open): Promise<object> {
 }
 
 async function inFolder<T>(scene: Scene, work: (open: Open) => Promise<T>): Promise<T> {
-  const { openStore } = await load(scene, 'log/embedded')
+  const { openStore } = await load(scene, 'embedded')
   return work((settings) => openStore<Tables>(join(scene.folder, 'wallet'), settings))
 }
 

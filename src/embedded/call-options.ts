@@ -1,0 +1,24 @@
+/** The options that the calls of an open log know. */
+import type {
+  IterateOptions,
+  OptionNames,
+  ReadOptions,
+  SaveSnapshotOptions,
+  TailOptions,
+} from '../machine/index.ts'
+
+/** For calls that have none. A program that was written for the replicated log may still pass some. */
+export const NO_OPTIONS = {}
+export const READ_OPTIONS: OptionNames<ReadOptions> = { maxBytes: true }
+export const ITERATE_OPTIONS: OptionNames<IterateOptions> = {
+  maxBytes: true,
+  offsetEnd: true,
+  onDamage: true,
+}
+export const TAIL_OPTIONS: OptionNames<TailOptions> = {
+  maxBytes: true,
+  durable: true,
+  signal: true,
+  onDamage: true,
+}
+export const SAVE_SNAPSHOT_OPTIONS: OptionNames<SaveSnapshotOptions> = { truncate: true }

@@ -1,0 +1,23 @@
+/** What other rooms need of an embedded log's directory, to back it up, restore it or move it. */
+export {
+  BACKUP_STATE_FILE,
+  BACKUP_TRUNCATION_MARKER_FILE,
+  EMBEDDED_IDENTITY,
+  EMBEDDED_TOPIC,
+  hasEmbeddedLog,
+  LOG_INTERNALS,
+  READERS_FILE,
+} from './internals.ts'
+export type { LogInternals } from './internals.ts'
+export { describeMove, readMoveMarker, writeMoveMarker } from './move-marker.ts'
+export type { MoveMarker } from './move-marker.ts'
+export type { OpenedLog as EmbeddedLog } from '../log.ts'
+export { isMachineDirectory } from '../machine/fingerprint-file.ts'
+export { checkMachineTruncation } from '../machine/plain-access.ts'
+export { ioOf, openIgnoringMoveMarker } from '../open-log.ts'
+export {
+  decodeSnapshot,
+  SNAPSHOT_HEADER_BYTES,
+  snapshotOffsetOf,
+  SnapshotStore,
+} from '../snapshot-store.ts'

@@ -1,0 +1,20 @@
+/** Removes what an embedded log has deleted from its directory. */
+import type { LogManager, PartitionLog } from '../log/index.ts'
+import type { SnapshotStore } from './snapshot-store.ts'
+
+/** No truncation of the end and no snapshot may run meanwhile. Rejects with LogError. */
+export async function eraseFiles(
+  manager: LogManager,
+  log: PartitionLog,
+  snapshots: SnapshotStore,
+): Promise<void> {
+  const { topic, partition, logStart: start, logEnd: end } = log
+  try {
+    await manager.eraser.erase([{ topic, partition, log, start, end }])
+  } catch (error) {
+    // `truncateBefore` or retention has overtaken the copy of the first segment.
+    if (log.isUsable && log.logStart > start) return eraseFiles(manager, log, snapshots)
+    throw error
+  }
+  await snapshots.dropBelow(start)
+}

@@ -1,0 +1,171 @@
+/**
+ * Compares the files of an embedded log with each other. A broker can trust its checkpoints and cut
+ * what it cannot read, because its peers repair that. Here the other files are the only evidence.
+ */
+import type { Disk } from '../../io/index.ts'
+import {
+  decodeEpochCheckpoint,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  LEADER_EPOCH_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  META_PROPERTIES,
+  readDataLossMarker,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+} from '../../log/index.ts'
+import type { LogEvent } from '../../machine/index.ts'
+import { PARTITION_DIR } from '../read-only/files.ts'
+import { StoredFiles } from './stored-files.ts'
+
+export const EPOCH_FILE = `${PARTITION_DIR}/${LEADER_EPOCH_CHECKPOINT_FILE}`
+
+/** A snapshot and a replay reach `offset`, but the log had reached `offsetEnd`. */
+export interface Loss {
+  readonly offset: number
+  readonly offsetEnd: number
+  /** False if the log is trimmed, and no snapshot is left from which a replay could start. */
+  readonly hasState: boolean
+}
+
+export interface Findings {
+  loss: Loss | null
+  /** The checkpoint files that are wrong, with the right offsets. */
+  readonly checkpoints: Map<string, number>
+  readonly isEpochFileWrong: boolean
+  readonly events: LogEvent[]
+}
+
+export interface InspectOptions {
+  /** A state machine deletes no records that its newest snapshot lacks. */
+  readonly isMachine: boolean
+  /** Reads all records after the snapshot. Otherwise damage below the recovery point may go unseen. */
+  readonly isThorough: boolean
+}
+
+/** Changes nothing. Rejects with DiskError. */
+export async function inspectLog(
+  disk: Disk,
+  path: string,
+  options: InspectOptions,
+): Promise<Findings> {
+  const files = new StoredFiles(disk, path, options.isMachine)
+  const epochs = decodeEpochCheckpoint(files.bytesOf(EPOCH_FILE)?.toString() ?? '') ?? []
+  const isEpochFileWrong = epochs.some(({ epoch }) => epoch !== 0)
+  const findings: Findings = { loss: null, checkpoints: new Map(), isEpochFileWrong, events: [] }
+  // The installation gives up all records.
+  if (files.isInstallingSnapshot()) return findings
+  const inspection = new Inspection(files, path, findings, options)
+  const recoveryPoint = await inspection.checkRecoveryPoint()
+  const start = await inspection.checkStart(recoveryPoint, epochs[0]?.startOffset)
+  findings.loss = await inspection.findLoss(start, recoveryPoint, readDataLossMarker(disk, path))
+  return findings
+}
+
+class Inspection {
+  readonly #files: StoredFiles
+  readonly #path: string
+  readonly #findings: Findings
+  readonly #options: InspectOptions
+  /** Descending. */
+  readonly #snapshots: readonly number[]
+
+  constructor(files: StoredFiles, path: string, findings: Findings, options: InspectOptions) {
+    this.#files = files
+    this.#path = path
+    this.#findings = findings
+    this.#options = options
+    this.#snapshots = files.snapshotOffsets()
+  }
+
+  /** A clean close writes the log's end into two checkpoints. If they differ, the segments decide. */
+  async checkRecoveryPoint(): Promise<number> {
+    const files = this.#files
+    const stored = files.recoveryPoint()
+    const other = files.isClean ? files.readCheckpoint(HIGH_WATERMARK_CHECKPOINT_FILE) : 0
+    if (other === 0 || other === stored) return stored
+    const isOtherRight =
+      stored === 0 ||
+      ((await this.#reaches(other)) &&
+        !(await this.#reaches(other + 1)) &&
+        (other > stored || differInOneBit(stored, other)))
+    return isOtherRight ? this.#correct(RECOVERY_POINT_CHECKPOINT_FILE, stored, other) : stored
+  }
+
+  /** @param epochStart follows the log start at each full flush, and at a clean close */
+  async checkStart(recoveryPoint: number, epochStart: number | undefined): Promise<number> {
+    const { segments, isClean } = this.#files
+    const stored = this.#files.readCheckpoint(LOG_START_CHECKPOINT_FILE)
+    const [first = stored] = segments
+    const earlier = Math.max(first, Math.min(epochStart ?? 0, stored))
+    const snapshot = this.#snapshots[0] ?? -1
+    // The replay needs the missing segments.
+    if (this.#options.isMachine && first > Math.max(stored, snapshot)) return stored
+    if (first > Math.max(stored, epochStart ?? 0)) {
+      this.#warn(
+        'log.lost',
+        `${this.#path} lacks the segments of the offsets ${stored} to ${first - 1}`,
+      )
+    }
+    if (earlier >= stored) return earlier
+    const isInDoubt = earlier === epochStart && differInOneBit(stored, earlier)
+    const isWrong =
+      (isInDoubt && isClean) ||
+      (this.#options.isMachine && snapshot < stored && snapshot >= earlier) ||
+      (stored > recoveryPoint && !(await this.#reaches(stored)))
+    if (isWrong) return this.#correct(LOG_START_CHECKPOINT_FILE, stored, earlier)
+    // A trim to the oldest snapshot needs no other evidence, and a machine's state is whole in any case.
+    const isUnconfirmed = this.#options.isMachine ? isInDoubt : !isClean
+    if (isUnconfirmed && stored !== this.#snapshots.at(-1)) {
+      const message = `${this.#path} starts at offset ${stored}, which only ${LOG_START_CHECKPOINT_FILE} shows. That is right if the offsets ${earlier} to ${stored - 1} were deleted before the crash`
+      this.#warn('log.start.unconfirmed', message)
+    }
+    return stored
+  }
+
+  async findLoss(start: number, recoveryPoint: number, markedEnd: number): Promise<Loss | null> {
+    const files = this.#files
+    const { durableEnd } = files
+    const offsetEnd = Math.max(start, recoveryPoint, durableEnd, markedEnd, ...this.#snapshots)
+    const flushedEnd = Math.max(start, recoveryPoint)
+    const tailEnd = await files.soundEnd(flushedEnd, offsetEnd)
+    const isWhole =
+      tailEnd === offsetEnd && (flushedEnd === start || (await this.#reaches(flushedEnd)))
+    const lacksStart = (files.segments[0] ?? 0) > start
+    if (isWhole && !lacksStart && !this.#options.isThorough) return null
+    // That is damage, which recovery must not cut off as a torn tail.
+    if (tailEnd < durableEnd)
+      this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, durableEnd)
+    // Recovery goes on after a snapshot up to the recovery point, which counts only with this file.
+    const snapshotMax = files.has(META_PROPERTIES)
+      ? Math.max(tailEnd, durableEnd)
+      : await files.soundEnd(start, offsetEnd)
+    const snapshot = this.#snapshots.find(
+      (it) => it >= start && it <= snapshotMax && files.readSnapshot(it) !== null,
+    )
+    const offset = await files.soundEnd(snapshot ?? start, offsetEnd)
+    return offset < offsetEnd
+      ? { offset, offsetEnd, hasState: start === 0 || snapshot !== undefined }
+      : null
+  }
+
+  async #reaches(offset: number): Promise<boolean> {
+    const files = this.#files
+    return files.segments.includes(offset) || (await files.soundEnd(offset - 1, offset)) === offset
+  }
+
+  #correct(file: string, stored: number, offset: number): number {
+    this.#findings.checkpoints.set(file, offset)
+    const message = `${this.#path}/${file} gives offset ${stored}, but the log's other files show ${offset}`
+    this.#warn('log.checkpoint.unreadable', message)
+    return offset
+  }
+
+  #warn(event: string, message: string): void {
+    this.#findings.events.push({ level: 'warn', event, message })
+  }
+}
+
+/** True if one flipped bit turns the decimal text of one number into that of the other. */
+function differInOneBit(a: number, b: number): boolean {
+  const bits = BigInt(`0x${a}`) ^ BigInt(`0x${b}`)
+  return String(a).length === String(b).length && bits > 0n && (bits & (bits - 1n)) === 0n
+}

@@ -1,0 +1,150 @@
+/** What an opening does with the findings of `inspect.ts`: it refuses, or repairs and warns. */
+import { manualPage } from '../../base/index.ts'
+import { DiskError, writeDurably } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import {
+  checkClusterAndNodeId,
+  encodeCheckpoint,
+  LOG_SUFFIX,
+  LogError,
+  META_PROPERTIES,
+  offsetFileName,
+  readMetaProperties,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+  removeCleanShutdown,
+  writeDataLossMarker,
+} from '../../log/index.ts'
+import type { PartitionLog } from '../../log/index.ts'
+import { emitOrWarn } from '../../machine/index.ts'
+import type { OpenLogOptions } from '../../machine/index.ts'
+import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, hasEmbeddedLog } from '../directory/internals.ts'
+import { nullIfMissing, PARTITION_DIR, ReadOnlyLogFiles } from '../read-only/files.ts'
+import { EPOCH_FILE, inspectLog } from './inspect.ts'
+import type { Findings, InspectOptions, Loss } from './inspect.ts'
+
+type Options = Pick<OpenLogOptions, 'onEvent'> & { readonly acceptLossFrom?: unknown }
+
+/**
+ * Runs under the lock, before recovery. A refusal changes nothing, so that it is the same each time,
+ * and the missing files can still be put back. Rejects with LogError or DiskError.
+ *
+ * @returns the loss that a state machine has accepted, for {@link finishAcceptance}
+ */
+export async function checkBeforeRecovery(
+  disk: Disk,
+  path: string,
+  options: Options,
+  isMachine: boolean,
+): Promise<Loss | null> {
+  const acceptedOffset = isMachine ? options.acceptLossFrom : undefined
+  if (acceptedOffset !== undefined && !Number.isSafeInteger(acceptedOffset))
+    throw new LogError(
+      'INVALID',
+      `Cannot open ${path}: acceptLossFrom must be the offset that a refusal has named`,
+    )
+  checkIdentity(disk, path)
+  const findings = await inspectLog(disk, path, {
+    isMachine,
+    isThorough: acceptedOffset !== undefined,
+  })
+  const { loss, checkpoints } = findings
+  if (isMachine && loss !== null) {
+    if (loss.offset !== acceptedOffset || !loss.hasState) throw refusalOf(path, loss)
+    // Recovery then cuts the log there, as it does after a crash.
+    checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, loss.offset)
+    await removeCleanShutdown(disk, path)
+  }
+  report(path, findings, options)
+  // Recovery removes the evidence, and a state machine may be the next to open this log.
+  await writeDataLossMarker(disk, path, loss?.offsetEnd ?? 0)
+  for (const [name, offset] of checkpoints)
+    await writeDurably(disk, path, name, encodeCheckpoint([`${EMBEDDED_TOPIC} 0 ${offset}`]))
+  if (isMachine && loss !== null) await keepOffsetInLog(disk, path, loss.offset)
+  if (findings.isEpochFileWrong) disk.removeFile(`${path}/${EPOCH_FILE}`)
+  // A new partition would start at 0, and not after the snapshot.
+  if (!hasEmbeddedLog(disk, path) && new ReadOnlyLogFiles(disk, path).recoveryPoint() > 0) {
+    disk.makeDirectory(`${path}/${PARTITION_DIR}`)
+    await disk.syncDirectory(path)
+  }
+  return isMachine ? loss : null
+}
+
+/** A log starts no earlier than its first segment, so an empty one stands in for those that are lost. */
+async function keepOffsetInLog(disk: Disk, path: string, offset: number): Promise<void> {
+  const [first = 0] =
+    nullIfMissing(() => new ReadOnlyLogFiles(disk, path).segmentBaseOffsets()) ?? []
+  if (first <= offset) return
+  disk.writeFile(`${path}/${PARTITION_DIR}/${offsetFileName(offset, LOG_SUFFIX)}`, Buffer.alloc(0))
+  await disk.syncDirectory(`${path}/${PARTITION_DIR}`)
+}
+
+/** Runs after recovery, which keeps the empty batches of a restore. Rejects with LogError. */
+export async function finishAcceptance(partition: PartitionLog, { offset }: Loss): Promise<void> {
+  const { disk, path, health } = partition.state.env
+  await partition.truncateTo(offset)
+  await health.withErrorHandling(() => writeDataLossMarker(disk, path, 0))
+}
+
+/** For a reader, which has no lock. Rejects with LogError. */
+export async function checkWithoutLock(
+  disk: Disk,
+  path: string,
+  options: Options,
+  how: InspectOptions,
+): Promise<void> {
+  const inspect = (): Promise<Findings> =>
+    inspectLog(disk, path, how).catch((error: unknown) => {
+      throw error instanceof DiskError ? new LogError('FAILED', error.message, error) : error
+    })
+  const findings = await inspect()
+  if (findings.loss === null && findings.checkpoints.size === 0) return
+  // A writer may have changed the files between two of our reads.
+  if (JSON.stringify(await inspect()) !== JSON.stringify(findings)) return
+  if (how.isMachine && findings.loss !== null) throw refusalOf(path, findings.loss)
+  report(path, findings, options)
+}
+
+/** Rejects with `error` of a machine's first replay, and adds the way back if that is about damage. */
+export async function explainFailedReplay(
+  disk: Disk,
+  path: string,
+  error: unknown,
+): Promise<never> {
+  if (error instanceof LogError && error.code === 'CORRUPT')
+    await checkWithoutLock(disk, path, { onEvent() {} }, { isMachine: true, isThorough: true })
+  throw error
+}
+
+/** A broker's log dir must not be repaired. It has other folders, such as that of its metadata. */
+function checkIdentity(disk: Disk, path: string): void {
+  try {
+    const meta = readMetaProperties(disk, path)
+    if (meta !== null) checkClusterAndNodeId(path, meta, EMBEDDED_IDENTITY)
+  } catch (error) {
+    const folders = disk.list(path).filter(({ kind }) => kind === 'directory')
+    if (!(error instanceof LogError) || folders.map(({ name }) => name).join() !== PARTITION_DIR)
+      throw error
+    throw new LogError(
+      error.code,
+      `${error.message}. If this is an embedded log, remove its damaged ${META_PROPERTIES}`,
+    )
+  }
+}
+
+function report(path: string, { events, loss }: Findings, { onEvent }: Options): void {
+  for (const event of events) emitOrWarn(event, onEvent)
+  if (loss === null) return
+  emitOrWarn({ level: 'error', event: 'log.lost', message: `${path}: ${describe(loss)}` }, onEvent)
+}
+
+function describe({ offset, offsetEnd }: Loss): string {
+  return `its files show that it had reached offset ${offsetEnd}, but records are missing or damaged at offset ${offset}`
+}
+
+function refusalOf(path: string, loss: Loss): LogError {
+  const step = loss.hasState
+    ? `To give up all changes from there on, open it once for writing with acceptLossFrom: ${loss.offset}`
+    : 'No snapshot is usable either. To start with an empty state, move the directory away'
+  const message = `Cannot open ${path}: ${describe(loss)}, so the state would lack confirmed changes. Put back the missing files, such as ${PARTITION_DIR}/*.log, or restore a backup. ${step}. See ${manualPage('docs/operations/troubleshooting.md', 'Files are missing or damaged')}`
+  return new LogError('CORRUPT', message)
+}

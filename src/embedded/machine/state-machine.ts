@@ -1,0 +1,455 @@
+/**
+ * A state machine persisted in an embedded log: implements the public interface
+ * {@link StateMachine}, which documents the members.
+ *
+ * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and a
+ * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
+ * together in one synchronous step, and neither changes while a snapshot is encoded.
+ */
+import type { StopKind } from '../../base/index.ts'
+import { inMicrotask, nextTurn } from '../../io/index.ts'
+import type { Clock, Disk } from '../../io/index.ts'
+import { CoalescingTask, isDiskFull, LogError } from '../../log/index.ts'
+import {
+  abortable,
+  aborted,
+  CALL_OPTIONS,
+  checkCommitOptions,
+  COMMIT_OPTIONS,
+  CommitQueue,
+  corruptError,
+  countFailedSnapshot,
+  emitOrWarn,
+  encodeUpgrade,
+  ERASE_OPTIONS,
+  History,
+  MachineStatus,
+  ofCommit,
+  optionCheckFor,
+  SnapshotEncoder,
+  UPGRADE_OPTIONS,
+} from '../../machine/index.ts'
+import type {
+  AppliedState,
+  CallOptions,
+  ChangesOptions,
+  Commit,
+  CommitOptions,
+  EncodedChange,
+  EraseOptions,
+  OpenLogOptions,
+  OpenReaderOptions,
+  OptionCheck,
+  StateMachine,
+  UpgradeOptions,
+} from '../../machine/index.ts'
+import { BATCH_HEADER_SIZE } from '../../records/index.ts'
+import type { OpenedLog } from '../log.ts'
+import { writeFingerprint } from './fingerprint-file.ts'
+import { removeStop, writeStop } from './stop-file.ts'
+import { StoringChanges } from './storing.ts'
+import type { StoringChange } from './storing.ts'
+
+const NO_OPTIONS = {}
+const REPLAY_READ = { maxBytes: 64 * 1024 }
+
+export class OpenedMachine implements StateMachine<object, unknown, unknown> {
+  readonly log: OpenedLog
+  readonly #applied: AppliedState
+  readonly #commits: CommitQueue<CommitOptions>
+  readonly #storing: StoringChanges
+  readonly #history: History<unknown>
+  readonly #status: MachineStatus
+  readonly #disk: Disk
+  readonly #clock: Clock
+  readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #checkOptions: OptionCheck
+  readonly #encoder: SnapshotEncoder
+  readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
+  /** The size of the last snapshot, and the approximate size of the records after it. */
+  #lastSnapshotBytes = 0
+  #bytesSinceSnapshot = 0
+  /** Resolves when the running upgrade has ended, in whichever way. */
+  #upgrading: Promise<unknown> | null = null
+  /** The commits that the log has got, and that are neither applied nor rejected yet. */
+  #storingCount = 0
+
+  /** Call {@link start} next. */
+  constructor(log: OpenedLog, applied: AppliedState, options: OpenLogOptions) {
+    const { onEvent } = options
+    const { io } = log
+    this.log = log
+    this.#applied = applied
+    this.#status = new MachineStatus(log.path, io.clock)
+    this.#disk = log.reserve.disk
+    this.#clock = io.clock
+    this.#onEvent = onEvent
+    this.#encoder = new SnapshotEncoder(applied, io.clock, (event) => emitOrWarn(event, onEvent))
+    this.#checkOptions = optionCheckFor(`the log ${log.path}`, onEvent)
+    this.#history = new History(
+      {
+        log,
+        applied,
+        checkOptions: this.#checkOptions,
+        sync: async () => this.#status.checkOpen(),
+        waitFor: (offset, signal) => this.#status.until(() => applied.end > offset, signal),
+      },
+      log.retention,
+    )
+    log.beforeTruncation = (offset) => this.#snapshotUpTo(offset)
+    this.#storing = new StoringChanges(log, (storing) => this.#onAnswered(storing))
+    this.#commits = new CommitQueue(applied, {
+      clock: io.clock,
+      report: (event) => emitOrWarn(event, onEvent),
+      blocker: () => this.#blocker(),
+      send: (commit, change) => this.#send(commit, change),
+    })
+  }
+
+  get state(): object {
+    this.#status.throwIfFailed()
+    return this.#applied.state
+  }
+
+  get appliedEnd(): number {
+    return this.#applied.end
+  }
+
+  get version(): number {
+    return this.#applied.version
+  }
+
+  async start(): Promise<void> {
+    const applied = this.#applied
+    const { path, end } = this.log
+    const skippedLast = Math.max(...applied.definition.skip)
+    if (skippedLast >= end) {
+      const message = `Cannot open ${path}: skip has offset ${skippedLast}, but the log ends at ${end}, so a future change would be dropped`
+      throw new LogError('INVALID', message)
+    }
+    const snapshot = this.log.loadSnapshot()
+    if (snapshot !== null) applied.load(snapshot)
+    this.#lastSnapshotBytes = applied.lastSnapshot.sizeBytes
+    await this.#replay()
+    await this.#encoder.afterReplay(async (scratch) => {
+      for await (const record of this.log.iterate()) scratch.applyRecord(record)
+    })
+    const stored = applied.check?.stored
+    // The log was truncated, and will give that offset to another state.
+    if (stored && stored.offset > end)
+      await writeFingerprint(this.#disk, path, { ...stored, offset: 0 })
+    await this.log.retention.configureAround(applied.definition.history, () =>
+      this.#upgradeTo(applied.versionAtOpening, false),
+    )
+    if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
+    applied.check?.afterOpening(applied)
+    removeStop(this.#disk, path)
+  }
+
+  commit(change: unknown, options?: CommitOptions): Promise<unknown> {
+    try {
+      this.#checkOptions('commit', options, COMMIT_OPTIONS)
+      const refusal = this.#status.commitRefusal()
+      if (refusal !== null) throw refusal
+      if (!options) return this.#commits.add(change, NO_OPTIONS)
+      checkCommitOptions(options)
+      return this.#commits.add(change, { signal: options.signal, ifEnd: options.ifEnd })
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  async sync(options?: CallOptions): Promise<void> {
+    this.#checkOptions('sync', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    // The state has all that is confirmed. But a caller's loop must let the commits go on.
+    await abortable(options?.signal, () => nextTurn(this.#clock))
+  }
+
+  async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
+    this.#checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    await this.#status.until(() => condition(this.state), options?.signal)
+  }
+
+  async snapshot(options?: CallOptions): Promise<void> {
+    this.#checkOptions('snapshot', options, CALL_OPTIONS)
+    this.#status.checkOpen()
+    await abortable(options?.signal, () => this.#snapshotTask.request())
+  }
+
+  async erase(options: EraseOptions = {}): Promise<void> {
+    this.#checkOptions('erase', options, ERASE_OPTIONS)
+    this.#status.checkOpen()
+    await abortable(options.signal, () =>
+      this.log.retention.withRoomToErase(options, () => this.#erase(options)),
+    )
+  }
+
+  async #erase(options: EraseOptions): Promise<void> {
+    await this.#snapshotTask.request()
+    const { definition, lastSnapshot } = this.#applied
+    await this.log.retention.awaitErasable(lastSnapshot.offset, options)
+    await this.log.eraseAfter(async (snapshots) => {
+      definition.trySnapshot((await snapshots.copyLatest(this.log.reserve.diskFor)).data)
+      await this.log.retention.trimForErasure(lastSnapshot.offset, options)
+    })
+  }
+
+  async upgrade(options: UpgradeOptions = {}): Promise<void> {
+    this.#checkOptions('upgrade', options, UPGRADE_OPTIONS)
+    this.#status.checkOpen()
+    await abortable(options.signal, async () => {
+      while (this.#upgrading !== null) await this.#upgrading
+      const upgrade = this.#upgradeTo(this.#applied.definition.version, options.force === true)
+      const end = (): null => (this.#upgrading = null)
+      this.#upgrading = upgrade.then(end, end)
+      await upgrade
+    })
+  }
+
+  changes(options?: ChangesOptions) {
+    return this.#history.changes(options)
+  }
+
+  openReader(name: string, options?: OpenReaderOptions) {
+    return this.#history.openReader(name, options)
+  }
+
+  readers() {
+    return this.#history.readers()
+  }
+
+  removeReader(name: string) {
+    return this.#history.removeReader(name)
+  }
+
+  close(): Promise<void> {
+    return (this.#status.closing ??= this.#close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.#history.close()
+      while (this.#upgrading !== null) await this.#upgrading
+      await this.#commits.idle()
+      await this.#snapshotTask.idle()
+      // This throws if the program has closed the log, and so given up the directory's lock.
+      if (this.#status.failure !== null || this.log.stats().failure !== null) return
+      const fingerprint = this.#applied.check?.atClose(this.#applied)
+      if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
+    } catch (error) {
+      // Without the fingerprint, the next opening checks as much as after a crash.
+      if (!(error instanceof LogError)) throw error
+    } finally {
+      this.#status.markClosed()
+      await this.log.close()
+    }
+  }
+
+  async #replay(): Promise<void> {
+    const applied = this.#applied
+    for (const { end } = this.log; applied.end < end;) {
+      const records = await this.log.read(applied.end, REPLAY_READ)
+      const offsetEnd = records[0]?.offset ?? end
+      if (offsetEnd > applied.end)
+        throw corruptError(this.log.path, {
+          offset: applied.end,
+          offsetEnd,
+          reason: 'they are missing',
+        })
+      for (const record of records) {
+        while (this.#encoder.isRunning) await this.#encoder.ended()
+        this.#checkNext(record.offset)
+        try {
+          applied.applyRecord(record)
+        } catch (error) {
+          throw error instanceof LogError && error.code === 'FAILED' ? this.#fail(error) : error
+        }
+        this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + (record.value?.length ?? 0)
+      }
+    }
+  }
+
+  #blocker(): Promise<unknown> | null {
+    if (this.#status.failure !== null) return Promise.reject(this.#status.failure)
+    return (
+      this.#upgrading ?? (this.#applied.mustSnapshotFirst ? this.#snapshotTask.request() : null)
+    )
+  }
+
+  #send(commit: Commit<CommitOptions>, change: EncodedChange): void {
+    const { ifEnd, signal } = commit.options
+    try {
+      if (ifEnd !== undefined && ifEnd !== this.log.end) return void this.#refuseConflict(commit)
+    } catch (error) {
+      // A log that is closed or has failed does not tell its end. The queue expects its answer later.
+      return inMicrotask(() => this.#commits.reject(commit, error))
+    }
+    this.#storingCount += 1
+    const storing = this.#storing.add(commit, change)
+    if (!signal) return
+    // Only the caller stops waiting. The change is still applied.
+    const ended = () => new Promise<void>((resolve) => (storing.onEnd = resolve))
+    abortable(signal, ended).catch(() => commit.reject(ofCommit(aborted(signal), true)))
+  }
+
+  #onAnswered({ commit, change, offset, error }: StoringChange): void {
+    if (offset >= 0) return this.#apply(commit, change, offset)
+    this.#storingCount -= 1
+    this.#commits.reject(commit, this.#onRefused(error))
+    this.#status.wake()
+  }
+
+  /** Waits for the changes that came first, so that the caller can decide again at once. */
+  async #refuseConflict(commit: Commit<CommitOptions>): Promise<void> {
+    const { path, end } = this.log
+    const message = `Cannot commit to ${path} at offset ${commit.options.ifEnd}: it ends at ${end}`
+    let refusal = new LogError('CONFLICT', message)
+    try {
+      await nextTurn(this.#clock)
+      await this.#status.until(() => this.appliedEnd >= end || this.#storingCount === 0)
+      // No retry could succeed if they are never applied.
+      if (this.appliedEnd < end) await this.log.flush().then(() => this.#checkNext(end))
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      refusal = error
+    }
+    this.#commits.reject(commit, ofCommit(refusal, false))
+  }
+
+  /** Returns the error for the program. */
+  #onRefused(error: unknown): unknown {
+    if (!(error instanceof LogError && isDiskFull(error)) || this.#status.closing !== null)
+      return error
+    this.log.retention.onDiskFull()
+    const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk`
+    return new LogError(error.code, message, error.cause)
+  }
+
+  #apply(commit: Commit<CommitOptions>, change: EncodedChange, offset: number): void {
+    if (this.#encoder.isRunning)
+      return this.#encoder.defer(this.#apply.bind(this, commit, change, offset))
+    this.#storingCount -= 1
+    let result: unknown
+    try {
+      this.#checkNext(offset)
+      result = this.#applied.applyOwn(change)
+    } catch (error) {
+      return this.#commits.reject(commit, this.#fail(error))
+    }
+    this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
+    this.#maybeSnapshot()
+    this.#commits.resolve(commit, this.#commits.takeResult(commit, result))
+    this.#status.wake()
+  }
+
+  /** After one failure the machine applies nothing more. */
+  #checkNext(offset: number): void {
+    this.#status.throwIfFailed()
+    if (offset === this.appliedEnd) return
+    const message = `Cannot apply offset ${offset} in ${this.log.path}: ${this.appliedEnd} is next. Only the state machine may change its log`
+    throw new LogError('FAILED', message)
+  }
+
+  #fail(error: unknown): LogError {
+    if (this.#status.failure !== null) return this.#status.failure
+    const isFailure = error instanceof LogError && error.code === 'FAILED'
+    this.#status.failure = isFailure
+      ? error
+      : new LogError('FAILED', (error as Error).message, error)
+    this.#note('stopped', this.#status.failure)
+    this.#status.wake()
+    return this.#status.failure
+  }
+
+  #note(kind: StopKind, { code, message }: LogError): void {
+    const atMs = Math.floor(this.#clock.wallMs())
+    const since = kind === 'stopped' ? this.appliedEnd : this.#applied.lastSnapshot.offset
+    writeStop(
+      this.#disk,
+      this.log.path,
+      { offset: this.appliedEnd, code, message, atMs },
+      kind,
+      since,
+    )
+  }
+
+  /** No commit may be sent meanwhile. */
+  async #upgradeTo(version: number, isForced: boolean): Promise<void> {
+    const applied = this.#applied
+    if (applied.version < version) {
+      await this.#commits.drained()
+      await this.#snapshotTask.idle()
+      this.#checkNext(this.log.end)
+      if (!isForced) applied.refuseHiddenUpgrade('stateFormat')
+      applied.tryUpgrade(version)
+      // Highwater 0.3 then fails at this snapshot, even if we crash right after the upgrade.
+      if (applied.hidesUpgrade('changeFormat')) {
+        await this.log.saveSnapshot(applied.snapshotWithHeader(() => this.log.loadSnapshot()))
+      }
+      await this.log.commit(encodeUpgrade({ version, at: applied.end, pauseMs: 0 }))
+      await this.#replay().catch((error: unknown) => Promise.reject(this.#fail(error)))
+      this.#status.wake()
+    }
+    if (applied.lacksSnapshot) await this.#snapshotOrReport()
+  }
+
+  /**
+   * The threshold is at least the size of the last snapshot, so that a large state is written
+   * rarely.
+   */
+  #maybeSnapshot(): void {
+    const thresholdBytes = Math.max(this.#applied.definition.snapshotBytes, this.#lastSnapshotBytes)
+    if (this.#bytesSinceSnapshot < thresholdBytes || this.#status.closing !== null) return
+    this.#bytesSinceSnapshot = 0
+    void this.#snapshotOrReport()
+  }
+
+  async #snapshotUpTo(offset: number): Promise<void> {
+    if (offset <= this.#applied.lastSnapshot.offset) return
+    while (this.#upgrading !== null) await this.#upgrading
+    await this.#status.until(() => this.appliedEnd >= offset || this.#storingCount === 0)
+    if (this.appliedEnd < offset) this.#checkNext(offset)
+    await this.snapshot()
+  }
+
+  #snapshotOrReport(): Promise<void> {
+    return this.#snapshotTask.request().catch((error: unknown) => {
+      if (!(error instanceof LogError)) throw error
+      // No event is needed: every later commit reports that the log or the machine has failed.
+      if (error.code === 'FAILED') return
+      countFailedSnapshot(this.log.path, error)
+      if (error.code !== 'CLOSED') this.#note('snapshotFailed', error)
+      const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
+      emitOrWarn(
+        { level: 'error', event: 'log.snapshot.failed', message, code: error.code },
+        this.#onEvent,
+      )
+    })
+  }
+
+  async #saveSnapshot(): Promise<void> {
+    // If `apply` itself has requested the snapshot, wait until it has returned, so that the state
+    // is not half changed.
+    await Promise.resolve()
+    this.#status.throwIfFailed()
+    const applied = this.#applied
+    const fingerprint = applied.check?.beforeSnapshot(applied)
+    this.#bytesSinceSnapshot = 0
+    const snapshot = { offset: applied.end, data: await this.#encoder.encode() }
+    this.#lastSnapshotBytes = snapshot.data.length
+    if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
+    const { retention } = this.log
+    await retention.storage.withRoom(
+      () => this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' }),
+      () => retention.makeRoom(),
+    )
+    removeStop(this.#disk, this.log.path, 'snapshotFailed')
+    applied.noteSnapshot(snapshot)
+  }
+}

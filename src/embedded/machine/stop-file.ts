@@ -1,0 +1,48 @@
+/**
+ * Where an embedded state machine notes why it or its snapshots have stopped, for `highwater log
+ * describe`. The calls are synchronous, because the program may exit next.
+ * They ignore disk errors, which would hide the cause.
+ */
+import { decodeStop, encodeStop } from '../../base/index.ts'
+import type { MachineStop, StopKind } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+
+const FILES = { stopped: 'stopped.json', snapshotFailed: 'failed-snapshot.json' } as const
+
+export function readStop(disk: Disk, path: string, kind: StopKind = 'stopped'): MachineStop | null {
+  return orNull(() => decodeStop(disk.readFile(`${path}/${FILES[kind]}`).toString(), kind))
+}
+
+/** @param since a note of the same error stays if it is from this offset on */
+export function writeStop(
+  disk: Disk,
+  path: string,
+  stop: MachineStop,
+  kind: StopKind,
+  since: number,
+): void {
+  const known = readStop(disk, path, kind)
+  // A restart that fails in the same way keeps the time of the first stop. Under a watcher such as
+  // nodemon, each write would also cause the next restart.
+  const isCurrent = known !== null && since <= known.offset && known.offset <= stop.offset
+  if (
+    isCurrent &&
+    encodeStop(known) === encodeStop({ ...stop, offset: known.offset, atMs: known.atMs })
+  )
+    return
+  orNull(() => disk.writeFile(`${path}/${FILES[kind]}`, Buffer.from(encodeStop(stop, kind))))
+}
+
+export function removeStop(disk: Disk, path: string, kind: StopKind = 'stopped'): void {
+  orNull(() => disk.exists(`${path}/${FILES[kind]}`) && disk.removeFile(`${path}/${FILES[kind]}`))
+}
+
+function orNull<T>(work: () => T): T | null {
+  try {
+    return work()
+  } catch (error) {
+    if (error instanceof DiskError) return null
+    throw error
+  }
+}

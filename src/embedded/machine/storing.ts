@@ -1,0 +1,96 @@
+/**
+ * The changes that an embedded machine has given to its log. Those of one flush are handed back in
+ * one step, so that none needs a promise of its own.
+ */
+import type { AsyncResource } from 'node:async_hooks'
+import type { Clock } from '../../io/index.ts'
+import { copyOf } from '../../machine/index.ts'
+import type { Commit, CommitOptions, EncodedChange } from '../../machine/index.ts'
+import type { PendingCommit } from '../commits.ts'
+import type { OpenedLog } from '../log.ts'
+
+const CONTEXT_OPTIONS = { requireManualDestroy: true }
+
+export class StoringChange implements PendingCommit {
+  index = 0
+  readonly commit: Commit<CommitOptions>
+  readonly change: EncodedChange
+  /** The caller's, so that what `apply` logs or traces belongs to the request that has committed. */
+  readonly context: AsyncResource
+  /** -1 unless it is stored. */
+  offset = -1
+  /** Why it is not. */
+  error: unknown = null
+  /** Called when it has been handed back. */
+  onEnd: (() => void) | null = null
+  readonly #onAnswer: (storing: StoringChange) => void
+
+  constructor(
+    commit: Commit<CommitOptions>,
+    change: EncodedChange,
+    context: AsyncResource,
+    onAnswer: (storing: StoringChange) => void,
+  ) {
+    this.context = context
+    this.commit = commit
+    this.change = change
+    this.#onAnswer = onAnswer
+  }
+
+  resolve(offset: number): void {
+    this.offset = offset
+    this.#onAnswer(this)
+  }
+
+  reject(error: unknown): void {
+    this.error = error
+    this.#onAnswer(this)
+  }
+}
+
+export class StoringChanges {
+  readonly #log: OpenedLog
+  readonly #clock: Clock
+  readonly #handBack: (storing: StoringChange) => void
+  /** Not imported, because a plain log does not need it. */
+  readonly #asyncHooks = process.getBuiltinModule('node:async_hooks')
+  #undecoded: EncodedChange[] = []
+  #answered: StoringChange[] = []
+
+  /** @param handBack is called in the order of the log's answers, and never inside a call of the log */
+  constructor(log: OpenedLog, handBack: (storing: StoringChange) => void) {
+    this.#log = log
+    this.#clock = log.io.clock
+    this.#handBack = handBack
+  }
+
+  add(commit: Commit<CommitOptions>, change: EncodedChange): StoringChange {
+    const context = new this.#asyncHooks.AsyncResource('HighwaterCommit', CONTEXT_OPTIONS)
+    const storing = new StoringChange(commit, change, context, this.#onAnswer)
+    this.#log.commitDraft(change.record, storing)
+    // The log has scheduled its flush, so this runs while the disk works.
+    if (this.#undecoded.push(change) === 1) this.#clock.soon(this.#decode)
+    return storing
+  }
+
+  readonly #decode = (): void => {
+    for (const change of this.#undecoded.splice(0)) copyOf(change)
+  }
+
+  readonly #onAnswer = (storing: StoringChange): void => {
+    if (this.#answered.push(storing) === 1) void Promise.resolve().then(this.#handBackAll)
+  }
+
+  readonly #handBackAll = (): void => {
+    for (const storing of this.#answered.splice(0)) {
+      try {
+        storing.context.runInAsyncScope(this.#handBack, undefined, storing)
+      } catch (error) {
+        // Such as that of the program's `onEvent`. It stays unhandled, but must not drop the others.
+        void Promise.reject(error)
+      }
+      storing.context.emitDestroy()
+      storing.onEnd?.()
+    }
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Follows a state machine that another process may be writing, by loading its snapshot and
+ * replaying its log. Implements the public interface {@link ReadOnlyStateMachine}, which documents
+ * the members.
+ */
+import { CoalescingTask, LogError } from '../../log/index.ts'
+import {
+  abortable,
+  CALL_OPTIONS,
+  ChangeFeed,
+  disableWriteMethods,
+  isMet,
+  optionCheckFor,
+  shownStateOf,
+} from '../../machine/index.ts'
+import type { AppliedState, CallOptions, ChangesOptions, ShownState } from '../../machine/index.ts'
+import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
+import type { OpenedReadOnlyLog } from './log.ts'
+
+export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
+  readonly log: ReadOnlyLog
+  readonly #applied: AppliedState
+  readonly #feed: ChangeFeed<unknown>
+  readonly #syncTask = new CoalescingTask(() => this.#catchUp())
+  /** The applied state, or a migrated copy if the program is ahead of the log. */
+  #shown: ShownState
+  /** True at the start, and when the writer has deleted changes that were not applied here yet. */
+  #needsSnapshot = true
+  /** Set when a record could not be applied, so that the state may be half changed. */
+  #failure: LogError | null = null
+
+  /** Call {@link sync} next. */
+  constructor(log: OpenedReadOnlyLog, applied: AppliedState, onEvent: ReadOnlyOptions['onEvent']) {
+    this.log = log
+    this.#applied = applied
+    this.#shown = applied
+    this.#feed = new ChangeFeed({
+      ...log.replaySource,
+      log,
+      applied,
+      checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
+      sync: () => this.sync(),
+      waitFor: (offset, signal) => this.#awaitRecord(offset, signal),
+      // The time index belongs to the writer.
+      async offsetAt(timeMs) {
+        const { end } = applied
+        for await (const it of log.iterate()) if (it.timestampMs >= timeMs) return it.offset
+        return end
+      },
+    })
+    disableWriteMethods(this, [
+      'commit',
+      'snapshot',
+      'erase',
+      'upgrade',
+      'openReader',
+      'readers',
+      'removeReader',
+    ])
+  }
+
+  get state(): object {
+    if (this.#failure !== null) throw this.#failure
+    return this.#shown.state
+  }
+
+  get appliedEnd(): number {
+    return this.#shown.end
+  }
+
+  get version(): number {
+    return this.#shown.version
+  }
+
+  sync(options?: CallOptions): Promise<void> {
+    this.#feed.source.checkOptions('sync', options, CALL_OPTIONS)
+    return abortable(options?.signal, () => this.#syncTask.request())
+  }
+
+  async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
+    this.#feed.source.checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#feed.throwIfOver(options?.signal)
+    while (!isMet(condition(this.state))) await this.#awaitRecord(this.appliedEnd, options?.signal)
+  }
+
+  changes(options?: ChangesOptions) {
+    return this.#feed.changes(options)
+  }
+
+  close(): Promise<void> {
+    this.#feed.close()
+    return this.#syncTask.idle().then(() => this.log.close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #awaitRecord(offset: number, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.log.tail(offset, signal && { signal }).next()
+    } catch (error) {
+      // If the writer has deleted that record, the sync loads a snapshot.
+      if (!(error instanceof LogError && error.code === 'OUT_OF_RANGE')) throw error
+    }
+    await this.sync({ signal })
+  }
+
+  async #catchUp(): Promise<void> {
+    if (this.#failure !== null) throw this.#failure
+    await this.#replay()
+    this.#shown = shownStateOf(this.#applied, this.#shown)
+  }
+
+  async #replay(): Promise<void> {
+    const applied = this.#applied
+    for (;;) {
+      const snapshot = this.#needsSnapshot ? await this.log.loadSnapshot() : null
+      if (snapshot !== null) this.#change(() => applied.load(snapshot))
+      this.#needsSnapshot = false
+      try {
+        for await (const record of this.log.iterate(applied.end)) {
+          this.#change(() => applied.applyRecord(record))
+        }
+        return
+      } catch (error) {
+        const isOutOfRange = error instanceof LogError && error.code === 'OUT_OF_RANGE'
+        this.#needsSnapshot = isOutOfRange && applied.end < this.log.start
+        if (!this.#needsSnapshot) throw error
+      }
+    }
+  }
+
+  #change(work: () => unknown): void {
+    try {
+      work()
+    } catch (error) {
+      if (error instanceof LogError) this.#failure = error
+      throw error
+    }
+  }
+}

@@ -1,0 +1,373 @@
+/**
+ * Stores snapshots of the application's state next to its embedded log: `<path>/snapshot-<offset>`.
+ * Each is written to a temporary file, fsynced, and then renamed, so that after a crash at any
+ * moment it is complete or absent. A checksum detects corruption, and the previous snapshot is kept
+ * for that case.
+ *
+ * A snapshot beyond the log's end is installed as in Raft: the log is emptied, and starts at the
+ * snapshot's offset. Until then it is named `snapshot-<offset>.pending`
+ * ({@link finishSnapshotInstall}).
+ *
+ * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
+ * the data.
+ */
+import { crc32c, present, readInt64, writeInt64 } from '../base/index.ts'
+import { DiskError } from '../io/index.ts'
+import type { Disk } from '../io/index.ts'
+import { LogError, offsetFileName } from '../log/index.ts'
+import type { PartitionLog } from '../log/index.ts'
+import { emitOrWarn } from '../machine/index.ts'
+import type { OpenLogOptions, StateAt } from '../machine/index.ts'
+
+const PREFIX = 'snapshot-'
+const PENDING_SUFFIX = '.pending'
+/** A second file of one snapshot, for a log that has no earlier one to fall back on. */
+export const COPY_SUFFIX = '.copy'
+/** A snapshot that lay beyond the log's end. Nothing loads it, but it may be all that is left. */
+const STRAY_SUFFIX = '.stray'
+const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
+const CRC_POSITION = 8
+const OFFSET_POSITION = 12
+const SIZE_POSITION = 20
+/** The size of the header. Its CRC, offset and size are enough to identify a snapshot. */
+export const SNAPSHOT_HEADER_BYTES = 28
+const SNAPSHOTS_RETAINED = 2
+const WRITE_CHUNK_BYTES = 1024 * 1024
+/** Node's `readFile` cannot read a larger file. */
+const FILE_BYTES_MAX = 2 ** 31 - 1
+
+export class SnapshotStore {
+  readonly #disk: Disk
+  readonly #path: string
+  readonly #onEvent: OpenLogOptions['onEvent']
+  /** The offsets of the snapshots, in descending order. */
+  #offsets: number[] = []
+  #pendingOffset: number | null = null
+  #copiedOffsets = new Set<number>()
+  /**
+   * True until the removals of {@link dropAbove} are fsynced, and so also after it has failed.
+   * Meanwhile a power cut could bring a snapshot back.
+   */
+  #hasUnsyncedDrop = false
+
+  constructor(disk: Disk, path: string, onEvent?: OpenLogOptions['onEvent']) {
+    this.#disk = disk
+    this.#path = path
+    this.#onEvent = onEvent
+  }
+
+  /** Lists the snapshots and removes those that a crash left half written. Throws LogError. */
+  open(): void {
+    withLogErrors(() => {
+      const names = this.#disk.list(this.#path).map(({ name }) => name)
+      this.#offsets = offsetsIn(names, '')
+      this.#copiedOffsets = new Set(offsetsIn(names, COPY_SUFFIX))
+      for (const offset of this.#copiedOffsets) this.#register(offset)
+      this.#pendingOffset = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
+      if (this.#pendingOffset !== null) this.#register(this.#pendingOffset)
+      for (const name of names) {
+        const isLeftover = name.startsWith(PREFIX) && name.endsWith('.tmp')
+        if (isLeftover) this.#disk.removeFile(`${this.#path}/${name}`)
+      }
+    })
+  }
+
+  /** The newest first. */
+  get offsets(): readonly number[] {
+    return this.#offsets
+  }
+
+  /** Of all snapshots. It asks the disk, and throws DiskError. */
+  sizeBytes(): number {
+    const sizeOf = (offset: number): number => this.#disk.stat(this.#pathOf(offset))?.sizeBytes ?? 0
+    return [...this.#offsets, ...this.#copiedOffsets].reduce((sum, it) => sum + sizeOf(it), 0)
+  }
+
+  /** The offset of the newest snapshot; null when there is none. */
+  get latest(): number | null {
+    return this.#offsets[0] ?? null
+  }
+
+  /** The offset of the snapshot whose installation is unfinished; null when there is none. */
+  get pending(): number | null {
+    return this.#pendingOffset
+  }
+
+  /**
+   * Returns the newest uncorrupted snapshot within `[offsetMin, offsetMax]`; null when there is
+   * none. `StateAt` is the public type of a snapshot: its offset and data. Throws LogError.
+   */
+  read(offsetMin: number, offsetMax: number): StateAt | null {
+    for (const offset of this.#offsets) {
+      if (offset < offsetMin || offset > offsetMax) continue
+      const snapshot = this.#readSnapshot(offset)
+      if (snapshot !== null) return snapshot
+      const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
+      emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
+      const copy = this.#copiedOffsets.has(offset) && this.#readSnapshot(offset, COPY_SUFFIX)
+      if (copy) return copy
+    }
+    return null
+  }
+
+  /**
+   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut.
+   * Rejects with LogError. If {@link pending} is set after a rejection, the snapshot may be on
+   * disk.
+   */
+  async write(
+    offset: number,
+    bytes: Buffer,
+    { isPending = false, isCopy = false, disk = this.#disk } = {},
+  ): Promise<void> {
+    const temporary = this.#pathOf(offset, '.tmp')
+    try {
+      await this.#writeFile(disk, temporary, bytes)
+      if (isPending) this.#pendingOffset = offset
+      this.#disk.rename(temporary, this.#pathOf(offset, isCopy ? COPY_SUFFIX : undefined))
+      // Register the snapshot before the directory fsync, which may fail: a later truncation must
+      // still find and remove it.
+      this.#register(offset)
+      await this.sync()
+    } catch (error) {
+      // Free the space of the partial file. If that fails, the next startup removes it.
+      withLogErrors(() => this.#disk.removeFile(temporary))
+      throw asLogError(error)
+    }
+  }
+
+  /**
+   * Stores a second file of the newest snapshot, reads both back, and returns that snapshot. Rejects
+   * with LogError.
+   */
+  async copyLatest(diskFor: (sizeBytes: number) => Disk): Promise<StateAt> {
+    const offset = present(this.latest, 'a snapshot is stored before it is copied')
+    const verified = (suffix: string): StateAt => {
+      const snapshot = this.#readSnapshot(offset, suffix)
+      if (snapshot !== null) return snapshot
+      const message = `Cannot read ${this.#pathOf(offset, suffix)} back: it is damaged`
+      throw new LogError('SNAPSHOT_FAILED', message)
+    }
+    this.#copiedOffsets.add(offset)
+    const bytes = encodeSnapshot(verified(''))
+    await this.write(offset, bytes, { isCopy: true, disk: diskFor(bytes.length) })
+    return verified(COPY_SUFFIX)
+  }
+
+  /** Durably removes the snapshots below `offset`. Rejects with LogError. */
+  async dropBelow(offset: number): Promise<void> {
+    withLogErrors(() => this.#remove(this.#offsets.filter((candidate) => candidate < offset)))
+    await this.sync()
+  }
+
+  /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
+  async promotePending(): Promise<void> {
+    const offset = present(this.#pendingOffset, 'a snapshot is pending')
+    withLogErrors(() => this.#disk.rename(this.#pathOf(offset), this.#pathOf(offset, '')))
+    this.#pendingOffset = null
+    await this.sync()
+  }
+
+  /** Makes all renames and removals of snapshots durable. Rejects with LogError. */
+  async sync(): Promise<void> {
+    try {
+      await this.#disk.syncDirectory(this.#path)
+    } catch (error) {
+      throw asLogError(error)
+    }
+  }
+
+  /**
+   * Removes all snapshots but the newest two. If `logStart` is above 0, the oldest snapshot at or
+   * above it is kept too: it covers the deleted records, and a truncation may remove the newer
+   * snapshots. So are all from `heldStart` on. Throws LogError.
+   */
+  prune(logStart: number, heldStart = Infinity): void {
+    const oldestCovering =
+      logStart > 0 ? this.#offsets.findLast((candidate) => candidate >= logStart) : undefined
+    const obsolete = this.#offsets
+      .slice(SNAPSHOTS_RETAINED)
+      .filter((candidate) => candidate !== oldestCovering && candidate < heldStart)
+    withLogErrors(() => this.#remove(obsolete))
+  }
+
+  /**
+   * Durably removes the snapshots above `offset`, and returns their offsets. Rejects with LogError.
+   */
+  async dropAbove(offset: number): Promise<number[]> {
+    const obsolete = this.#offsets.filter((candidate) => candidate > offset)
+    if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return obsolete
+    this.#hasUnsyncedDrop = true
+    withLogErrors(() => this.#remove(obsolete))
+    await this.sync()
+    this.#hasUnsyncedDrop = false
+    return obsolete
+  }
+
+  /** As {@link dropAbove}, but keeps the files under another name. */
+  async setAsideAbove(offset: number): Promise<number[]> {
+    const disk = this.#disk
+    const paths = this.#offsets
+      .filter((candidate) => candidate > offset)
+      .flatMap((it) => [this.#pathOf(it), this.#pathOf(it, COPY_SUFFIX)])
+    withLogErrors(() => {
+      for (const path of paths.filter((it) => disk.stat(it) !== null)) {
+        let target = path + STRAY_SUFFIX
+        while (disk.exists(target)) target += STRAY_SUFFIX
+        disk.rename(path, target)
+        const message = `A snapshot lies beyond the log's end at ${offset}. It stays as ${target} until erase()`
+        emitOrWarn({ level: 'warn', event: 'log.stray', message }, this.#onEvent)
+      }
+    })
+    return this.dropAbove(offset)
+  }
+
+  /** Removes what {@link setAsideAbove} has kept, without a sync. Throws LogError. */
+  removeStrays(): void {
+    withLogErrors(() => {
+      for (const { name } of this.#disk.list(this.#path)) {
+        if (name.startsWith(PREFIX) && name.endsWith(STRAY_SUFFIX))
+          this.#disk.removeFile(`${this.#path}/${name}`)
+      }
+    })
+  }
+
+  #register(offset: number): void {
+    const otherOffsets = this.#offsets.filter((other) => other !== offset)
+    this.#offsets = [offset, ...otherOffsets].sort((a, b) => b - a)
+  }
+
+  #remove(offsets: readonly number[]): void {
+    for (const offset of offsets) {
+      if (this.#copiedOffsets.has(offset)) this.#disk.removeFile(this.#pathOf(offset, COPY_SUFFIX))
+      this.#copiedOffsets.delete(offset)
+      this.#disk.removeFile(this.#pathOf(offset))
+      this.#offsets = this.#offsets.filter((other) => other !== offset)
+    }
+  }
+
+  #readSnapshot(offset: number, suffix?: string): StateAt | null {
+    try {
+      return decodeSnapshot(this.#disk.readFile(this.#pathOf(offset, suffix)), offset)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (error.code === 'NOT_FOUND' || error.code === 'IO') return null
+      throw asLogError(error)
+    }
+  }
+
+  async #writeFile(disk: Disk, path: string, bytes: Buffer): Promise<void> {
+    const file = disk.open(path, 'create')
+    try {
+      file.truncate(0)
+      for (let position = 0; position < bytes.length; position += WRITE_CHUNK_BYTES) {
+        await file.writeAsync([bytes.subarray(position, position + WRITE_CHUNK_BYTES)], position)
+      }
+      await file.sync()
+    } finally {
+      file.close()
+    }
+  }
+
+  #pathOf(offset: number, suffix = offset === this.#pendingOffset ? PENDING_SUFFIX : ''): string {
+    return `${this.#path}/${PREFIX}${offsetFileName(offset, suffix)}`
+  }
+}
+
+/** The offsets of the snapshot files with this suffix, the highest first. */
+function offsetsIn(names: readonly string[], suffix: string): number[] {
+  return names
+    .flatMap((name) => {
+      const [, digits, nameSuffix] = /^snapshot-(\d{20})(.*)$/.exec(name) ?? []
+      return nameSuffix === suffix ? [Number(digits)] : []
+    })
+    .sort((a, b) => b - a)
+}
+
+/** Null unless `name` is that of a complete snapshot's file. */
+export function snapshotOffsetOf(name: string): number | null {
+  return offsetsIn([name], '')[0] ?? null
+}
+
+/** Copies the state into the bytes of a snapshot file. Throws LogError INVALID, TOO_LARGE. */
+export function encodeSnapshot({ offset, data }: StateAt): Buffer {
+  if (!(data instanceof Uint8Array)) {
+    const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
+    throw new LogError('INVALID', message)
+  }
+  const dataBytesMax = FILE_BYTES_MAX - SNAPSHOT_HEADER_BYTES
+  if (data.length > dataBytesMax) {
+    const message = `Cannot save a snapshot of ${data.length} bytes: the limit is ${dataBytesMax}, because a larger one could not be loaded`
+    throw new LogError('TOO_LARGE', message)
+  }
+  const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)
+  MAGIC.copy(header)
+  writeInt64(header, offset, OFFSET_POSITION)
+  writeInt64(header, data.length, SIZE_POSITION)
+  const fileBytes = Buffer.concat([header, data])
+  fileBytes.writeUInt32BE(crc32c(fileBytes, OFFSET_POSITION), CRC_POSITION)
+  return fileBytes
+}
+
+/** Returns null if the bytes are incomplete, corrupt or belong to another offset. */
+export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
+  if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_POSITION).equals(MAGIC))
+    return null
+  if (bytes.readUInt32BE(CRC_POSITION) !== crc32c(bytes, OFFSET_POSITION)) return null
+  const matches =
+    readInt64(bytes, OFFSET_POSITION) === offset &&
+    readInt64(bytes, SIZE_POSITION) === bytes.length - SNAPSHOT_HEADER_BYTES
+  return matches ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
+}
+
+function withLogErrors(work: () => void): void {
+  try {
+    work()
+  } catch (error) {
+    throw asLogError(error)
+  }
+}
+
+/** For a failure to write a file beside the log, which leaves the log itself usable. */
+export function asLogError(error: unknown): unknown {
+  if (!(error instanceof DiskError)) return error
+  const { code, message } = error
+  const isRetriable = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
+  return new LogError(isRetriable ? code : 'SNAPSHOT_FAILED', message, error)
+}
+
+// Installs a snapshot beyond the log's end, as a Raft follower must with its leader's snapshot. The
+// snapshot and the records are separate files, so it takes three durable steps:
+//
+// 1. Store the snapshot as pending. This is the commit point.
+// 2. Remove all records, and start the log at the snapshot's offset.
+// 3. Give the snapshot its usual name.
+//
+// A crash before the first step leaves the old log. After it, opening the log completes steps 2 and
+// 3. Step 1 needs the special name because opening the log sets aside every ordinary snapshot beyond
+// the end: such a snapshot may reflect records that the log no longer has.
+
+/**
+ * The highest offset at which a snapshot may be installed. It is half of the largest safe integer,
+ * so that the offsets of later records stay exact.
+ */
+export const SNAPSHOT_INSTALL_OFFSET_MAX = 2 ** 52
+
+/** Performs steps 2 and 3 if a snapshot is pending. Rejects with LogError. */
+export async function finishSnapshotInstall(
+  partition: PartitionLog,
+  snapshots: SnapshotStore,
+): Promise<void> {
+  const offset = snapshots.pending
+  if (offset === null) return
+  // The old log ended below the snapshot, so records beyond it were appended after step 2, and
+  // must be kept. Such records coexist with a pending snapshot if a killed process did not fsync
+  // step 3, and a later power cut undid the rename.
+  if (partition.logEnd <= offset) {
+    // A killed process may not have fsynced step 1 either.
+    await snapshots.sync()
+    await partition.truncateFully(offset)
+  }
+  await snapshots.promotePending()
+  snapshots.prune(partition.logStart)
+}

@@ -1,0 +1,318 @@
+/**
+ * The state that a log's records give, and the only place where it changes. The embedded, the
+ * read-only and the replicated machine all feed one.
+ *
+ * Whether a record counts follows from the log alone, so all programs agree on it. An upgrade counts
+ * if it lies at the offset that it names. A change counts if it was written for the log's version.
+ */
+import { assert, crc32c } from '../base/index.ts'
+import { LogError } from '../log/index.ts'
+import { missingStore } from './definition.ts'
+import type { MachineDefinition } from './definition.ts'
+import { tryFormat } from './encoding/format-trial.ts'
+import { missingFields } from './fingerprint.ts'
+import {
+  encodeUpgrade,
+  joinSnapshot,
+  splitSnapshot,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from './format.ts'
+import type { Upgrade } from './format.ts'
+import type { StateAt } from './log/options.ts'
+import type { LogRecord } from './log/reading.ts'
+import { quoted } from './rule-check.ts'
+import type { CheckedState, RuleCheck } from './rule-check.ts'
+import { copyOf } from './rules.ts'
+import type { EncodedChange, Rules } from './rules.ts'
+
+/** Stands for the result of a record that `apply` has not seen. */
+export const NOT_APPLIED = Symbol('not applied')
+
+type FormatName = 'changeFormat' | 'stateFormat'
+
+/** Its methods throw LogError. After an error of those that change the state, it is in doubt. */
+export class AppliedState implements CheckedState {
+  readonly definition: MachineDefinition
+  /** The state includes exactly the records below this offset. */
+  end = 0
+  version = 1
+  /** All below {@link end}, and one at which the state has failed. */
+  upgrades: readonly Upgrade[] = []
+  /** The newest that is known to be stored. */
+  lastSnapshot = { offset: 0, sizeBytes: 0 }
+  /** The leader epoch of the last record; -1 if unknown, as in an embedded log. */
+  lastEpoch = -1
+  /** Set it before the replay. */
+  check: RuleCheck | null = null
+  /** Both are null until they are needed, because the program may have dropped version 1. */
+  #rules: Rules | null = null
+  #state: object | null = null
+  #lastValue: Buffer | null = null
+
+  constructor(definition: MachineDefinition) {
+    this.definition = definition
+  }
+
+  get rules(): Rules {
+    return (this.#rules ??= this.definition.rulesOf(
+      this.version,
+      `the record at offset ${this.end}`,
+    ))
+  }
+
+  get state(): object {
+    return (this.#state ??= this.rules.initial())
+  }
+
+  get lastRecord(): string {
+    return `${this.lastEpoch}:${crc32c(this.#lastValue ?? Buffer.alloc(0))}`
+  }
+
+  /** The version that opening gives the log. An empty log needs one that the program has. */
+  get versionAtOpening(): number {
+    const { autoUpgrade, version, versions } = this.definition
+    return autoUpgrade ? version : Math.max(this.version, versions[0]?.version ?? 1)
+  }
+
+  /** True from an upgrade until a snapshot after it is stored. So long, a replay needs `previous`. */
+  get lacksSnapshot(): boolean {
+    return versionAt(this.upgrades, this.lastSnapshot.offset) < this.version
+  }
+
+  /**
+   * True while no change may be committed. Until the snapshot after the first upgrade is stored,
+   * Highwater 0.3 could skip the upgrade, and apply that change by the rules of version 1.
+   */
+  get mustSnapshotFirst(): boolean {
+    return this.version > 1 && this.lastSnapshot.offset <= (this.upgrades[0]?.offset ?? 0)
+  }
+
+  load({ offset, data }: StateAt): void {
+    assert(offset >= this.end, 'A state machine never goes back to an earlier state')
+    const { upgrades, fields, state } = splitSnapshot(data)
+    const isFirst = this.#state === null
+    this.upgrades = upgrades
+    const rules = this.definition.rulesOf(
+      versionAt(upgrades, offset),
+      `its snapshot at offset ${offset}`,
+    )
+    this.#adopt(rules, rules.decodeState(state))
+    this.end = offset
+    this.noteSnapshot({ offset, data })
+    if (isFirst) this.check?.afterSnapshot(this, fields)
+  }
+
+  /**
+   * A snapshot that Highwater 0.3 cannot load, because it has a header even at version 1. If the
+   * state cannot be encoded, it is the one from which the replay begins.
+   */
+  snapshotWithHeader(loadNewest: () => StateAt | null): StateAt {
+    const { rules, upgrades } = this
+    const header = { upgrades, fields: rules.fields }
+    try {
+      return { offset: this.end, data: joinSnapshot(header, rules.encodeState(this.state)) }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      const { offset, data } = loadNewest() ?? {
+        offset: 0,
+        data: rules.encodeState(rules.initial()),
+      }
+      return { offset, data: joinSnapshot(header, splitSnapshot(data).state) }
+    }
+  }
+
+  /**
+   * Runs `work`, which decodes other states. If the rules need it, the live state is decoded after
+   * them, and so becomes another object.
+   */
+  decodingCopies<T>(work: () => T): T {
+    const { rules } = this
+    if (rules.mayDecodeCopies) return work()
+    const bytes = rules.encodeState(this.state)
+    try {
+      return work()
+    } finally {
+      this.#state = rules.decodeState(bytes)
+    }
+  }
+
+  /** True if no snapshot can be tried, and none has shown by being loaded that the format works. */
+  get needsFormatTrial(): boolean {
+    return !this.definition.mayDecodeCopies && this.lastSnapshot.offset === 0
+  }
+
+  /**
+   * Makes the state another object. Nothing may be applied meanwhile. Resolves with the reason why no
+   * snapshot may be stored, or with null.
+   *
+   * @param replay feeds a new state the records below {@link end}
+   */
+  async tryFormat(replay: (scratch: AppliedState) => Promise<void>): Promise<LogError | null> {
+    const { end } = this
+    const { state, failure } = await tryFormat(this.rules, this.state, async () => {
+      const scratch = new AppliedState(this.definition)
+      await replay(scratch)
+      return scratch.state
+    })
+    assert(this.end === end, 'The state does not change while its format is tried')
+    this.#state = state
+    return failure
+  }
+
+  /** Call it when a snapshot is stored. */
+  noteSnapshot({ offset, data }: StateAt): void {
+    if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes: data.length }
+  }
+
+  /** Returns the result of `apply`, or {@link NOT_APPLIED}. */
+  applyRecord(record: LogRecord): unknown {
+    const { offset, value } = record
+    assert(offset === this.end, 'A state machine applies each record once, in order')
+    const upgrade = upgradeOf(record)
+    let result: unknown = NOT_APPLIED
+    if (upgrade !== null) {
+      if (upgrade.at === offset && upgrade.version > this.version) this.#upgrade(upgrade.version)
+    } else if (this.#counts(record)) {
+      const { rules, state } = this
+      try {
+        result = rules.apply(state, rules.decodeChange(value, offset), offset)
+      } catch (error) {
+        throw withAdvice(error as LogError, offset)
+      }
+    }
+    this.#advance(value)
+    this.check?.afterRecord(this)
+    return result
+  }
+
+  /** Decodes a record below {@link end}. Null if `apply` has not got it. */
+  changeOf(record: LogRecord): { readonly version: number; readonly change: unknown } | null {
+    const { offset, value } = record
+    const version = versionAt(this.upgrades, offset)
+    if (upgradeOf(record) !== null || versionOf(record) !== version) return null
+    if (this.definition.skip.has(offset)) return null
+    const rules = this.definition.rulesOf(version, `the change at offset ${offset}`)
+    return { version, change: rules.decodeChange(value, offset) }
+  }
+
+  /** For a log's only writer, which has just stored this change at {@link end}. */
+  applyOwn(change: EncodedChange): unknown {
+    assert(
+      change.version === this.version,
+      'A change is applied by the version for which it was written',
+    )
+    try {
+      const result = this.rules.apply(this.state, copyOf(change), this.end)
+      this.#advance(change.bytes)
+      return result
+    } catch (error) {
+      throw withAdvice(error as LogError, this.end)
+    }
+  }
+
+  /** The state that an upgrade would give now. It changes nothing. Throws LogError INVALID. */
+  tryUpgrade(version: number): object {
+    const target = this.definition.rulesOf(version, 'the upgrade')
+    if (this.end === 0 && this.definition.store?.mayCreate === false)
+      throw missingStore(this.definition.path)
+    if (this.end === 0) return target.initial()
+    const { rules, definition } = this
+    if (definition.misspelled !== null) {
+      const { found, meant } = definition.misspelled
+      const message = `Cannot upgrade ${definition.path} to version ${version}: the unknown option '${found}' seems to forbid that. Write ${meant}, or remove it`
+      throw new LogError('INVALID', message)
+    }
+    const steps = this.#stepsTo(version)
+    // Only after the last version that shares a migrate is a further run one too many.
+    const state = steps.reduce(
+      (old, next, index) =>
+        steps[index + 1]?.sharesMigrate ? next.migrate(old) : next.tryMigrate(old),
+      rules.copyState(this.state),
+    )
+    const removed = missingFields(this.state, rules.fields)
+    const missing = missingFields(state, target.fields).filter((it) => !removed.includes(it))
+    if (missing.length === 0 || definition.acceptDifference) {
+      for (const step of steps) this.check?.afterTrial(step)
+      return state
+    }
+    const message = `Cannot upgrade ${definition.path} to version ${version}: initial has ${quoted(missing)}, which the migrated state lacks. Correct migrate. Or pass acceptDifference: true, which adds no field`
+    throw new LogError('INVALID', message)
+  }
+
+  /**
+   * True if Highwater 0.3 may use this log, and would not fail at an upgrade, because this format of
+   * version 1 decodes any bytes.
+   */
+  hidesUpgrade(format: FormatName): boolean {
+    if (this.version > 1 || this.end === 0 || this.check?.beganWithVersions) return false
+    const { rules, end } = this
+    try {
+      if (format === 'stateFormat')
+        rules.decodeState(
+          joinSnapshot({ upgrades: [], fields: [] }, rules.encodeState(rules.initial())),
+        )
+      else rules.decodeChange(encodeUpgrade({ version: 2, at: end, pauseMs: 0 }).value, end)
+      return true
+    } catch (error) {
+      if (error instanceof LogError) return false
+      throw error
+    }
+  }
+
+  /** Throws LogError INVALID if {@link hidesUpgrade} holds for one of these. */
+  refuseHiddenUpgrade(...formats: FormatName[]): void {
+    const format = formats.find((name) => this.hidesUpgrade(name))
+    if (format === undefined) return
+    const message = `Cannot upgrade ${this.definition.path}: the ${format} of version 1 decodes any bytes, so a program on a Highwater without versions would not notice, and go on by the old rules. Open with autoUpgrade: false, and call upgrade({ force: true }) when no such program is left`
+    throw new LogError('INVALID', message)
+  }
+
+  #counts(record: LogRecord): boolean {
+    const { skip, path } = this.definition
+    if (skip.size > 0 && skip.has(record.offset)) return false
+    const version = versionOf(record)
+    if (version <= this.version) return version === this.version || this.rules.takesEarlier(record)
+    const message = `Cannot apply offset ${record.offset} of ${path}: the change has version ${version}, but no upgrade from version ${this.version} came before it`
+    throw new LogError('CORRUPT', message)
+  }
+
+  #upgrade(version: number): void {
+    const offset = this.end
+    this.upgrades = [...this.upgrades, { version, offset }]
+    const target = this.definition.rulesOf(version, `the upgrade at offset ${offset}`)
+    if (offset === 0) return this.#adopt(target, target.initial())
+    const { state } = this
+    try {
+      const migrated = this.#stepsTo(version).reduce((old, next) => next.migrate(old), state)
+      this.#adopt(target, migrated)
+    } catch (error) {
+      const { message, cause } = error as LogError
+      const advice = `It succeeded when the upgrade was stored at offset ${offset}: run the migrate of that program`
+      throw new LogError('FAILED', `${message}. ${advice}`, cause)
+    }
+  }
+
+  #stepsTo(version: number): Rules[] {
+    return this.definition.versions.filter(
+      (rules) => rules.version > this.version && rules.version <= version,
+    )
+  }
+
+  #adopt(rules: Rules, state: object): void {
+    this.version = rules.version
+    this.#rules = rules
+    this.#state = state
+  }
+
+  #advance(value: Buffer | null): void {
+    this.end += 1
+    this.#lastValue = value
+  }
+}
+
+function withAdvice({ message, cause }: LogError, offset: number): LogError {
+  const advice = `Correct the program. Or open it with the option skip: [${offset}], which drops this change for good, even if it was confirmed`
+  return new LogError('FAILED', `${message}. ${advice}`, cause)
+}

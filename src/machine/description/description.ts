@@ -1,0 +1,119 @@
+/** Describes an embedded or a replicated log without its program, whose rules and formats are unknown. */
+import { isUtf8 } from 'node:buffer'
+import type { MachineStop } from '../../base/index.ts'
+import { LogError } from '../../log/index.ts'
+import { splitSnapshot, upgradeOf, versionAt, versionOf } from '../format.ts'
+import type { Upgrade } from '../format.ts'
+import type { ReaderStatus } from '../history/contracts.ts'
+import type { Settings } from '../history/table.ts'
+import type { LogRecord } from '../log/reading.ts'
+import type { GrowthCause } from './growth.ts'
+
+/** A snapshot follows each upgrade, so one that the newest snapshot lacks is among the last records. */
+const UPGRADE_SEARCH_RECORDS = 100
+const VALUE_BYTES_MAX = 16 * 1024
+
+export interface LogSummary {
+  readonly start: number
+  readonly end: number
+  /** Null unless a state machine has stopped, and none has run since. */
+  readonly stop: MachineStop | null
+  readonly readers: readonly ReaderStatus[]
+  /** Null unless a state machine's last automatic snapshot has failed. */
+  readonly snapshotFailure: MachineStop | null
+  readonly growth: readonly GrowthCause[]
+}
+
+export interface LogDescription extends LogSummary, Settings {
+  /** Of one replica, with the snapshots. Null if unknown. */
+  readonly sizeBytes: number | null
+  /** Of a state machine's rules: 1 if the log was never upgraded. Null if unknown. */
+  readonly version: number | null
+  /** The newest first. Their data is not verified. */
+  readonly snapshots: ReadonlyArray<{ offset: number; sizeBytes: number; storedAtMs: number }>
+  readonly changes: readonly ChangeRow[]
+  /** What could not be read, and why. */
+  readonly unknown: readonly string[]
+}
+
+export interface ChangeRow {
+  readonly offset: number
+  readonly timestampMs: number
+  /** No instance applies an `ignored` record: an overtaken upgrade, or a change of an old version. */
+  readonly kind: 'change' | 'upgrade' | 'ignored'
+  readonly version: number
+  /** Null for an upgrade, and for a record without a value. */
+  readonly value: {
+    readonly text: string
+    readonly encoding: 'utf8' | 'hex'
+    readonly sizeBytes: number
+    readonly isCut: boolean
+  } | null
+}
+
+export interface ChangesQuery {
+  /** Null: the last changes, or those up to the one at which the machine has stopped. */
+  readonly from: number | null
+  readonly count: number
+}
+
+interface RecordSource {
+  records(offset: number, offsetEnd: number): AsyncIterable<LogRecord>
+  /** At least the first bytes of the newest snapshot. */
+  newestSnapshot(): Promise<Uint8Array | undefined>
+}
+
+/** Damage hides only the part that it affects. */
+export async function describeRecords(
+  source: RecordSource,
+  { start, end, stop }: LogSummary,
+  { from, count }: ChangesQuery,
+): Promise<Pick<LogDescription, 'version' | 'changes' | 'unknown'>> {
+  const unknown = new Set<string>()
+  const noteUnknown = (error: unknown): null => {
+    if (!(error instanceof LogError)) throw error
+    unknown.add(error.message)
+    return null
+  }
+  const upgrades = await findUpgrades(source, start, end).catch(noteUnknown)
+  const wanted = from ?? Math.min(end, (stop?.offset ?? end) + 1) - count
+  const first = Math.min(end, Math.max(start, wanted))
+  const changes: ChangeRow[] = []
+  try {
+    for await (const record of source.records(first, Math.min(end, first + count)))
+      changes.push(rowOf(record, upgrades ?? []))
+  } catch (error) {
+    noteUnknown(error)
+  }
+  return { version: upgrades && versionAt(upgrades, end), changes, unknown: [...unknown] }
+}
+
+async function findUpgrades(source: RecordSource, start: number, end: number): Promise<Upgrade[]> {
+  const snapshot = await source.newestSnapshot()
+  const upgrades = snapshot === undefined ? [] : [...splitSnapshot(snapshot).upgrades]
+  for await (const record of source.records(Math.max(start, end - UPGRADE_SEARCH_RECORDS), end)) {
+    const { offset } = record
+    const { version, at } = upgradeOf(record) ?? { version: versionOf(record), at: offset }
+    if (at === offset && version > versionAt(upgrades, Infinity)) upgrades.push({ version, offset })
+  }
+  return upgrades
+}
+
+function rowOf(record: LogRecord, upgrades: readonly Upgrade[]): ChangeRow {
+  const { offset, timestampMs, value } = record
+  const current = versionAt(upgrades, offset)
+  const upgrade = upgradeOf(record)
+  if (upgrade !== null) {
+    const kind = upgrade.at === offset && upgrade.version > current ? 'upgrade' : 'ignored'
+    return { offset, timestampMs, kind, version: upgrade.version, value: null }
+  }
+  const version = versionOf(record)
+  const kind = version < current ? 'ignored' : 'change'
+  return { offset, timestampMs, kind, version, value: value && decode(value) }
+}
+
+function decode(value: Buffer): ChangeRow['value'] {
+  const encoding = isUtf8(value) ? 'utf8' : 'hex'
+  const text = value.toString(encoding, 0, VALUE_BYTES_MAX)
+  return { text, encoding, sizeBytes: value.length, isCut: value.length > VALUE_BYTES_MAX }
+}

@@ -1,0 +1,86 @@
+/** Copies what `apply` has returned, so that it shares no data with the state. */
+import { nodeUtil } from '../node-util.ts'
+import { classOf, isRootPrototype } from './json-values.ts'
+
+/** A result with more objects may have cycles, or be too deep for the stack. */
+const SMALL_OBJECTS_MAX = 100
+
+/** What {@link copySmall} may still copy. */
+let objectsLeft = 0
+
+/**
+ * Copies plain objects, arrays, Maps, Sets, Dates and bytes. An instance of any other class stays as
+ * it is, because a copy would lack its private fields.
+ */
+export function copyResult(result: unknown): unknown {
+  if (!isObject(result)) return result
+  try {
+    objectsLeft = SMALL_OBJECTS_MAX
+    const copy = copySmall(result)
+    return objectsLeft >= 0 ? copy : copyLarge(result)
+  } catch {
+    // A getter or a proxy has thrown. The change is applied, so its commit must not fail.
+    return result
+  }
+}
+
+export function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
+}
+
+function copySmall(value: object): object {
+  const copy = --objectsLeft < 0 ? value : shallowCopy(value)
+  if (copy !== value) replaceChildren(copy, copySmall)
+  return copy
+}
+
+function copyLarge(result: object): object {
+  const copies = new Map<object, object>()
+  const copyOf = (value: object): object => {
+    const copy = copies.get(value) ?? shallowCopy(value)
+    if (copy !== value) copies.set(value, copy)
+    return copy
+  }
+  const root = copyOf(result)
+  // The loop also visits the entries that it adds.
+  for (const copy of copies.values()) replaceChildren(copy, copyOf)
+  return root
+}
+
+/** Returns the value itself if it is no plain data. */
+function shallowCopy(value: object): object {
+  if (Array.isArray(value)) return value.slice()
+  const prototype = Reflect.getPrototypeOf(value)
+  if (prototype === null) return Object.assign(Object.create(null) as object, value)
+  if (isRootPrototype(prototype)) return { ...value }
+  const { types } = nodeUtil()
+  if (Buffer.isBuffer(value)) return Buffer.from(value)
+  if (types.isTypedArray(value)) return value.slice()
+  const name = classOf(value)
+  if (name === 'Map' && types.isMap(value)) return new Map(value)
+  if (name === 'Set' && types.isSet(value)) return new Set(value)
+  return name === 'Date' && types.isDate(value) ? new Date(value.getTime()) : value
+}
+
+function replaceChildren(copy: object, copyOf: (value: object) => object): void {
+  if (Array.isArray(copy)) {
+    for (let index = 0; index < copy.length; index++) {
+      const child: unknown = copy[index]
+      if (isObject(child)) copy[index] = copyOf(child)
+    }
+  } else if (copy instanceof Map || copy instanceof Set) {
+    const entries = Array.from(copy.entries())
+    copy.clear()
+    for (const entry of entries) {
+      replaceChildren(entry, copyOf)
+      if (copy instanceof Map) copy.set(...entry)
+      else copy.add(entry[0])
+    }
+  } else if (!ArrayBuffer.isView(copy)) {
+    const fields = copy as Record<string, unknown>
+    for (const key in fields) {
+      const child = fields[key]
+      if (isObject(child)) fields[key] = copyOf(child)
+    }
+  }
+}

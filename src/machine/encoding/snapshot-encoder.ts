@@ -1,0 +1,159 @@
+/**
+ * Encodes a state machine's snapshots. A large one takes many turns of the event loop, so that the
+ * program goes on. Meanwhile the machine must apply nothing.
+ */
+import { assert, manualPage } from '../../base/index.ts'
+import { nextTurn } from '../../io/index.ts'
+import type { Clock } from '../../io/index.ts'
+import type { LogError } from '../../log/index.ts'
+import type { AppliedState } from '../applied-state.ts'
+import { joinSnapshot } from '../format.ts'
+import type { LogEvent } from '../log/options.ts'
+import { withStep } from '../rules.ts'
+
+/** A few milliseconds. It is a count, so that the simulator yields too. */
+const STEPS_PER_TURN = 5
+const COPIED_BYTES_PER_STEP = 1024 * 1024
+
+export class SnapshotEncoder {
+  /** False for a format that comes with Highwater, and needs no trial decoding. */
+  checksFormat = true
+  readonly #applied: AppliedState
+  readonly #clock: Clock
+  readonly #report: (event: LogEvent) => void
+  readonly #warned = new Set<string>()
+  #running: Promise<Buffer> | null = null
+  #reading: Promise<unknown> | null = null
+  #formatFailure: LogError | null = null
+  readonly #deferred: Array<() => void> = []
+
+  constructor(applied: AppliedState, clock: Clock, report: (event: LogEvent) => void) {
+    this.#applied = applied
+    this.#clock = clock
+    this.#report = report
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null || this.#reading !== null
+  }
+
+  /** While it runs: calls `work` as soon as it has ended, in the order of the calls. */
+  defer(work: () => void): void {
+    this.#deferred.push(work)
+  }
+
+  /** Resolves after the callers of {@link encode} have resumed. Another snapshot may run by then. */
+  async ended(): Promise<void> {
+    await (this.#running ?? this.#reading)?.catch(() => undefined)
+  }
+
+  /**
+   * The snapshot of the state as it is now. It can be loaded, and shares no memory with the state.
+   * Throws or rejects with LogError INVALID or TOO_LARGE.
+   */
+  encode(): Buffer | Promise<Buffer> {
+    if (this.#formatFailure !== null) throw this.#formatFailure
+    if (this.#running !== null) return this.#running
+    const steps = this.#steps()
+    const onEnd = (): null => (this.#running = null)
+    return takeTurn(steps)?.value ?? (this.#running = this.#finish(steps, onEnd))
+  }
+
+  /**
+   * Call it after the replay of an opening, and if the format needs a trial, before any snapshot. It
+   * counts as running meanwhile. Rejects with LogError.
+   *
+   * @param replay see {@link AppliedState.tryFormat}
+   */
+  async afterReplay(replay: (scratch: AppliedState) => Promise<void>): Promise<void> {
+    const { definition, needsFormatTrial, end } = this.#applied
+    if (definition.mayDecodeCopies) return
+    if (needsFormatTrial && end > 0) {
+      const trial = this.#applied.tryFormat(replay).then((it) => (this.#formatFailure = it))
+      await (this.#reading = trial.finally(() => (this.#reading = null)))
+    }
+    const risk =
+      this.#formatFailure?.message ?? 'If one cannot be decoded, the changes before it are lost'
+    const message = `The snapshots of ${definition.path} are not tried, because it has its own stateFormat and no version. ${risk}. If decode only returns the state, write version: 1`
+    this.#warnOnce('log.snapshot.untried', message)
+  }
+
+  /** Takes other steps that read the state. It counts as running meanwhile, and may encode too. */
+  readState<T>(steps: Iterator<void, T>): T | Promise<T> {
+    assert(this.#reading === null, 'One reader at a time holds the state still')
+    const last = takeTurn(steps)
+    const onEnd = (): null => (this.#reading = null)
+    return last === null ? (this.#reading = this.#finish(steps, onEnd)) : last.value
+  }
+
+  async #finish<T>(steps: Iterator<void, T>, onEnd: () => void): Promise<T> {
+    const { end } = this.#applied
+    try {
+      for (;;) {
+        await nextTurn(this.#clock)
+        assert(this.#applied.end === end, 'The state does not change while it is encoded')
+        const last = takeTurn(steps)
+        if (last !== null) return last.value
+      }
+    } finally {
+      onEnd()
+      if (!this.isRunning) for (const work of this.#deferred.splice(0)) work()
+    }
+  }
+
+  *#steps(): Generator<void, Buffer> {
+    const { rules, upgrades, definition } = this.#applied
+    const { parts, loss } = yield* this.#encodeState()
+    if (rules.version > 1)
+      parts.unshift(joinSnapshot({ upgrades, fields: rules.fields }, Buffer.of()))
+    const data = yield* concatInSteps(parts)
+    const lost = loss ?? rules.initialLoss
+    if (lost !== null) {
+      const message = `A snapshot of ${definition.path} does not keep ${lost}, so the state may answer differently after a restart`
+      this.#warnOnce('log.snapshot.lossy', message)
+    }
+    if (data.length > rules.stateBytesMax / 4) {
+      const message = `A snapshot of ${definition.path} has ${data.length} bytes. Above ${rules.stateBytesMax} none is stored, and the log only grows`
+      this.#warnOnce('log.snapshot.large', message)
+    }
+    return data
+  }
+
+  *#encodeState() {
+    const { rules, state } = this.#applied
+    try {
+      return yield* rules.encodeInSteps(state, this.checksFormat)
+    } catch (error) {
+      const step = 'Leave this version as it is, and mend the state in the migrate of a new version'
+      throw this.checksFormat ? withStep(error, step) : error
+    }
+  }
+
+  #warnOnce(event: string, message: string): void {
+    if (this.#warned.has(event)) return
+    this.#warned.add(event)
+    const page = manualPage('docs/guides/snapshots.md')
+    this.#report({ level: 'warn', event, message: `${message}. See ${page}` })
+  }
+}
+
+/** Null if steps are left. */
+function takeTurn<T>(steps: Iterator<void, T>): { readonly value: T } | null {
+  for (let count = 0; count < STEPS_PER_TURN; count++) {
+    const step = steps.next()
+    if (step.done === true) return step
+  }
+  return null
+}
+
+function* concatInSteps(parts: readonly Buffer[]): Generator<void, Buffer> {
+  const data = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + length, 0))
+  let [position, stepStart] = [0, 0]
+  for (const part of parts) {
+    position += part.copy(data, position)
+    if (position - stepStart < COPIED_BYTES_PER_STEP) continue
+    stepStart = position
+    yield
+  }
+  return data
+}

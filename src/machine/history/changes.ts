@@ -1,0 +1,258 @@
+/** Reads a state machine's log as decoded changes. It never reads ahead of the machine's state. */
+import { crc32c } from '../../base/index.ts'
+import { unlessAborted } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import { AppliedState } from '../applied-state.ts'
+import type { LogRecord } from '../log/reading.ts'
+import { nodeUtil } from '../node-util.ts'
+import type { OptionCheck, OptionNames } from '../warnings.ts'
+import type { ChangesOptions, ChangeWithResult, FollowOptions, StoredChange } from './contracts.ts'
+import { Replay } from './replay.ts'
+import type { ReplaySource } from './replay.ts'
+import { noResultsError, resultsStartOf } from './snapshot-source.ts'
+
+export const FOLLOW_OPTIONS: OptionNames<FollowOptions> = { follow: true, signal: true }
+const CHANGES_OPTIONS: OptionNames<ChangesOptions> = {
+  from: true,
+  results: true,
+  ...FOLLOW_OPTIONS,
+}
+
+/** What each kind of state machine supplies. Its calls throw LogError. */
+export interface ChangeSource extends ReplaySource {
+  readonly log: { readonly start: number; read(offset: number): Promise<LogRecord[]> }
+  readonly applied: {
+    readonly end: number
+    readonly upgrades: ReadonlyArray<{ readonly offset: number }>
+    /** Null for a record that `apply` has not got. */
+    changeOf(record: LogRecord): Pick<StoredChange<unknown>, 'change' | 'version'> | null
+  }
+  readonly checkOptions: OptionCheck
+  /** Applies all that is confirmed. */
+  sync(): Promise<void>
+  /** Waits until the record at `offset` is applied, or the signal fires. It may end earlier. */
+  waitFor(offset: number, signal: AbortSignal): Promise<unknown>
+  /** The offset of the first record that is not older, or else the log's end. */
+  offsetAt(timeMs: number): Promise<number>
+}
+
+/** They have a result only with the option `results`, which the public overloads express. */
+export type Changes<Change, Result> = AsyncGenerator<
+  ChangeWithResult<Change, Result>,
+  void,
+  undefined
+>
+
+export class ChangeFeed<Change, Result = unknown> {
+  readonly source: ChangeSource
+  /** One for each iteration that is waiting for the source. */
+  readonly #waits = new Set<AbortController>()
+  #isClosed = false
+  readonly #keepsReplay: boolean
+  /** That of the last iteration. A named reader that polls goes on with it. */
+  #idleReplay: Replay | null = null
+
+  constructor(source: ChangeSource, { keepsReplay = false } = {}) {
+    this.#keepsReplay = keepsReplay
+    this.source = source
+  }
+
+  changes(options: ChangesOptions = {}): Changes<Change, Result> {
+    checkIsObject('changes', options)
+    this.source.checkOptions('changes', options, CHANGES_OPTIONS)
+    this.checkResultsOption(options.results)
+    return this.read(options)
+  }
+
+  /** @param onPassed is told each offset that has no change */
+  async *read(
+    { from, follow = false, signal, results }: ChangesOptions,
+    onPassed?: (offset: number) => void,
+  ): Changes<Change, Result> {
+    const { source } = this
+    const { applied } = source
+    let replay = results ? this.#takeReplay() : null
+    try {
+      await this.#call(signal, follow, () => source.sync())
+      const offsetEnd = follow ? Infinity : applied.end
+      let next = await this.#call(signal, follow, () => this.offsetOf(from, results))
+      if (typeof from === 'number' && from > applied.end) {
+        const message = `Cannot read the changes of ${source.label} from offset ${from}: they end at ${applied.end}. To begin at a time, pass a Date`
+        throw new LogError('OUT_OF_RANGE', message)
+      }
+      while (next < offsetEnd) {
+        if (next >= applied.end) {
+          await this.#call(signal, follow, (stop) => source.waitFor(next, stop))
+          continue
+        }
+        if (this.isUpgrade(next)) {
+          onPassed?.(next)
+          next += 1
+          continue
+        }
+        if (replay !== null && replay.end !== next)
+          await this.#call(signal, follow, async (stop) => replay?.seek(next, stop))
+        for (const record of await this.#call(signal, follow, () => this.#recordsAt(next))) {
+          const { offset, timestampMs } = record
+          if (offset >= Math.min(offsetEnd, applied.end)) break
+          this.throwIfOver(signal)
+          next += 1
+          const found = applied.changeOf(record)
+          const outcome = replay && { result: replay.apply(record) }
+          // Compare first: a reader that has acknowledged this change would restart at that snapshot.
+          if (replay?.isAtSnapshot) await this.#call(signal, follow, async () => replay?.compare())
+          if (found === null) onPassed?.(offset)
+          else
+            yield {
+              id: idOf(record),
+              offset,
+              timestampMs,
+              version: found.version,
+              change: found.change,
+              ...outcome,
+            } as ChangeWithResult<Change, Result>
+        }
+      }
+    } catch (error) {
+      replay = null
+      const isEnd = error instanceof LogError && ['CLOSED', 'ABORTED'].includes(error.code)
+      if (!(isEnd && follow)) throw error
+    } finally {
+      if (this.#keepsReplay && !this.#isClosed) this.#idleReplay = replay
+    }
+  }
+
+  /** Throws LogError INVALID. */
+  checkResultsOption(results: unknown = false): void {
+    const { applied, label } = this.source
+    if (results === false) return
+    const problem =
+      results === true
+        ? obstacleToReplay(applied)
+        : `results is ${typeof results}, need true or false`
+    if (problem === null) return
+    throw new LogError('INVALID', `Cannot read the results of ${label}: ${problem}`)
+  }
+
+  #takeReplay(): Replay {
+    const { source } = this
+    const idle = this.#idleReplay
+    this.#idleReplay = null
+    return idle ?? new Replay(source, source.applied as AppliedState, (at) => this.#recordsAt(at))
+  }
+
+  /** Snapshots list the upgrades, so this is known of a deleted record too. */
+  isUpgrade(offset: number): boolean {
+    return this.source.applied.upgrades.some((upgrade) => upgrade.offset === offset)
+  }
+
+  /** Rejects with LogError, such as INVALID. */
+  async offsetOf(from: ChangesOptions['from'], results = false): Promise<number> {
+    const { source } = this
+    if (from === undefined) return this.#start(results)
+    if (isOffset(from)) return from
+    if (nodeUtil().types.isDate(from) && !Number.isNaN(from.getTime())) {
+      return Math.max(
+        await source.offsetAt(Math.max(0, from.getTime())),
+        await this.#start(results),
+      )
+    }
+    const message = `Cannot read the changes of ${source.label}: from is ${String(from)}, need an offset or a Date`
+    throw new LogError('INVALID', message)
+  }
+
+  async #start(results: boolean): Promise<number> {
+    const { snapshots, log, label } = this.source
+    const start = results ? await resultsStartOf(snapshots, log.start) : log.start
+    if (start === Infinity) throw noResultsError(label, log.start, start)
+    return start
+  }
+
+  /** Ends all iterations. */
+  close(): void {
+    this.#isClosed = true
+    this.#idleReplay = null
+    for (const wait of this.#waits) wait.abort()
+  }
+
+  /** Throws LogError CLOSED, ABORTED. */
+  throwIfOver(signal?: AbortSignal): void {
+    if (this.#isClosed) {
+      const message = `Cannot read the changes of ${this.source.label} after close`
+      throw new LogError('CLOSED', message, undefined, false)
+    }
+    if (signal?.aborted) throw new LogError('ABORTED', 'The call was aborted', signal.reason)
+  }
+
+  /** At least one, and none behind a gap. */
+  async #recordsAt(offset: number): Promise<LogRecord[]> {
+    const { log, label } = this.source
+    const records = await log.read(offset).catch((error: unknown) => {
+      if (!(error instanceof LogError && error.code === 'OUT_OF_RANGE')) throw error
+      throw offset < log.start ? deletedError(label, offset, log.start) : error
+    })
+    if (records[0]?.offset !== offset) throw this.#missing(offset)
+    return records.filter((record, index) => record.offset === offset + index)
+  }
+
+  #missing(offset: number): LogError {
+    const message = `Cannot read offset ${offset} of ${this.source.label}: the record is missing`
+    return new LogError('CORRUPT', message)
+  }
+
+  /** The signal and {@link close} end the call at once. */
+  async #call<T>(
+    signal: AbortSignal | undefined,
+    outlastsOutages: boolean,
+    work: (stop: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    for (;;) {
+      this.throwIfOver(signal)
+      const wait = new AbortController()
+      const abort = (): void => wait.abort()
+      this.#waits.add(wait)
+      signal?.addEventListener('abort', abort)
+      try {
+        return await unlessAborted(wait.signal, () => work(wait.signal))
+      } catch (error) {
+        const isOutage = error instanceof LogError && error.code === 'UNAVAILABLE'
+        if (!wait.signal.aborted && !(isOutage && outlastsOutages)) throw error
+      } finally {
+        this.#waits.delete(wait)
+        signal?.removeEventListener('abort', abort)
+      }
+    }
+  }
+}
+
+function obstacleToReplay(applied: ChangeSource['applied']): string | null {
+  if (!(applied instanceof AppliedState))
+    return `it was opened without initial and apply. Pass the writer's rules`
+  // An index that `decode` keeps would point into the replay's state, and new changes would be lost there.
+  return applied.definition.mayDecodeCopies
+    ? null
+    : 'they need a second state from your stateFormat. Make sure that its decode only returns the state, and keeps no index beside it. Then write version: 1'
+}
+
+/** Programs store these ids, so the formula is a public promise. */
+function idOf({ offset, timestampMs, value }: LogRecord): string {
+  return `${offset}-${timestampMs.toString(36)}-${(value ? crc32c(value) : 0).toString(36)}`
+}
+
+export function isOffset(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+/** `log.iterate` takes a bare offset, so a caller may well pass one. Throws LogError INVALID. */
+export function checkIsObject(call: string, options: unknown): void {
+  if (typeof options === 'object' && options !== null && !nodeUtil().types.isDate(options)) return
+  throw new LogError(
+    'INVALID',
+    `Cannot call ${call} with ${String(options)}: need an object of options`,
+  )
+}
+
+export function deletedError(label: string, offset: number, start: number, advice = ''): LogError {
+  const message = `Cannot read ${label}: the changes at offsets ${offset} to ${start - 1} are deleted. See keepChangesMs and readerLagMax${advice}`
+  return new LogError('OUT_OF_RANGE', message)
+}

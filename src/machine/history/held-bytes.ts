@@ -1,0 +1,56 @@
+/** Warns of a reader that holds back many bytes. `readerLagMax` counts changes, so a disk may fill long before. */
+import { formatSize } from '../../base/index.ts'
+import type { LogEvent } from '../log/options.ts'
+import type { RetentionTable } from './table.ts'
+
+/** A segment of the default size. */
+const WARN_BYTES = 64 * 1024 * 1024
+/** A job queue, whose reader has a colon in its name, stores its position only after minutes. */
+const QUEUE_WARN_BYTES = 1024 * 1024 * 1024
+
+interface Storage {
+  readonly label: string
+  readonly table: RetentionTable
+  report(event: LogEvent): void
+}
+
+interface LogUsage {
+  /** Without readers, the log could lose the records from `start` to `snapshotOffset`. */
+  readonly start: number
+  readonly snapshotOffset: number
+  /** The average size of a record. */
+  readonly recordBytes: number
+  /** Infinity if unknown. */
+  readonly freeBytes: number
+}
+
+export class HeldBytes {
+  readonly #storage: Storage
+  /** The last warning about each reader that still lags, by its id. */
+  #warned = new Map<string, { heldBytes: number; isTight: boolean }>()
+
+  constructor(storage: Storage) {
+    this.#storage = storage
+  }
+
+  /** Warns at each doubling, and when a reader first holds more than is free. */
+  check({ start, snapshotOffset, recordBytes, freeBytes }: LogUsage): void {
+    const { label, table } = this.#storage
+    const before = this.#warned
+    this.#warned = new Map()
+    for (const { name, id, offset } of table.readers.values()) {
+      // A dispute has an event of its own.
+      if (name.startsWith('highwater.')) continue
+      const heldBytes = Math.round((snapshotOffset - Math.max(start, offset)) * recordBytes)
+      const isTight = heldBytes > freeBytes
+      if (!isTight && heldBytes < (name.includes(':') ? QUEUE_WARN_BYTES : WARN_BYTES)) continue
+      const last = before.get(id)
+      const isKnown = last && heldBytes < 2 * last.heldBytes && (last.isTight || !isTight)
+      this.#warned.set(id, isKnown ? last : { heldBytes, isTight })
+      if (isKnown) continue
+      const free = freeBytes === Infinity ? '' : `, and the disk has ${formatSize(freeBytes)} free`
+      const message = `The reader '${name}' of ${label} keeps about ${formatSize(heldBytes)} of changes from being deleted${free}. Run it, or call removeReader`
+      this.#storage.report({ level: 'warn', event: 'log.reader.lagging', message })
+    }
+  }
+}

@@ -1,0 +1,180 @@
+/** Implements {@link MachineHistory}, where the members are documented. */
+import { LogError } from '../../log/index.ts'
+import type { OptionNames } from '../warnings.ts'
+import { ChangeFeed, checkIsObject, deletedError, isOffset } from './changes.ts'
+import type { Changes, ChangeSource } from './changes.ts'
+import type {
+  ChangesOptions,
+  MachineHistory,
+  OpenReaderOptions,
+  ReaderStatus,
+  ResultReader,
+} from './contracts.ts'
+import { NamedReader } from './named-reader.ts'
+import type { ChoosePosition, Retention } from './retention.ts'
+import { noResultsError } from './snapshot-source.ts'
+import type { ReaderPosition } from './table.ts'
+
+const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = {
+  from: true,
+  after: true,
+  results: true,
+}
+/** The names that Highwater itself uses begin with `highwater.` or have a colon. */
+export const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
+
+export class History<Change, Result = unknown> implements MachineHistory<Change, Result> {
+  readonly #feed: ChangeFeed<Change, Result>
+  readonly #retention: Retention
+  /** The readers that are open or opening. Null if the opening has failed. */
+  readonly #readers = new Map<string, Promise<NamedReader<Change, Result> | null>>()
+
+  constructor(
+    source: Omit<ChangeSource, 'label' | 'offsetAt' | 'snapshots' | 'clock'>,
+    retention: Retention,
+  ) {
+    const { storage } = retention
+    const offsetAt = (timeMs: number) => storage.offsetAt(timeMs)
+    const { label, snapshots, io } = storage
+    this.#feed = new ChangeFeed({ ...source, label, offsetAt, snapshots, clock: io.clock })
+    this.#retention = retention
+  }
+
+  changes(options?: ChangesOptions): Changes<Change, Result> {
+    return this.#feed.changes(options)
+  }
+
+  async openReader(
+    name: string,
+    options: OpenReaderOptions = {},
+  ): Promise<ResultReader<Change, Result>> {
+    const { source } = this.#feed
+    this.#feed.throwIfOver()
+    checkIsObject('openReader', options)
+    source.checkOptions('openReader', options, OPEN_READER_OPTIONS)
+    this.#feed.checkResultsOption(options.results)
+    const hasResults = options.results === true
+    const label = `the reader '${name}' of ${source.label}`
+    const problem = problemOf(name, options)
+    if (problem !== null) throw new LogError('INVALID', `Cannot open ${label}: ${problem}`)
+    if (this.#readers.has(name)) throw new LogError('BUSY', `Cannot open ${label}: it is open`)
+    const doubt = doubtOf(options)
+    if (doubt !== null) {
+      const message = `The option after of ${label} ${doubt}`
+      this.#retention.storage.report({ level: 'warn', event: 'log.reader.after', message })
+    }
+    const forget = (): null => {
+      this.#readers.delete(name)
+      return null
+    }
+    const opening = this.#register(name, label, options).then(
+      (position) =>
+        new NamedReader<Change, Result>(
+          { ...source, label },
+          this.#retention,
+          position,
+          hasResults,
+          forget,
+        ),
+    )
+    this.#readers.set(name, opening.catch(forget))
+    return opening
+  }
+
+  async readers(): Promise<ReaderStatus[]> {
+    this.#feed.throwIfOver()
+    return this.#retention.list()
+  }
+
+  async removeReader(name: string): Promise<boolean> {
+    this.#feed.throwIfOver()
+    await this.#closeReader(name)
+    this.#feed.throwIfOver()
+    return this.#retention.remove(name)
+  }
+
+  /** Ends all iterations, and stores the readers' positions. Call it before the log closes. */
+  async close(): Promise<void> {
+    this.#feed.close()
+    await Promise.all(Array.from(this.#readers.keys(), (name) => this.#closeReader(name)))
+    await this.#retention.idle()
+  }
+
+  async #closeReader(name: string): Promise<void> {
+    const reader = await this.#readers.get(name)
+    await reader?.close().catch((error: unknown) => reader.reportFailure(error))
+  }
+
+  async #register(
+    name: string,
+    label: string,
+    { from, after, results }: OpenReaderOptions,
+  ): Promise<ReaderPosition> {
+    const first = from === undefined ? undefined : await this.#feed.offsetOf(from, results)
+    const wanted = after === undefined ? undefined : (after?.offset ?? -1) + 1
+    const notInLog = (found: string): LogError => {
+      const message = `Cannot open ${label}: ${found}. If the log was restored or replaced, rebuild what was made from its changes`
+      return new LogError('OUT_OF_RANGE', message)
+    }
+    const foundMs =
+      after?.timestampMs === undefined ? undefined : await this.#timestampAt(after.offset)
+    const choose: ChoosePosition = (stored, { start, end }) => {
+      if (start === Infinity) throw noResultsError(label, end, start)
+      const offset = wanted ?? stored ?? first ?? start
+      const hint = offset === from ? '. To begin at a time, pass a Date' : ''
+      if (offset > end)
+        throw notInLog(`it wants offset ${offset}, and the log ends at ${end}${hint}`)
+      // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
+      if (foundMs !== after?.timestampMs && (foundMs !== undefined || offset > start))
+        throw notInLog(`the log has another change at offset ${offset - 1}`)
+      const needed = this.#firstNeeded(name, offset, start)
+      if (needed >= start) return needed
+      if (results) throw noResultsError(label, needed, start)
+      const advice = `. To go on without them, open it with after: { offset: ${start - 1} }`
+      throw deletedError(label, needed, start, advice)
+    }
+    return this.#retention.register(name, choose, results)
+  }
+
+  /** Passes over the deleted records from `offset` on, as far as they are known to be no changes. */
+  #firstNeeded(name: string, offset: number, start: number): number {
+    if (offset >= start) return offset
+    const passed = this.#retention.storage.table.readers.get(name)?.passed
+    if (passed && passed.start <= offset && offset < passed.end)
+      return this.#firstNeeded(name, passed.end, start)
+    return this.#feed.isUpgrade(offset) ? this.#firstNeeded(name, offset + 1, start) : offset
+  }
+
+  /** Undefined if the log has no record there. */
+  async #timestampAt(offset: number): Promise<number | undefined> {
+    try {
+      return (await this.#feed.source.log.read(offset))[0]?.timestampMs
+    } catch (error) {
+      if (error instanceof LogError && error.code === 'OUT_OF_RANGE') return undefined
+      throw error
+    }
+  }
+}
+
+/** `after` usually is a row of a database. */
+function doubtOf(options: OpenReaderOptions): string | null {
+  const { from, after } = options
+  if ('after' in options && after === undefined && from === undefined)
+    return 'is undefined, so the reader keeps its stored position, and an empty database misses the earlier changes. Write after: row ?? null, or leave the option out'
+  const found = Object.keys(after ?? {}).find(
+    (name) => name !== 'timestampMs' && /^timestamp_?ms$/i.test(name),
+  )
+  if (found === undefined || after?.timestampMs !== undefined) return null
+  return `has the field ${found}, which is ignored, so a restored log would go unnoticed. Pass it as the number timestampMs`
+}
+
+function problemOf(name: unknown, { from, after }: OpenReaderOptions): string | null {
+  if (typeof name !== 'string' || !READER_NAME.test(name)) {
+    return `its name needs 1 to 200 letters, digits, '.', '_' and '-', and must not begin with 'highwater.'`
+  }
+  if (after === undefined) return null
+  if (from !== undefined) return 'it takes either from or after'
+  const isValid =
+    after === null || (isOffset(after.offset) && Number.isInteger(after.timestampMs ?? 0))
+  return isValid ? null : 'after needs null, or the offset and timestampMs of a change as numbers'
+}

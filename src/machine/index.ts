@@ -1,0 +1,106 @@
+/** What the embedded and the replicated log share. See README.md. */
+export { AppliedState, NOT_APPLIED } from './applied-state.ts'
+export {
+  abortable,
+  aborted,
+  CALL_OPTIONS,
+  checkCommitOptions,
+  COMMIT_OPTIONS,
+  disableWriteMethods,
+  ERASE_OPTIONS,
+  isMet,
+  ofCommit,
+  UPGRADE_OPTIONS,
+} from './calls.ts'
+export { CommitQueue } from './commit-queue.ts'
+export type { Commit } from './commit-queue.ts'
+export type {
+  ChangeSchema,
+  MachineCheck,
+  MachineOptions,
+  MachineVersion,
+  PreviousVersion,
+  SchemaResult,
+  Serializer,
+  StateMachine,
+  StateMachineOptions,
+  StateOf,
+} from './contracts.ts'
+export { MachineDefinition, missingStore } from './definition.ts'
+export { classOf, isRootPrototype, located, refusedPrimitive } from './encoding/json-values.ts'
+export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
+export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
+export type { Fingerprint } from './fingerprint.ts'
+export {
+  ANY_OFFSET,
+  encodeUpgrade,
+  splitSnapshot,
+  STORE_VERSION,
+  upgradeOf,
+  versionAt,
+  versionOf,
+} from './format.ts'
+export type { Upgrade } from './format.ts'
+export { ChangeFeed } from './history/changes.ts'
+export type {
+  ChangeReader,
+  ChangesOptions,
+  ChangeWithResult,
+  EraseOptions,
+  FollowOptions,
+  MachineHistory,
+  OpenReaderOptions,
+  ReaderStatus,
+  ResultReader,
+  StoredChange,
+} from './history/contracts.ts'
+export { History, READER_NAME } from './history/history.ts'
+export type { ReplaySource } from './history/replay.ts'
+export { DISPUTE, Retention } from './history/retention.ts'
+export type { RetentionStorage } from './history/retention.ts'
+export { listedResultsStart } from './history/snapshot-source.ts'
+export { RetentionTable } from './history/table.ts'
+export type { Entry, ReaderPosition } from './history/table.ts'
+export { countFailedSnapshot, instrumentCommits, measureSnapshot } from './instruments.ts'
+export type {
+  AnyStateMachine,
+  CallOptions,
+  CommitOptions,
+  ReadableStateMachine,
+  UpgradeOptions,
+} from './interface.ts'
+export type {
+  Appended,
+  IterateOptions,
+  Log,
+  LogStats,
+  ReadOptions,
+  Recovery,
+  SaveSnapshotOptions,
+  TailOptions,
+} from './log/contracts.ts'
+export { buildOrThrow, encodeDrafts, encodeRecords, toRecordDrafts } from './log/encoding.ts'
+export type { Bytes, RecordInput, RecordParts } from './log/encoding.ts'
+export type { ProgramDisk, ProgramFile, ProgramIo } from './log/io-contracts.ts'
+export { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './log/options.ts'
+export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './log/options.ts'
+export {
+  corruptError,
+  decodeRecords,
+  EXPANSION_MAX,
+  lastBatchAfterTruncation,
+  outOfRangeError,
+  readChunk,
+  sizeOfRecord,
+} from './log/reading.ts'
+export type { DamagedRange, LogRecord } from './log/reading.ts'
+export { nodeUtil } from './node-util.ts'
+export { differsFrom, RuleCheck } from './rule-check.ts'
+export type { ListedFingerprint } from './rule-check.ts'
+export { copyOf, ENCODE_IN_PARTS, STORE_RULES, TAKES_EARLIER_CHANGE } from './rules.ts'
+export type { EncodedChange, StoreRules } from './rules.ts'
+export { shownStateOf } from './shown-state.ts'
+export type { ShownState } from './shown-state.ts'
+export { MachineStatus } from './status.ts'
+export { emitOrWarn, optionCheckFor } from './warnings.ts'
+export type { OptionCheck, OptionNames } from './warnings.ts'

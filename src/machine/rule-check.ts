@@ -1,0 +1,285 @@
+/**
+ * Notices that `initial` or `apply` has changed while the version has not: a snapshot lacks a new
+ * field, or a replay does not reach the state in a fingerprint.
+ *
+ * A program that differs from a clean close is refused, unless it agrees with an instance that ran
+ * beside that one, at the same offset or later. Nobody can tell then which of the two is right, and
+ * refusing both would prevent a rollback. A running instance's fingerprint refuses no opening.
+ */
+import { crc32c, manualPage } from '../base/index.ts'
+import { LogError } from '../log/index.ts'
+import type { MachineDefinition } from './definition.ts'
+import { checksumOf, missingFields, RUNNING } from './fingerprint.ts'
+import type { Fingerprint } from './fingerprint.ts'
+import { DISPUTE } from './history/retention.ts'
+import type { LogEvent } from './log/options.ts'
+import type { Rules } from './rules.ts'
+
+/** A checksum takes time. A larger state gets one only if the program names its version. */
+const UNNAMED_BYTES_MAX = 4 * 1024 * 1024
+
+/** A state, and where in the log it stands. */
+export interface CheckedState {
+  readonly rules: Rules
+  readonly state: object
+  readonly end: number
+  readonly upgrades: readonly unknown[]
+  readonly lastRecord: string
+  readonly lastSnapshot: { readonly offset: number; readonly sizeBytes: number }
+}
+
+export interface ListedFingerprint extends Fingerprint {
+  /** In a replicated log: its place among the others, and below which its writer had checked them. */
+  readonly listed?: { readonly at: number; readonly checkedEnd: number }
+}
+
+interface Difference {
+  readonly stored: ListedFingerprint
+  readonly rules: Rules
+  readonly found: string
+}
+
+export class RuleCheck {
+  /** The newest that is not a running instance's. */
+  readonly stored: Fingerprint | null
+  /** Those that the replay has yet to reach. Several if copies have run side by side. */
+  #ahead: readonly ListedFingerprint[]
+  readonly #matched: ListedFingerprint[] = []
+  /** Those that nobody has accepted, until the replay has ended. */
+  readonly #differences: Difference[] = []
+  /** See {@link Fingerprint}. False if unknown. */
+  beganWithVersions: boolean
+  readonly #definition: MachineDefinition
+  readonly #report: (event: LogEvent) => void
+  /** New fields that nobody has accepted. No fingerprint lists them, so each opening warns. */
+  #newFields: readonly string[] = []
+  /** The newest version whose shared `migrate` was reported. An upgrade may be tried many times. */
+  #sharedMigrateLast = 0
+  #replayStart = 0
+  #hasDiffered = false
+  #lastWarning = ''
+  #hasOpened = false
+
+  constructor(
+    definition: MachineDefinition,
+    fingerprints: readonly ListedFingerprint[],
+    report: (event: LogEvent) => void,
+  ) {
+    this.#definition = definition
+    this.#ahead = fingerprints.filter((it) => it.checksum !== null || it.undecoded)
+    this.stored = fingerprints.findLast(isClosed) ?? null
+    this.beganWithVersions = fingerprints.some((it) => it.beganWithVersions)
+    this.#report = report
+  }
+
+  /** True while the replay goes on with a state that may yet be refused. It must store no snapshot. */
+  get isUndecided(): boolean {
+    return this.#differences.some(({ stored }) => isClosed(stored))
+  }
+
+  /** @param fields what the snapshot says that `initial` had. Throws LogError DIVERGED. */
+  afterSnapshot({ rules, state, end }: CheckedState, fields: readonly string[] | null): void {
+    this.#replayStart = end
+    const stored = this.stored?.version === rules.version ? this.stored.fields : null
+    const known = new Set([...(fields ?? []), ...(stored ?? [])])
+    const gained = missingFields(state, rules.fields).filter((field) => !known.has(field))
+    if (gained.length === 0) return
+    // Without a list, an inner field may as well be an entry of a table, which `apply` has deleted.
+    const certain = (fields ?? stored) === null ? gained.filter((it) => !it.includes('.')) : gained
+    if (!this.#definition.acceptDifference) this.#newFields = certain
+    const found = `initial has ${quoted(gained)}, which the snapshot at offset ${end} lacks. Only the migrate of a new version can add that: acceptDifference adds no field, so apply would find undefined`
+    this.#differs(rules, found, certain.length > 0)
+  }
+
+  /** Throws LogError DIVERGED. */
+  afterRecord(applied: CheckedState): void {
+    for (const { offset } of this.#ahead) if (offset === applied.end) return this.#compare(applied)
+  }
+
+  /**
+   * Ends the replay of a replicated log, and reports a difference that refuses nothing. Returns with
+   * what kind of instance the state differs; null if with none. Throws LogError DIVERGED.
+   */
+  afterReplay(purpose: 'opening' | 'trial'): 'closed' | 'running' | null {
+    this.#ahead = []
+    this.#refuseUncontested()
+    const differences = this.#differences.splice(0)
+    const closed = differences.find(({ stored }) => isClosed(stored))
+    const running = differences.find(({ stored }) => !isClosed(stored))
+    const describe = ({ rules, found }: Difference): string =>
+      `Version ${rules.version} of this program does not match an instance of ${this.#definition.path}: ${found}. Results that one of them has confirmed may be lost. Stop the instances with the wrong rules, and call snapshot() in one with the right rules`
+    if (running && purpose === 'trial') throw new LogError('DIVERGED', describe(running))
+    const message = closed
+      ? `${describe(closed)}. Then call removeReader('${DISPUTE}'), so that the log is trimmed again`
+      : running && describe(running)
+    if (message === undefined) return null
+    this.#hasDiffered = true
+    this.#report({ level: 'error', event: 'log.machine.differs', message })
+    return closed ? 'closed' : 'running'
+  }
+
+  /** A skipped change needs its snapshot at once, so the verdict cannot wait. Throws LogError DIVERGED. */
+  afterSkip(): void {
+    this.#refuseUncontested(this.#matched)
+  }
+
+  #compare(applied: CheckedState): void {
+    const { end, lastRecord } = applied
+    const here = this.#ahead.filter((it) => it.offset === end && it.lastRecord === lastRecord)
+    this.#ahead = this.#ahead.filter((it) => it.offset > end)
+    const checksum = here.every((it) => it.undecoded) ? null : checksumOrNull(applied)
+    for (const stored of here) {
+      const isSame = stored.undecoded
+        ? matchesUndecoded(stored.undecoded, applied)
+        : checksum === null
+          ? null
+          : stored.checksum === checksum
+      if (isSame) this.#matched.push(stored)
+      else if (isSame !== null) this.#replayDiffers(stored, applied)
+    }
+    this.#refuseUncontested()
+  }
+
+  #refuseUncontested(others = [...this.#matched, ...this.#ahead]): void {
+    for (const { stored, rules, found } of this.#differences) {
+      if (isClosed(stored) && !others.some((other) => contests(other, stored)))
+        this.#differs(rules, found, true)
+    }
+  }
+
+  #replayDiffers(stored: Fingerprint, applied: CheckedState): void {
+    // The snapshot may be the one that another copy has stored right after the skipped change.
+    const { skip, path, namesVersion, acceptDifference } = this.#definition
+    const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
+    if (skipped.length > 0) {
+      return this.#warn(
+        `The option skip drops a change of ${path} that an earlier run has applied, at offset ${skipped.join(', ')}. If that is a mistake, open without skip, read it with changes(), and commit it again`,
+      )
+    }
+    const gained = applied.rules.fields.filter((field) => !stored.fields.includes(field))
+    const cause =
+      gained.length > 0 && isClosed(stored)
+        ? `initial has gained ${quoted(gained)}`
+        : 'initial or apply has changed, or is not deterministic, or the state was changed outside apply'
+    const witness = isClosed(stored) ? 'a clean close' : 'a running instance'
+    const found = `the replay up to offset ${stored.offset} gives another state than ${witness} had there, because ${cause}`
+    const { rules } = applied
+    if (namesVersion && !acceptDifference) this.#differences.push({ stored, rules, found })
+    else this.#differs(rules, found, true)
+  }
+
+  /** A program that fails to open leaves no fingerprint, which could refuse the one before it. */
+  afterOpening({ end, rules, upgrades }: CheckedState): void {
+    this.#hasOpened = true
+    this.beganWithVersions ||= end === 0
+    const { path, version, versions } = this.#definition
+    if (versions.at(-1)?.dropsSchema) {
+      const message = `Version ${version} of ${path} does not check its changes: only previous has a schema, and a version inherits none. Give it one, or write schema: undefined`
+      this.#report({ level: 'warn', event: 'log.schema.dropped', message })
+    }
+    if (end > upgrades.length || rules.version === version) return
+    const message = `The new log ${path} begins at version ${rules.version}, because autoUpgrade is false. So that version's schema and apply get the changes, and may drop the fields of version ${version}. Call upgrade(), unless older programs must use this log`
+    this.#report({ level: 'warn', event: 'log.machine.behind', message })
+  }
+
+  /** Call it for each version of an upgrade that has passed its trial. */
+  afterTrial({ version, sharesMigrate }: Rules): void {
+    if (!sharesMigrate || version <= this.#sharedMigrateLast) return
+    this.#sharedMigrateLast = version
+    const message = `Version ${version} of ${this.#definition.path} has the same migrate as the version before it, so the upgrade runs that again, and may reset values. If a spread has copied it, write migrate: undefined before you upgrade. If you mean to repeat it, give version ${version} its own function`
+    this.#report({ level: 'warn', event: 'log.migrate.shared', message })
+  }
+
+  /** What to store at a clean close; null if the stored fingerprint is still right. */
+  atClose(applied: CheckedState): Fingerprint | null {
+    const { end, lastRecord, lastSnapshot } = applied
+    const isStored =
+      this.stored?.offset === end &&
+      (end === lastSnapshot.offset || this.stored.lastRecord === lastRecord)
+    if (!this.#hasOpened || end === 0 || (isStored && !this.#hasDiffered)) return null
+    const isCheap = this.#definition.namesVersion || lastSnapshot.sizeBytes <= UNNAMED_BYTES_MAX
+    return this.fingerprintOf(
+      applied,
+      isCheap && end > lastSnapshot.offset ? checksumOrNull(applied) : null,
+    )
+  }
+
+  /**
+   * What to store before a snapshot, or null. One of version 1 has no header, which would tell that
+   * `apply` has removed the fields that it lacks.
+   */
+  beforeSnapshot(applied: CheckedState): Fingerprint | null {
+    const { rules, state } = applied
+    const isNeeded = rules.version === 1 && missingFields(state, rules.fields).length > 0
+    return isNeeded ? this.fingerprintOf(applied, null) : null
+  }
+
+  fingerprintOf({ rules, end, lastRecord }: CheckedState, checksum: number | null): Fingerprint {
+    const fields = rules.fields.filter((field) => !this.#newFields.includes(field))
+    return {
+      fingerprint: 1,
+      version: rules.version,
+      fields,
+      offset: end,
+      lastRecord,
+      checksum,
+      beganWithVersions: this.beganWithVersions,
+    }
+  }
+
+  #differs({ version }: Rules, found: string, isCertain: boolean): void {
+    const { path, namesVersion, acceptDifference } = this.#definition
+    const advice = acceptDifference
+      ? 'The option acceptDifference accepts this. Remove it after a clean close'
+      : `Keep version ${version} as it was, and put the new rules into a new version. Or, if these are the right rules, open once with acceptDifference: true. If the rules use the clock or random numbers, do both, and put those into the changes. See ${manualPage('docs/guides/deploys.md')}`
+    const message = `Version ${version} of this program does not match ${path}: ${found}. ${advice}`
+    if (namesVersion && isCertain && !acceptDifference) throw new LogError('DIVERGED', message)
+    this.#warn(message)
+  }
+
+  #warn(message: string): void {
+    this.#hasDiffered = true
+    if (message === this.#lastWarning) return
+    this.#lastWarning = message
+    this.#report({ level: 'warn', event: 'log.machine.differs', message })
+  }
+}
+
+function isClosed(fingerprint: Fingerprint): boolean {
+  return fingerprint.fingerprint !== RUNNING
+}
+
+/** True if `other` is as far in the log, and its writer has not succeeded that of `stored`. */
+function contests(other: ListedFingerprint, stored: ListedFingerprint): boolean {
+  const ranBeside = (other.listed?.checkedEnd ?? 0) <= (stored.listed?.at ?? 0)
+  return ranBeside && other.offset >= stored.offset
+}
+
+/** False too if the fingerprint is of another place in the log, or they cannot be compared. */
+export function differsFrom(stored: Fingerprint, applied: CheckedState): boolean {
+  if (stored.offset !== applied.end || stored.checksum === null) return false
+  if (stored.lastRecord !== applied.lastRecord) return false
+  return (checksumOrNull(applied) ?? stored.checksum) !== stored.checksum
+}
+
+export function quoted(fields: readonly string[]): string {
+  return `the field${fields.length > 1 ? 's' : ''} '${fields.join(`', '`)}'`
+}
+
+/** Null if that is unknown. */
+function matchesUndecoded(
+  { checksum, bytesCrc }: NonNullable<Fingerprint['undecoded']>,
+  { rules, state }: CheckedState,
+): boolean | null {
+  try {
+    return crc32c(rules.encodeState(state)) === bytesCrc || checksumOf(state) === checksum
+  } catch (error) {
+    if (error instanceof LogError) return null
+    throw error
+  }
+}
+
+function checksumOrNull({ rules, state }: CheckedState): number | null {
+  const stored = rules.storedPartOf(state)
+  return stored && checksumOf(stored)
+}

@@ -1,0 +1,98 @@
+/** Reads a store's transactions from its log. It never reads ahead of the state. */
+import { LogError } from '../log/index.ts'
+import { STORE_VERSION, versionOf } from '../machine/index.ts'
+import type { LogRecord } from '../machine/index.ts'
+import type { StoredTransaction } from './contracts.ts'
+import { hasCode } from './errors.ts'
+import { eventIdOf, isVisible, offsetOf, parseRecord, positionOf } from './format.ts'
+import type { StoreContext } from './host.ts'
+import { freeze } from './values.ts'
+import type { AnyTables } from './view.ts'
+
+/** At least one, and none behind a gap. The state must include the first. Rejects with LogError. */
+export async function recordsAt(
+  { log, machine, settings }: StoreContext,
+  offset: number,
+): Promise<LogRecord[]> {
+  const records = (await log.read(offset)).filter(
+    (record, index) => record.offset === offset + index && record.offset < machine.appliedEnd,
+  )
+  if (records.length > 0) return records
+  throw new LogError('CORRUPT', `Cannot read offset ${offset} of ${settings.label}: it is missing`)
+}
+
+export function* transactionsOf(
+  record: LogRecord,
+  storeId: string,
+): Generator<StoredTransaction<AnyTables>> {
+  if (versionOf(record) !== STORE_VERSION) return
+  const { writer, after, transactions = [] } = parseRecord(record.value)
+  if (after === undefined) return
+  let previous = after
+  for (const [index, transaction] of transactions.entries()) {
+    if (!isVisible(transaction)) continue
+    const position = positionOf(record.offset, index, writer)
+    const { request = position, writes = [], events = [] } = transaction
+    yield freeze({
+      writes: writes.map(([table, key, value]) => ({ table, key, value })),
+      events: events.map((value, at) => ({ id: eventIdOf(storeId, request, at), value })),
+      position,
+      previous,
+    })
+    previous = position
+  }
+}
+
+/** Whether the log has an event from `offset` on. Rejects with LogError. */
+export async function hasEventsFrom(context: StoreContext, offset: number): Promise<boolean> {
+  const { machine, log } = context
+  await machine.sync()
+  const { appliedEnd, state } = machine
+  for (let next = offset; (next = Math.max(next, log.start)) < appliedEnd;) {
+    for (const record of await recordsAt(context, next)) {
+      for (const { events } of transactionsOf(record, state.storeId))
+        if (events.length > 0) return true
+      next += 1
+    }
+  }
+  return false
+}
+
+/**
+ * The offset from which the log has all transactions after `position`. Each transaction names the one
+ * before it, so the position's own record may be gone. Rejects with LogError, such as OUT_OF_RANGE.
+ */
+export async function offsetAfter(context: StoreContext, position: string): Promise<number> {
+  const { machine, log, settings } = context
+  await machine.sync()
+  const { appliedEnd, state } = machine
+  if (position === state.position) return appliedEnd
+  const step = 'Begin with the rows and the position of read'
+  if (position === '')
+    throw new LogError(
+      'OUT_OF_RANGE',
+      `Cannot subscribe to ${settings.label}: after gives no position. ${step}`,
+    )
+  const own = offsetOf(position)
+  let next = own
+  search: while ((next = Math.max(next, log.start)) < appliedEnd) {
+    const from = next
+    const records = await recordsAt(context, from).catch((error: unknown) => {
+      if (hasCode(error, 'OUT_OF_RANGE') && from < log.start) return []
+      throw error
+    })
+    for (const record of records) {
+      for (const { previous } of transactionsOf(record, state.storeId)) {
+        if (previous === position) return record.offset
+        if (record.offset > own) break search
+      }
+      next += 1
+    }
+  }
+  const cause =
+    own < log.start
+      ? 'no longer has the transactions after it, or was restored'
+      : 'has no such position, so it was restored or replaced'
+  const message = `Cannot go on after ${position}: ${settings.label} ${cause}. ${step}`
+  throw new LogError('OUT_OF_RANGE', message)
+}

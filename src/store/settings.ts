@@ -1,0 +1,100 @@
+/** Checks the options that a store has on either log. */
+import { READER_NAME } from '../machine/index.ts'
+import type { OptionNames } from '../machine/index.ts'
+import type { StoreSettings, Subscriber } from './contracts.ts'
+import { invalid } from './errors.ts'
+import type { AnyTables } from './view.ts'
+
+const DAY_MS = 86_400_000
+const MIB = 1024 * 1024
+/** Records have it without escapes. */
+const TABLE_NAME = /^[\w.-]{1,200}$/
+
+export const STORE_OPTIONS: OptionNames<StoreSettings<AnyTables>> = {
+  tables: true,
+  subscribers: true,
+  create: true,
+  keepIdsMs: true,
+  sizeBytesMax: true,
+  snapshotBytes: true,
+}
+
+export interface Settings {
+  /** Its path or quoted name. */
+  readonly name: string
+  /** Such as "the store ./wallet". */
+  readonly label: string
+  readonly tables: ReadonlySet<string>
+  readonly subscribers: ReadonlyMap<string, Subscriber<AnyTables>>
+  readonly isReadOnly: boolean
+  readonly mayCreate: boolean
+  readonly keepIdsMs: number
+  readonly sizeBytesMax: number
+  readonly snapshotBytes: number
+}
+
+/** Throws LogError INVALID. */
+export function settingsOf(name: string, unchecked: object | undefined): Settings {
+  const options: Readonly<Record<string, unknown>> = { ...unchecked }
+  const { tables, subscribers = {}, create = true } = options
+  const label = `the store ${name}`
+  const refuse = (problem: string): Error => invalid(`open ${label}`, problem)
+  if (
+    !Array.isArray(tables) ||
+    !tables.every((it) => typeof it === 'string' && TABLE_NAME.test(it))
+  )
+    throw refuse(
+      `tables needs an array of names, each of 1 to 200 letters, digits, '.', '_' and '-'`,
+    )
+  if (typeof create !== 'boolean') throw refuse(`create is ${typeof create}, need true or false`)
+  if (typeof subscribers !== 'object' || subscribers === null || Symbol.iterator in subscribers)
+    throw refuse('subscribers needs an object with a function for each name')
+  const handlers = new Map(Object.entries(subscribers) as [string, Subscriber<AnyTables>][])
+  for (const [key, handler] of handlers) checkSubscriber(key, handler)
+  const numberOf = (key: string, byDefault: number, min: number, max: number): number => {
+    const value = options[key] ?? byDefault
+    if (typeof value === 'number' && value >= min && value <= max) return Math.ceil(value)
+    const found = typeof value === 'number' ? value : typeof value
+    throw refuse(`${key} is ${found}, need a number from ${min} to ${max}`)
+  }
+  const isReadOnly = options['readOnly'] === true
+  return {
+    name,
+    label,
+    tables: new Set(tables as string[]),
+    subscribers: handlers,
+    isReadOnly,
+    mayCreate: create && !isReadOnly,
+    keepIdsMs: numberOf('keepIdsMs', DAY_MS, 1000, 366 * DAY_MS),
+    sizeBytesMax: numberOf('sizeBytesMax', 256 * MIB, 1, 1024 * MIB),
+    snapshotBytes: numberOf('snapshotBytes', 4 * MIB, 1, Infinity),
+  }
+}
+
+/** Throws LogError INVALID. */
+export function checkSubscriber(name: unknown, handler: unknown): void {
+  const action = `start the subscriber '${String(name)}'`
+  if (typeof handler !== 'function')
+    throw invalid(action, `it is ${typeof handler}, need a function`)
+  if (typeof name === 'string' && READER_NAME.test(name)) return
+  throw invalid(
+    action,
+    `its name needs 1 to 200 letters, digits, '.', '_' and '-', and must not begin with 'highwater.'`,
+  )
+}
+
+/**
+ * Throws LogError INVALID. A misspelled `id` or `keepIdsMs` could pay twice, so a store refuses what
+ * a log only warns of.
+ */
+export function refuseUnknown(action: string, options: unknown, known: object): void {
+  if (typeof options !== 'object' || options === null)
+    throw invalid(
+      action,
+      `its options are ${options === null ? 'null' : typeof options}, need an object`,
+    )
+  for (const name of Object.keys(options)) {
+    if (Object.hasOwn(known, name)) continue
+    throw invalid(action, `it has no option '${name}'. It takes ${Object.keys(known).join(', ')}`)
+  }
+}

@@ -1,0 +1,93 @@
+/** One story runs on an embedded and on a replicated store, in simulated time. */
+import { describe } from 'vitest'
+import { openStateMachine, openStore } from '../embedded/index.ts'
+import type { AnyStateMachine, AnyStore, LogEvent, Transaction } from '../embedded/index.ts'
+import type { Io } from '../io/index.ts'
+import type { MachineOptions } from '../machine/index.ts'
+import { openReplicatedStore } from '../replicated/index.ts'
+import { LIST, LogWorld } from '../replicated/log-world.fixture.ts'
+import type { List } from '../replicated/log-world.fixture.ts'
+import type { StoreSettings } from './index.ts'
+
+export interface Tables {
+  cents: number
+  things: unknown
+}
+export type Tx = Transaction<Tables>
+export type TestStore = AnyStore<Tables> & {
+  readonly log: { start: number; end: number; close(): Promise<void> }
+}
+type Options = Partial<StoreSettings<Tables>> & { readonly readOnly?: boolean }
+
+export interface Place {
+  readonly world: LogWorld
+  /** The program's. */
+  readonly io: Io
+  readonly open: (options?: Options, name?: string) => Promise<TestStore>
+  readonly openMachine: (
+    options?: Partial<MachineOptions<List, string, number>>,
+  ) => Promise<AnyStateMachine<List, string, number>>
+  /** The names of the events so far. */
+  readonly events: () => string[]
+}
+
+type Story = (place: Place) => Promise<void>
+
+function shared(world: LogWorld) {
+  const onEvent = (event: LogEvent) => void world.events.push(event)
+  const events = () => world.events.filter((it) => it.level !== 'info').map((it) => it.event)
+  return { events, defaults: { tables: ['cents', 'things'] as const, onEvent } }
+}
+
+export function embedded(story: Story): () => Promise<void> {
+  return () => {
+    const world = new LogWorld()
+    const { events, defaults } = shared(world)
+    const { io } = world.machine('host').process('program')
+    const open: Place['open'] = async (options, name = 'log') =>
+      (await openStore<Tables>(`/${name}`, {
+        ...defaults,
+        io,
+        journalBytes: 0,
+        ...options,
+      })) as TestStore
+    const openMachine: Place['openMachine'] = (options) =>
+      openStateMachine('/log', { ...LIST, io, ...options })
+    return world.run(() => story({ world, io, open, openMachine, events }))
+  }
+}
+
+export function replicated(story: Story): () => Promise<void> {
+  return LogWorld.with(1, (world) => {
+    const { events, defaults } = shared(world)
+    const open: Place['open'] = (options, name = 'log') =>
+      openReplicatedStore<Tables>(world.client(), name, { ...defaults, ...options })
+    return story({ world, io: world.io, open, openMachine: (it) => world.openList(it), events })
+  })
+}
+
+export function onBothLogs(suite: (run: typeof embedded) => void): void {
+  describe('an embedded store', () => suite(embedded))
+  describe('a replicated store', { tags: 'ci' }, () => suite(replicated))
+}
+
+/** Adds to an account, and returns its balance. */
+export function add(name: string, cents: number): (tx: Tx) => number {
+  return (tx) => {
+    const sum = (tx.get('cents', name) ?? 0) + cents
+    tx.set('cents', name, sum)
+    return sum < 0 ? tx.refuse('insufficient funds') : sum
+  }
+}
+
+export function centsOf(store: TestStore, name: string): number | undefined {
+  return store.read((view) => view.get('cents', name))
+}
+
+/** The result, or else the error's code, with a `?` if it may be stored. */
+export function answerOf(call: Promise<unknown>): Promise<unknown> {
+  return call.catch(
+    (error: Error & { code?: string; mayBeStored?: boolean }) =>
+      `${error.code ?? error.message}${error.mayBeStored ? '?' : ''}`,
+  )
+}

@@ -1,0 +1,509 @@
+/** The transactions, ids and limits of a store, on both logs. */
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { LogError, TransactionError } from '../embedded/index.ts'
+import { OpenedMachine } from '../embedded/machine/state-machine.ts'
+import { ReplicatedMachine } from '../replicated/index.ts'
+import { actAsApacheKafka, LIST } from '../replicated/log-world.fixture.ts'
+import { Reader } from '../replicated/partition/reader.ts'
+import { NodeConnection } from '../rpc/index.ts'
+import { add, answerOf, centsOf, onBothLogs, replicated } from './store-world.fixture.ts'
+import type { TestStore, Tx } from './store-world.fixture.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+const MIB = 1024 * 1024
+const look = (name: string) => (tx: Tx) => tx.get('cents', name) ?? 0
+
+/** Replaces the next commit of any machine. */
+function onNextCommit(instead: (commit: () => Promise<unknown>) => Promise<unknown>): void {
+  for (const { prototype } of [OpenedMachine, ReplicatedMachine]) {
+    vi.spyOn(prototype as OpenedMachine, 'commit').mockImplementation(function (
+      this: OpenedMachine,
+      change,
+      options,
+    ) {
+      vi.restoreAllMocks()
+      return instead(() => this.commit(change, options))
+    })
+  }
+}
+
+const cycle: unknown[] = []
+cycle.push(cycle)
+const NO_JSON = [
+  NaN,
+  Infinity,
+  1n,
+  new Date(0),
+  new Map(),
+  Buffer.of(1),
+  [undefined],
+  { a: () => 1 },
+  { a: Promise.resolve() },
+  Symbol('s'),
+  cycle,
+  Object.assign([], { toJSON: () => 1 }),
+]
+
+const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
+  (tx) => tx.get('cent' as never, 'a'),
+  (tx) => tx.set('cent' as never, 'a', 1 as never),
+  (tx) => tx.list('cent' as never),
+  (tx) => tx.get('cents', 1 as never),
+  (tx) => tx.delete('cents', undefined as never),
+  (tx) => tx.set('things', 'a', undefined),
+  (tx) => tx.emit('nobody listens'),
+  (tx) => tx.refuse({} as never),
+  (_, store) => store.read(() => 1),
+  (_, store) => void store.transact(add('a', 1)),
+  ...['a', { limit: -1 }, { limit: '2' }, { prefix: 1 }, { reverse: true }].map(
+    (options) => (tx: Tx) => tx.list('cents', options as never),
+  ),
+  ...NO_JSON.map((value) => (tx: Tx) => tx.set('things', 'a', value)),
+]
+
+onBothLogs((run) => {
+  test(
+    'runs concurrent transactions in order, and keeps nothing of one that throws or refuses',
+    run(async ({ open, events }) => {
+      const store = await open()
+      const throws = (tx: Tx) => {
+        add('a', 100)(tx)
+        throw new Error('a bug')
+      }
+      const calls = [add('a', 5), throws, add('a', -6), add('a', -2), look('a')].map((work) =>
+        answerOf(store.transact(work)),
+      )
+      await store.close()
+      expect(await Promise.all(calls)).toEqual([5, 'a bug', 'REFUSED', 3, 3])
+      expect(await answerOf(store.transact(add('a', 1)))).toBe('CLOSED')
+      expect(centsOf(await open({ create: false }), 'a')).toBe(3)
+      expect(events()).toEqual([])
+    }),
+  )
+
+  test(
+    'shares no value with the program',
+    run(async ({ open }) => {
+      const store = await open()
+      const value = { list: [{ n: 1 }] }
+      const result = await store.transact((tx) => {
+        tx.set('things', 'a', value)
+        value.list.push({ n: 2 })
+        return value
+      })
+      const found = store.read((view) => view.get('things', 'a')) as typeof value
+      expect(found).toEqual({ list: [{ n: 1 }] })
+      expect([found, result, value].map((it) => Object.isFrozen(it.list[0]))).toEqual([
+        true,
+        true,
+        false,
+      ])
+      // @ts-expect-error the type is read-only too
+      expect(() => (result.list[0] = { n: 3 })).toThrow(TypeError)
+    }),
+  )
+
+  test(
+    'refuses each mistake with nothing stored, also if the function catches it',
+    run(async ({ open }) => {
+      const store = await open()
+      const { end } = store.log
+      const works = MISTAKES.flatMap((mistake) =>
+        [() => 'went on', (tx: Tx) => tx.refuse('no')].map((then) => (tx: Tx) => {
+          add('a', 1)(tx)
+          expect(() => mistake(tx, store)).toThrow(LogError)
+          return then(tx)
+        }),
+      )
+      const late = (tx: Tx) => Promise.resolve(add('a', 1)(tx)).then(() => add('a', 1)(tx))
+      const options = [
+        { id: undefined, request: null },
+        { id: '', request: null },
+        { id: 7, request: null },
+        ...['ada/undefined', [], ['ada', undefined], ['ada', '']].map((id) => ({ id, request: 1 })),
+        { id: 'x' },
+        { request: 1 },
+        { id: 'x', request: undefined },
+        { id: 'x', request: new Map() },
+        { key: 'x' },
+        'x',
+        { signal: 1 },
+      ]
+      const calls = [
+        ...[...works, late, async () => 1, null as never, ...NO_JSON.map((it) => () => it)].map(
+          (work) => store.transact<unknown>(work, { id: 'x', request: null }),
+        ),
+        ...options.map((it) => store.transact(add('a', 1), it as never)),
+      ]
+      expect(await Promise.all(calls.map(answerOf))).toEqual(calls.map(() => 'INVALID'))
+      const kept: Tx[] = []
+      await store.transact((tx) => kept.push(tx))
+      expect(() => kept[0]?.set('cents', 'a', 1)).toThrow('its function has returned')
+      expect(() => store.read((view) => view).get('cents', 'a')).toThrow(
+        'its function has returned',
+      )
+      expect(store.log.end).toBe(end)
+      expect(await store.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
+    }),
+  )
+
+  test(
+    'repeats the first answer of an id: in its batch, after a replay, and from a snapshot',
+    run(async ({ open }) => {
+      let store = await open()
+      const ask = () =>
+        Promise.all(
+          [
+            store
+              .transact(add('a', -1), { id: 'refused', request: null })
+              .catch((error: unknown) => error instanceof TransactionError && error.message),
+            store.transact(add('a', 5), { id: 'paid', request: { x: 1, y: [{ p: 1, q: 2 }] } }),
+            store.transact(add('a', 5), { id: 'paid', request: { y: [{ q: 2, p: 1 }], x: 1 } }),
+            store.transact(add('a', 5), { id: 'paid', request: { x: '1', y: [{ p: 1, q: 2 }] } }),
+            store.transact(add('a', 5), { id: 'paid', request: null }),
+            store.transact((tx) => void add('a', 1)(tx), { id: 'nothing', request: null }),
+            store.transact((tx) => add('a', 1)(tx) && null, { id: 'null', request: null }),
+          ].map(answerOf),
+        )
+      for (let round = 0; round < 3; round++) {
+        expect(await ask()).toEqual([
+          'insufficient funds',
+          5,
+          5,
+          'ID_REUSED',
+          'ID_REUSED',
+          undefined,
+          null,
+        ])
+        if (round === 1) await store.snapshot()
+        await store.close()
+        store = await open()
+      }
+      await store.erase({ dropAnswers: true })
+      await store.close()
+      store = await open()
+      expect(await answerOf(store.transact(add('a', 5), { id: 'null', request: null }))).toBe(
+        'ANSWER_ERASED?',
+      )
+      expect(centsOf(store, 'a')).toBe(7)
+    }),
+  )
+
+  test(
+    'keeps the parts of an id apart',
+    run(async ({ open }) => {
+      const store = await open()
+      const ids = [['a', 'b,c'], ['a,b', 'c'], '["a","b,c"]', ['a', 'b,c']]
+      const calls = ids.map((id) => store.transact(add('a', 1), { id, request: null }))
+      expect(await Promise.all(calls)).toEqual([1, 2, 3, 1])
+    }),
+  )
+
+  test.each([false, true])(
+    'gives no answer that rests on a failed commit (stored: %s)',
+    (isStored) =>
+      run(async ({ open }) => {
+        const store = await open()
+        await store.transact(add('b', 2), { id: 'old', request: null })
+        let shown: unknown = 'not asked'
+        onNextCommit(async (commit) => {
+          shown = centsOf(store, 'a')
+          if (isStored) await commit()
+          throw new LogError('NO_SPACE', 'no', undefined, isStored)
+        })
+        const pay = vi.fn(add('a', 5))
+        const answers = await Promise.all(
+          [
+            store.transact(pay, { id: 'x', request: null }),
+            store.transact(pay, { id: 'x', request: null }),
+            store.transact(look('a')),
+            store.transact((tx) => tx.list('cents').length),
+            store.transact(pay, { id: 'old', request: null }),
+          ].map(answerOf),
+        )
+        expect(answers).toEqual(
+          isStored ? ['NO_SPACE?', 'NO_SPACE?', 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2],
+        )
+        expect([shown, pay.mock.calls.length]).toEqual([undefined, 1])
+        expect(await store.transact(pay, { id: 'x', request: null })).toBe(5)
+      })(),
+  )
+
+  test(
+    'says whether an aborted transaction may be stored',
+    run(async ({ open }) => {
+      const store = await open()
+      const [early, late] = [new AbortController(), new AbortController()]
+      const calls = [early, late].map(({ signal }, index) =>
+        answerOf(store.transact(add('a', 10 ** index), { signal })),
+      )
+      early.abort()
+      onNextCommit((commit) => {
+        late.abort()
+        return commit()
+      })
+      expect(await Promise.all(calls)).toEqual(['ABORTED', 'ABORTED?'])
+      expect(await store.transact(look('a'))).toBe(10)
+    }),
+  )
+
+  test(
+    'runs each function in the async context of its caller',
+    run(async ({ open }) => {
+      const store = await open()
+      const user = new AsyncLocalStorage<string>()
+      const calls = ['ada', 'bob'].map((name) =>
+        user.run(name, () => store.transact(() => user.getStore())),
+      )
+      expect(await Promise.all(calls)).toEqual(['ada', 'bob'])
+    }),
+  )
+
+  test(
+    'lets a transaction that is too large fail alone',
+    run(async ({ open }) => {
+      const store = await open()
+      const large = (size: number) => (tx: Tx) => tx.set('things', 'a', 'é'.repeat(size / 2))
+      // So does a log that takes less than a batch.
+      onNextCommit(() => Promise.reject(new LogError('TOO_LARGE', 'no')))
+      const works = [add('a', 1), large(MIB), large(MIB - 100), add('a', 1)]
+      expect(await Promise.all(works.map((it) => answerOf(store.transact<unknown>(it))))).toEqual([
+        1,
+        'TOO_LARGE',
+        undefined,
+        2,
+      ])
+    }),
+  )
+
+  test(
+    'refuses growth when it is full, while updates, deletes, repeats and expiry work',
+    run(async ({ open, world, events }) => {
+      // Each has a row of 66 bytes, and an id of 161.
+      const store = await open({ sizeBytesMax: 2 * 227, keepIdsMs: 2000 })
+      const create = (id: string) => answerOf(store.transact(add(id, 1), { id, request: null }))
+      expect(await Promise.all(['a', 'b', 'c', 'a'].map(create))).toEqual([1, 1, 'STORE_FULL', 1])
+      expect(store.stats()).toEqual({ sizeBytes: 454, sizeBytesMax: 454, rowCount: 2, idCount: 2 })
+      await store.transact((tx) => tx.delete('cents', 'b'), { id: 'delete', request: null })
+      expect(await store.transact(add('a', 1))).toBe(2)
+      await world.sleep(3000)
+      expect(store.stats()).toMatchObject({ sizeBytes: 66, idCount: 0 })
+      const { end } = store.log
+      await world.sleep(1000)
+      expect(store.log.end).toBe(end)
+      expect(await create('c')).toBe(1)
+      expect(events()).toEqual(['log.store.filling'])
+    }),
+  )
+
+  test(
+    'keeps an id for its time, despite a long rest before it, a wrong date, and a lower keepIdsMs',
+    run(async ({ open, world, io }) => {
+      const first = await open({ keepIdsMs: 5000 })
+      await first.transact(add('b', 1))
+      await world.sleep(6000)
+      await first.transact(add('a', 1), { id: 'x', request: null })
+      await first.close()
+      const second = await open({ keepIdsMs: 1000 })
+      const wallMs = io.clock.wallMs.bind(io.clock)
+      vi.spyOn(io.clock, 'wallMs').mockImplementation(() => wallMs() + 1e10)
+      await world.sleep(4500)
+      expect(await second.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
+      await world.sleep(1500)
+      expect(await second.transact(add('a', 1), { id: 'x', request: null })).toBe(2)
+    }),
+  )
+
+  test(
+    'refuses wrong options and a missing store, and warns of a renamed table',
+    run(async ({ open, openMachine, events }) => {
+      const wrong = [
+        { tables: 'cents' },
+        { tables: ['"'] },
+        { keepIdsMs: '5000' },
+        { keepIdsMs: 7 },
+        { sizeBytesMax: NaN },
+        { create: 'false' },
+        { subscribers: [() => 1] },
+        { subscribers: { bank: undefined } },
+        { subscribers: { 'a b': () => 1 } },
+      ]
+      for (const it of wrong) expect(await answerOf(open(it as never))).toBe('INVALID')
+      for (let round = 0; round < 2; round++) {
+        for (const it of [{ create: false }, { readOnly: true }])
+          expect(await answerOf(open(it))).toBe('NOT_FOUND')
+        await (await openMachine()).close()
+      }
+      const store = await open()
+      await store.transact(add('a', 1))
+      await store.close()
+      await open({ tables: ['things'] })
+      expect(events()).toEqual(['log.store.undeclared'])
+    }),
+  )
+
+  test.each([{}, { version: 2, previous: LIST }])(
+    'leaves the log of a machine alone (%#)',
+    (options) =>
+      run(async ({ open, openMachine }) => {
+        for (const count of [1, 2, 3]) {
+          const machine = await openMachine(options)
+          expect(await machine.commit('a')).toBe(count)
+          if (count === 2) await machine.snapshot()
+          await machine.close()
+          expect(await answerOf(open())).toBe('UNSUITABLE')
+        }
+      })(),
+  )
+
+  test(
+    'is refused by a machine, and followed with readOnly',
+    run(async ({ open, openMachine }) => {
+      await (await open()).close()
+      expect(await answerOf(openMachine())).toBe('UNSUITABLE')
+      const [store, follower] = [await open(), await open({ readOnly: true })]
+      await store.transact(add('a', 1))
+      await follower.sync()
+      expect(centsOf(follower, 'a')).toBe(1)
+      expect(() => follower.transact(add('a', 1))).toThrow('readOnly')
+    }),
+  )
+})
+
+describe('the instances of a replicated store', () => {
+  test(
+    'create it once, lose no update, and take turns',
+    replicated(async ({ open, events }) => {
+      const stores = await Promise.all([1, 2, 3, 4].map(() => open()))
+      const seen: number[] = []
+      const counts = await Promise.all(
+        stores.map(async (store) => {
+          let count = 0
+          for (; seen.length < 80; count++) seen.push(await store.transact(add('a', 1)))
+          return count
+        }),
+      )
+      expect(seen.toSorted((a, b) => a - b)).toEqual(seen.map((_, index) => index + 1))
+      expect(Math.min(...counts)).toBeGreaterThanOrEqual(seen.length / 5)
+      // A turn takes one record.
+      expect(stores[0]?.log.end).toBeLessThan(1.3 * seen.length)
+      expect(
+        await Promise.all(stores.map((it) => it.transact(add('b', 1), { id: 'x', request: null }))),
+      ).toEqual([1, 1, 1, 1])
+      expect(events()).toEqual([])
+    }),
+  )
+
+  test(
+    'do not wait for one that has nothing more to store',
+    replicated(async ({ open, io }) => {
+      const stores = [await open(), await open(), await open()]
+      const waitsMs: number[] = []
+      await Promise.all(
+        stores.map(async (store, index) => {
+          for (let count = 0; count < 4 * (index + 1); count++) {
+            const startMs = io.clock.monotonicMs()
+            await store.transact(add('a', 1))
+            waitsMs.push(io.clock.monotonicMs() - startMs)
+          }
+        }),
+      )
+      // In simulated time. After so long, an instance is dropped from the line.
+      expect(Math.max(...waitsMs)).toBeLessThan(200)
+    }),
+  )
+
+  test(
+    'apply a request once if its commit arrives after its repeat',
+    replicated(async ({ open }) => {
+      const [one, other] = [await open(), await open()]
+      const delayed: Array<() => Promise<unknown>> = []
+      onNextCommit((commit) => {
+        delayed.push(commit)
+        return Promise.reject(new LogError('UNAVAILABLE', 'no answer', undefined, true))
+      })
+      expect(await answerOf(one.transact(add('a', 1), { id: 'x', request: null }))).toBe(
+        'UNAVAILABLE?',
+      )
+      expect(await other.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
+      expect(await Promise.all(delayed.map((it) => answerOf(it())))).toEqual(['CONFLICT'])
+    }),
+  )
+
+  test(
+    'do not answer from a stale state',
+    replicated(async ({ open, world }) => {
+      const one = await open()
+      const other = await open()
+      // oxlint-disable-next-line unbound-method -- it is called with `this` below
+      const { wait } = Reader.prototype
+      const delays = new Map<Reader, number>()
+      vi.spyOn(Reader.prototype, 'wait').mockImplementation(async function (this: Reader) {
+        if (!delays.has(this)) delays.set(this, delays.size * 300)
+        const batches = await wait.call(this)
+        await world.sleep(delays.get(this) ?? 0)
+        return batches
+      })
+      for (const [writer, reader] of [
+        [one, other],
+        [other, one],
+        [one, other],
+      ] as const) {
+        const sum = await writer.transact(add('a', 1))
+        expect(await reader.transact(look('a'))).toBe(sum)
+      }
+    }),
+  )
+
+  test(
+    'repeat a durable answer in an outage, and end all other calls',
+    replicated(async ({ open, world }) => {
+      const store = await open()
+      await store.transact(add('a', 1), { id: 'x', request: null })
+      world.node(1).kill()
+      await world.sleep(100)
+      const others = [add('a', 1), look('a'), look('b')].map((it) => answerOf(store.transact(it)))
+      await world.sleep(100)
+      expect(
+        await Promise.race([store.transact(add('a', 1), { id: 'x', request: null }), ...others]),
+      ).toBe(1)
+      expect(await Promise.all(others)).toEqual(['UNAVAILABLE', 'UNAVAILABLE', 'UNAVAILABLE'])
+    }),
+  )
+
+  test(
+    'open and write with no more requests than a machine with a reader',
+    replicated(async ({ open, openMachine }) => {
+      const send = vi.spyOn(NodeConnection.prototype, 'send')
+      const counts = { store: 0, machine: 0 }
+      // After the write, the subscriber fetches it.
+      const countUntilWrite = (): number =>
+        send.mock.calls.findLastIndex(([, , draft]) => (draft as { batch?: Buffer }).batch) + 1
+      for (let round = 0; round < 2; round++) {
+        send.mockClear()
+        const store = await open({ subscribers: { bank() {} } }, 'store')
+        await store.transact(add('a', 1))
+        counts.store = countUntilWrite()
+        await store.close()
+        send.mockClear()
+        const machine = await openMachine({ version: 2 })
+        await machine.commit('a')
+        counts.machine = countUntilWrite()
+        await machine.openReader('bank')
+        await machine.close()
+      }
+      expect(counts.store).toBeGreaterThan(0)
+      expect(counts.store).toBeLessThanOrEqual(counts.machine)
+    }),
+  )
+
+  test(
+    'refuse Apache Kafka',
+    replicated(async ({ open }) => {
+      actAsApacheKafka()
+      expect(await answerOf(open())).toBe('UNSUITABLE')
+    }),
+  )
+})

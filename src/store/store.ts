@@ -1,0 +1,186 @@
+/** Implements {@link AnyStore}, where the members are documented, on either log. */
+import { inMicrotask } from '../io/index.ts'
+import {
+  abortable,
+  disableWriteMethods,
+  emitOrWarn,
+  ERASE_OPTIONS,
+  missingStore,
+} from '../machine/index.ts'
+import type { CallOptions } from '../machine/index.ts'
+import { updateLine } from './appender.ts'
+import type {
+  AnyStore,
+  Frozen,
+  StoreEraseOptions,
+  StoreStats,
+  StoreView,
+  SubscribeOptions,
+  Subscriber,
+  Transaction,
+  TransactOptions,
+} from './contracts.ts'
+import { closed, invalid } from './errors.ts'
+import { rulesOf } from './host.ts'
+import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
+import { refuseUnknown } from './settings.ts'
+import { Stopwatch } from './stopwatch.ts'
+import { Subscribers } from './subscribers.ts'
+import { refuseInTransaction } from './transaction.ts'
+import { Transactor } from './transactor.ts'
+import { readRows } from './view.ts'
+import type { AnyTables } from './view.ts'
+
+const WRITE_METHODS = ['transact', 'subscribers', 'removeSubscriber', 'snapshot', 'erase']
+
+export class OpenedStore implements AnyStore<AnyTables> {
+  readonly log: StoreContext['log']
+  readonly #context: StoreContext
+  readonly #transactor: Transactor
+  readonly #subscribers: Subscribers
+  #isClosed = false
+  #closing: Promise<void> | null = null
+
+  private constructor(context: StoreContext, transactor: Transactor) {
+    this.log = context.log
+    this.#context = context
+    this.#transactor = transactor
+    this.#subscribers = new Subscribers(context)
+    if (context.settings.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
+  }
+
+  /** Rejects with LogError. The package loads this file at the first call: see tools/lazy-store.ts. */
+  static async open(host: StoreHost, signal?: AbortSignal): Promise<OpenedStore> {
+    const line: string[] = []
+    const stopwatch = new Stopwatch(host.io.clock)
+    const parts = await host.open(
+      rulesOf(host.settings, (record) => {
+        updateLine(line, record)
+        if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
+      }),
+    )
+    // Those who waited during the replay may be long gone.
+    line.length = 0
+    const context: StoreContext = {
+      ...host,
+      ...parts,
+      machine: parts.machine as StoreMachine,
+      // What the listener throws must not interrupt a batch or a delivery.
+      report: (event) => inMicrotask(() => emitOrWarn(event, host.onEvent)),
+    }
+    const store = new OpenedStore(context, new Transactor(context, line, stopwatch))
+    try {
+      await abortable(signal, () => store.#start())
+      return store
+    } catch (error) {
+      // An error from `close` must not mask this one.
+      await store.close().catch(() => undefined)
+      throw error
+    }
+  }
+
+  transact<Result>(
+    work: (tx: Transaction<AnyTables>) => Result,
+    options: TransactOptions = {},
+  ): Promise<Frozen<Result>> {
+    // It throws, because nobody can await a rejection there.
+    refuseInTransaction('transact')
+    try {
+      this.#checkOpen()
+      return this.#transactor.transact(work, options) as Promise<Frozen<Result>>
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  read<Result>(look: (view: StoreView<AnyTables>) => Result): Result {
+    refuseInTransaction('read')
+    this.#checkOpen()
+    return readRows(this.#context.machine.state, this.#context.settings.tables, look)
+  }
+
+  sync(options?: CallOptions): Promise<void> {
+    return this.#context.machine.sync(options)
+  }
+
+  async subscribe(name: string, subscriber: Subscriber<AnyTables>, options: SubscribeOptions) {
+    this.#checkOpen()
+    return this.#subscribers.subscribe(name, subscriber, options)
+  }
+
+  subscribers() {
+    return this.#context.machine.readers()
+  }
+
+  removeSubscriber(name: string, options = {}): Promise<boolean> {
+    return this.#subscribers.remove(name, options)
+  }
+
+  stats(): StoreStats {
+    const { sizeBytes, tables, answers } = this.#context.machine.state
+    const { sizeBytesMax } = this.#context.settings
+    const rowCount = [...tables.values()].reduce((sum, { size }) => sum + size, 0)
+    return { sizeBytes, sizeBytesMax, rowCount, idCount: answers.count }
+  }
+
+  snapshot(options?: CallOptions): Promise<void> {
+    return this.#context.machine.snapshot(options)
+  }
+
+  async erase(options: StoreEraseOptions = {}): Promise<void> {
+    this.#checkOpen()
+    refuseUnknown('erase', options, { ...ERASE_OPTIONS, dropAnswers: true })
+    const { dropAnswers = false, ...rest } = options
+    if (typeof dropAnswers !== 'boolean')
+      throw invalid('erase', `dropAnswers is ${typeof dropAnswers}, need true or false`)
+    if (dropAnswers)
+      await abortable(rest.signal, () => this.#transactor.write(() => ({ dropAnswers })))
+    await this.#context.machine.erase(rest)
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    // A handler that is running may still read, and record what it has done.
+    await this.#subscribers.close()
+    this.#isClosed = true
+    await this.#transactor.close()
+    await this.#context.machine.close()
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw closed(this.#context.settings.label)
+  }
+
+  async #start(): Promise<void> {
+    const { machine, retention, settings, io } = this.#context
+    const isNew = (): boolean => machine.state.storeId === ''
+    if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
+    // Not as an option of the machine, which stores it before it knows whose log this is.
+    if (!settings.isReadOnly)
+      await retention?.configureAround({ readerLagMax: Infinity }, async () => {})
+    if (isNew()) {
+      const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
+      await this.#transactor.write(() => (isNew() ? { storeId } : null))
+    }
+    this.#checkOpen()
+    this.#warnOfRenamedTable()
+    await this.#subscribers.startDeclared()
+  }
+
+  #warnOfRenamedTable(): void {
+    const { machine, settings, report } = this.#context
+    const { tables } = machine.state
+    const empty = [...settings.tables].find((name) => !tables.has(name))
+    const other = [...tables.keys()].find((name) => !settings.tables.has(name))
+    if (empty === undefined || other === undefined) return
+    const message = `The table '${empty}' of ${settings.label} is empty, and '${other}' has rows but is not in the option tables. A new name moves no rows`
+    report({ level: 'warn', event: 'log.store.undeclared', message })
+  }
+}

@@ -1,0 +1,241 @@
+/**
+ * Runs the calls of `transact` in batches, one batch at a time, and answers each call when what its
+ * outcome rests on is proven. The README says why that is strictly serializable.
+ */
+import { Fifo } from '../base/index.ts'
+import { nextTurn, repeat, within } from '../io/index.ts'
+import type { Timer } from '../io/index.ts'
+import { LogError } from '../log/index.ts'
+import { Appender, notStored } from './appender.ts'
+import { Batch, knownOutcome } from './batch.ts'
+import { Call } from './call.ts'
+import type { TransactOptions } from './contracts.ts'
+import type { StoreRecord } from './format.ts'
+import type { StoreContext } from './host.ts'
+import type { Stopwatch } from './stopwatch.ts'
+import { storedSubscribers } from './subscribers.ts'
+import type { Work } from './transaction.ts'
+
+/** A batch takes no further call beyond these. */
+const BATCH_CALLS = 1024
+const BATCH_BYTES = 256 * 1024
+/** How often the store's time advances: with a record that is written anyway, and by one of its own. */
+const ADVANCE_MS = { busy: 1000, idleMin: 250, idleMax: 60_000 }
+/** A full cluster retries a record until its timeout. Batches go on after this, and risk a conflict. */
+const CHORE_WAIT_MS = 1000
+/** Shares of `sizeBytesMax`: where a warning comes, and below which it may come again. */
+const FILLING = { warns: 0.8, resets: 0.7 }
+
+type Fields = Pick<StoreRecord, 'storeId' | 'dropAnswers' | 'elapsedMs'>
+
+export class Transactor {
+  readonly #context: StoreContext
+  readonly #appender: Appender
+  readonly #stopwatch: Stopwatch
+  readonly #timer: Timer | null = null
+  readonly #waiting = new Fifo<Call>()
+  /** Calls whose run was void. They come first. */
+  readonly #again: Call[] = []
+  /** The store's own records, which go between the batches. None rejects. */
+  readonly #chores: Array<() => Promise<void>> = []
+  #draining: Promise<void> | null = null
+  /** The first record always advances the time, so that short-lived programs age the ids too. */
+  #advanceAfterMs = 0
+  readonly #idleAdvanceMs: number
+  #isAdvancing = false
+  #hasWarned = false
+  /** Set by a bug of the store. */
+  #failure: LogError | null = null
+
+  constructor(context: StoreContext, line: string[], stopwatch: Stopwatch) {
+    const { idleMin, idleMax } = ADVANCE_MS
+    this.#context = context
+    this.#appender = new Appender(context, line)
+    this.#stopwatch = stopwatch
+    this.#idleAdvanceMs = Math.min(idleMax, Math.max(idleMin, context.settings.keepIdsMs / 100))
+    if (context.settings.isReadOnly) return
+    this.#timer = repeat(context.io.clock, this.#idleAdvanceMs, () => this.#advanceIfIdle())
+  }
+
+  /** Throws LogError for wrong arguments. */
+  transact(work: Work, options: TransactOptions): Promise<unknown> {
+    const { io, timeoutMs } = this.#context
+    const deadlineMs = timeoutMs === Infinity ? timeoutMs : io.clock.monotonicMs() + timeoutMs
+    const call = new Call(work, options, deadlineMs)
+    try {
+      call.outcome = knownOutcome(this.#context.machine.state, call)
+    } catch (error) {
+      call.reject(notStored(error))
+    }
+    if (call.outcome !== null) {
+      // A repeat waits for no batch, so it works in an outage. But a caller's loop must let others run.
+      call.answer()
+      return Promise.allSettled([call.promise, nextTurn(io.clock)]).then(() => call.promise)
+    }
+    this.#waiting.push(call)
+    this.#draining ??= this.#drain()
+    return call.promise
+  }
+
+  /** Stores a record without transactions. `decide` is asked again after a conflict, and may give null. */
+  write(decide: () => Fields | null): Promise<void> {
+    const store = async (): Promise<void> => {
+      for (let fields = decide(); fields !== null; fields = decide()) {
+        const { position, revision } = this.#context.machine.state
+        if (await this.#appender.append({ after: position, ...fields }, revision)) return
+      }
+    }
+    return new Promise((resolve, reject) => {
+      this.#chores.push(() => store().then(resolve, reject))
+      this.#draining ??= this.#drain()
+    })
+  }
+
+  /** Resolves when all calls so far have their answers. */
+  async close(): Promise<void> {
+    this.#timer?.cancel()
+    await this.#draining
+  }
+
+  #advanceIfIdle(): void {
+    const stopwatch = this.#stopwatch
+    const isDue = (): boolean => stopwatch.runningMs >= this.#idleAdvanceMs / 2
+    if (this.#isAdvancing || !isDue()) return
+    this.#isAdvancing = true
+    const { machine } = this.#context
+    // If it fails, ids only last longer.
+    void this.write(() =>
+      isDue() && machine.state.answers.count > 0 ? { elapsedMs: stopwatch.elapsedMs } : null,
+    )
+      .catch(notStored)
+      .finally(() => (this.#isAdvancing = false))
+  }
+
+  async #drain(): Promise<void> {
+    const { io, timeoutMs } = this.#context
+    do {
+      // Callers that the last batch has woken get to join the next.
+      await nextTurn(io.clock)
+      await this.#runBatch()
+      const chore = this.#chores.shift()?.()
+      if (chore) await (timeoutMs === Infinity ? chore : within(io.clock, CHORE_WAIT_MS, chore))
+    } while (this.#waiting.length + this.#again.length + this.#chores.length > 0)
+    this.#draining = null
+    void this.#appender.passTurn(() => this.#draining === null)
+  }
+
+  async #runBatch(): Promise<void> {
+    const calls: Call[] = []
+    try {
+      if (this.#failure !== null) throw this.#failure
+      const batch = this.#decide(calls)
+      const isVoid = batch.hasRefusedEmit && (await this.#findsSubscriber())
+      if (!isVoid) {
+        await (batch.transactions.length > 0
+          ? this.#store(batch, calls)
+          : this.#confirm(batch, calls))
+      }
+    } catch (error) {
+      this.#rejectAll(calls, error)
+    }
+    const again = calls.filter((call) => !call.isSettled)
+    for (const call of again) call.outcome = null
+    this.#again.unshift(...again)
+  }
+
+  /** Moves the calls that it runs to `calls`. */
+  #decide(calls: Call[]): Batch {
+    const { machine, settings, io, timeoutMs } = this.#context
+    const batch = new Batch(machine.state, settings, storedSubscribers(this.#context).length > 0)
+    const nowMs = io.clock.monotonicMs()
+    while (calls.length < BATCH_CALLS && batch.sizeBytes < BATCH_BYTES) {
+      const call = this.#again.shift() ?? this.#waiting.shift()
+      if (call === undefined) break
+      if (call.isSettled) continue
+      calls.push(call)
+      call.runIn(batch, nowMs > call.deadlineMs ? overdue(settings.label, timeoutMs) : null)
+      if (call.isAlone) break
+    }
+    return batch
+  }
+
+  /** Another instance may have added the first one. */
+  async #findsSubscriber(): Promise<boolean> {
+    await this.#context.retention?.list()
+    return storedSubscribers(this.#context).length > 0
+  }
+
+  /** The calls that it leaves unsettled run again. */
+  async #store(batch: Batch, calls: readonly Call[]): Promise<void> {
+    const { position, revision, transactions } = batch
+    const { runningMs, elapsedMs } = this.#stopwatch
+    const record = {
+      after: position,
+      keepIdsMs: this.#context.settings.keepIdsMs,
+      ...(runningMs >= this.#advanceAfterMs && { elapsedMs }),
+      transactions,
+    }
+    try {
+      if (!(await this.#appender.append(record, revision))) return
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      const isShared = error.code === 'TOO_LARGE' && !error.mayBeStored && transactions.length > 1
+      for (const call of calls) {
+        if (isShared) call.isAlone = true
+        else if (call.outcome?.restsOn === 'own') call.reject(error)
+      }
+      return this.#confirm(
+        batch,
+        calls.filter((call) => call.outcome?.restsOn === 'state'),
+      )
+    }
+    for (const call of calls) call.answer()
+    this.#advanceAfterMs = Math.min(ADVANCE_MS.busy, this.#idleAdvanceMs / 2)
+    this.#warnIfFilling(batch.state.sizeBytes)
+  }
+
+  /** Answers calls that have only read the state, if that was current. It writes nothing. */
+  async #confirm({ revision }: Batch, calls: readonly Call[]): Promise<void> {
+    const { machine } = this.#context
+    for (const call of calls) if (call.isSynced) call.answer()
+    if (calls.every((call) => call.isSettled)) return
+    await machine.sync()
+    const isCurrent = machine.state.revision === revision
+    for (const call of calls) {
+      if (isCurrent) call.answer()
+      else call.isSynced = true
+    }
+  }
+
+  /** A commit's LogError never comes here, so none of these calls is stored. */
+  #rejectAll(calls: readonly Call[], cause: unknown): void {
+    const { settings, io } = this.#context
+    const message = `Cannot go on with ${settings.label}: ${String(cause)}`
+    const error =
+      cause instanceof LogError
+        ? notStored(cause)
+        : (this.#failure = new LogError('FAILED', message, cause))
+    for (const call of calls) call.reject(error)
+    // No batch can be made if the machine has stopped. In an outage, a backlog does not wait in turns.
+    const nowMs = calls.length === 0 ? Infinity : io.clock.monotonicMs()
+    for (const call of this.#again) if (call.deadlineMs <= nowMs) call.reject(error)
+    if (calls.length === 0) this.#again.length = 0
+    while (this.#waiting.first && this.#waiting.first.deadlineMs <= nowMs)
+      this.#waiting.shift()?.reject(error)
+  }
+
+  #warnIfFilling(sizeBytes: number): void {
+    const { label, sizeBytesMax } = this.#context.settings
+    const isFilling = sizeBytes > sizeBytesMax * (this.#hasWarned ? FILLING.resets : FILLING.warns)
+    if (isFilling && !this.#hasWarned) {
+      const message = `The rows and ids of ${label} have ${sizeBytes} bytes, and at ${sizeBytesMax} it refuses to grow. Raise sizeBytesMax, lower keepIdsMs, or delete rows`
+      this.#context.report({ level: 'warn', event: 'log.store.filling', message })
+    }
+    this.#hasWarned = isFilling
+  }
+}
+
+function overdue(label: string, timeoutMs: number): LogError {
+  const message = `Cannot store the transaction in ${label}: others have taken all of ${timeoutMs} ms`
+  return new LogError('UNAVAILABLE', message)
+}
