@@ -9,7 +9,6 @@ import { assert, crc32c } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import { missingStore } from './definition.ts'
 import type { MachineDefinition } from './definition.ts'
-import { tryFormat } from './encoding/format-trial.ts'
 import { missingFields } from './fingerprint.ts'
 import {
   encodeUpgrade,
@@ -136,29 +135,6 @@ export class AppliedState implements CheckedState {
     } finally {
       this.#state = rules.decodeState(bytes)
     }
-  }
-
-  /** True if no snapshot can be tried, and none has shown by being loaded that the format works. */
-  get needsFormatTrial(): boolean {
-    return !this.definition.mayDecodeCopies && this.lastSnapshot.offset === 0
-  }
-
-  /**
-   * Makes the state another object. Nothing may be applied meanwhile. Resolves with the reason why no
-   * snapshot may be stored, or with null.
-   *
-   * @param replay feeds a new state the records below {@link end}
-   */
-  async tryFormat(replay: (scratch: AppliedState) => Promise<void>): Promise<LogError | null> {
-    const { end } = this
-    const { state, failure } = await tryFormat(this.rules, this.state, async () => {
-      const scratch = new AppliedState(this.definition)
-      await replay(scratch)
-      return scratch.state
-    })
-    assert(this.end === end, 'The state does not change while its format is tried')
-    this.#state = state
-    return failure
   }
 
   /** Call it when a snapshot is stored. */

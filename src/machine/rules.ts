@@ -149,15 +149,6 @@ export class Rules {
     }
   }
 
-  /** For bytes that are not stored. Throws LogError INVALID. */
-  decodeOnTrial(bytes: Buffer): object {
-    try {
-      return this.#decodeState('INVALID', 'the encoded state', Buffer.from(bytes))
-    } catch (error) {
-      throw withStep(error, 'Nothing is lost. Correct stateFormat, and open the log again')
-    }
-  }
-
   /** The state as a snapshot would restore it, or as it is if none can. It shares no data with `state`. */
   copyState(state: object): object {
     try {
@@ -374,7 +365,7 @@ function hasBuiltInDecode(options: {
   return name === 'deserialize' && decode === process.getBuiltinModule('node:v8').deserialize
 }
 
-export function allSteps<T>(steps: Iterator<void, T>): T {
+function allSteps<T>(steps: Iterator<void, T>): T {
   for (;;) {
     const step = steps.next()
     if (step.done === true) return step.value

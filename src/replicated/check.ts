@@ -88,7 +88,7 @@ async function firstDifference(
 }
 
 /** From the newest snapshot up to `snapshotMax`, until the log ends or `isDone` holds after a record. */
-export async function replayInto(
+async function replayInto(
   applied: AppliedState,
   store: Store,
   snapshotMax: number,

@@ -210,16 +210,3 @@ it('who may not commit stores nothing about the state, until the right is grante
   await promoted.snapshot()
   expect(await log.loadSnapshot()).toMatchObject({ offset: 1 })
 })
-
-it('an opening tries its format while another instance commits', async (place) => {
-  const apply = (state: { paid: number[] }, cents: number) =>
-    Object.assign(state, { last: cents }).paid.push(cents)
-  const options = withFormat({ ...UNNAMED, apply })
-  const first = await place.open(options)
-  await first.commit(0)
-  const opening = place.open(options)
-  for (let cents = 1; cents < 100; cents++) await first.commit(cents)
-  const second = await opening
-  await second.sync()
-  expect(second.state).toEqual(first.state)
-})

@@ -39,37 +39,25 @@ function keepsKeysIn(newTable: () => Table) {
 }
 
 /**
- * A program without a version. It counts visits through an index that `decode` builds.
- *
- * @param format what becomes of a user's Set
+ * A program with its own format and no version, which counts visits. `apply` remembers each
+ * user that it has looked up, so it would go on changing a state that a copy has replaced.
  */
-function visitors(format: 'keeps' | 'loses' | 'throws', { clearsIndex = true } = {}) {
-  type User = { name: string; visits: number; tags: Set<string> }
+function visitors() {
+  type User = { name: string; visits: number }
   const index = new Map<string, User>()
-  const stored = (tags: Set<string>) => ({ keeps: [...tags], loses: [], throws: tags })[format]
   return {
-    initial: (): User[] => [],
+    initial: (): User[] => [{ name: 'ann', visits: 0 }],
     apply(users: User[], name: string) {
-      const user = index.get(name) ?? visitor(name, 0)
-      if (!index.has(name)) users.push(user)
+      const user = index.get(name) ?? (users.find((it) => it.name === name) as User)
       index.set(name, user)
       user.visits += 1
     },
     stateFormat: {
-      encode: (users: User[]) =>
-        JSON.stringify(users.map((it) => ({ ...it, tags: stored(it.tags) }))),
-      decode(bytes: Buffer) {
-        if (clearsIndex) index.clear()
-        const users = JSON.parse(String(bytes)) as User[]
-        for (const user of users)
-          index.set(user.name, Object.assign(user, { tags: new Set(user.tags) }))
-        return users
-      },
+      encode: (users: User[]) => JSON.stringify(users),
+      decode: (bytes: Buffer) => JSON.parse(String(bytes)) as User[],
     },
   }
 }
-
-const visitor = (name: string, visits: number) => ({ name, visits, tags: new Set(['paid']) })
 
 const withGetter = () => Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })
 
@@ -119,40 +107,19 @@ export const SNAPSHOT_STORIES: Readonly<Record<string, (place: Place) => Promise
   },
 
   async 'warns a program whose snapshots cannot be tried, until it names a version'(place) {
-    await run(place, visitors('keeps'))
-    await run(place, { ...visitors('keeps'), version: 1 })
+    await run(place, visitors())
+    await run(place, { ...visitors(), version: 1 })
     const message = expect.stringContaining('write version: 1')
     expect(place.events).toEqual([{ level: 'warn', event: 'log.snapshot.untried', message }])
   },
 
-  async 'deletes nothing if a format without a version fails its trial at the opening'(place) {
-    await run(place, visitors('throws'), 'ann', 'bob', 'ann')
-    const machine = await place.open({ ...visitors('throws'), snapshotBytes: 1, skip: [1] })
-    for (const call of ['snapshot', 'erase'] as const) {
-      await machine.commit('ann')
-      await expectRefusal(machine[call](), 'INVALID', /not iterable.*Correct stateFormat/)
-    }
-    const { state, log } = machine
-    expect([state, log.start, await log.loadSnapshot()]).toEqual([[visitor('ann', 4)], 0, null])
-    await machine.close()
-    await run(place, { ...visitors('keeps'), skip: [1] })
-    expect(await run(place, visitors('keeps'))).toEqual([visitor('ann', 4)])
-  },
-
-  async 'keeps the state and its index through the trial of a format'(place) {
-    const programs = [
-      ...(['keeps', 'keeps', 'loses', 'throws'] as const).map((format) => visitors(format)),
-      visitors('keeps', { clearsIndex: false }),
-    ]
-    for (const [index, program] of programs.entries())
-      expect(await run(place, program, 'ann')).toEqual([visitor('ann', index + 1)])
-  },
-
-  async 'never keeps a second replay that an index has spoiled'(place) {
-    await run(place, visitors('keeps'), 'ann')
-    const stale = { clearsIndex: false }
-    await expectRefusal(place.open(visitors('throws', stale)), 'INVALID', /Correct stateFormat/)
-    expect(await run(place, visitors('loses', stale), 'ann')).toMatchObject([{ visits: 2 }])
+  async 'keeps the changes of a program without a version that remembers objects of its state'(
+    place,
+  ) {
+    for (const visits of [1, 2, 3])
+      expect(await run(place, visitors(), 'ann')).toEqual([{ name: 'ann', visits }])
+    await run(place, visitors(), 'ann', 'snapshot')
+    expect(await run(place, visitors())).toEqual([{ name: 'ann', visits: 4 }])
   },
 
   async 'applies nothing while it encodes a large state, and all in order afterwards'(place) {

@@ -41,7 +41,6 @@ import type {
   StateMachine,
   UpgradeOptions,
 } from './api.ts'
-import { replayInto } from './check.ts'
 import { eraseMachine } from './erasure.ts'
 import { abortable, ofCommit } from './errors.ts'
 import { Fingerprinter } from './fingerprinter.ts'
@@ -94,8 +93,8 @@ export class ReplicatedMachine<
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
-  /** Set while the log is replayed by trusted rules, or by rules whose format has yet to be tried. */
-  #deferred: { isSnapshotDue: boolean; hasSkipped: boolean } | null = null
+  /** Set while the log is replayed by trusted rules. */
+  #deferred: { isSnapshotDue: boolean } | null = null
 
   private constructor(store: Store, definition: MachineDefinition) {
     this.log = new ReplicatedLog(store, async (offset) => {
@@ -354,16 +353,12 @@ export class ReplicatedMachine<
       )
     }
     await this.#loadSnapshot(manifestsEndAtOpening)
-    if (areRulesTrusted || applied.needsFormatTrial)
-      this.#deferred = { isSnapshotDue: false, hasSkipped: false }
+    if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
     await this.#follower.start()
-    await this.#encoder.afterReplay((scratch) =>
-      replayInto(scratch, this.#store, applied.end - 1, () => scratch.end === applied.end),
-    )
+    this.#encoder.warnIfUntried()
     if (!areRulesTrusted) await this.#fingerprinter.afterReplay()
     this.#hasReplayed = true
-    if (this.#deferred?.hasSkipped) this.#awaitedSnapshot = this.#snapshotOrReport(true)
-    else if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
+    if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
     this.#deferred = null
   }
 
@@ -447,8 +442,7 @@ export class ReplicatedMachine<
     const beginsPeriod = this.#metaLimit.beginsPeriod(record.timestampMs) && this.#hasReplayed
     if (isSkipped) {
       this.#applied.check?.afterSkip()
-      if (this.#deferred === null) this.#awaitedSnapshot = this.#snapshotOrReport(true)
-      else this.#deferred.hasSkipped = true
+      this.#awaitedSnapshot = this.#snapshotOrReport(true)
     } else if (
       this.#snapshotter.isDue(bytesBefore, this.#appliedBytes) &&
       !this.#applied.check?.isUndecided

@@ -131,9 +131,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     if (snapshot !== null) applied.load(snapshot)
     this.#lastSnapshotBytes = applied.lastSnapshot.sizeBytes
     await this.#replay()
-    await this.#encoder.afterReplay(async (scratch) => {
-      for await (const record of this.log.iterate()) scratch.applyRecord(record)
-    })
+    this.#encoder.warnIfUntried()
     const stored = applied.check?.stored
     // The log was truncated, and will give that offset to another state.
     if (stored && stored.offset > end)

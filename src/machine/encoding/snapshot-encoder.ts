@@ -5,7 +5,6 @@
 import { assert, manualPage } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
-import type { LogError } from '../../log/index.ts'
 import type { AppliedState } from '../applied-state.ts'
 import { joinSnapshot } from '../format.ts'
 import type { LogEvent } from '../log/options.ts'
@@ -24,7 +23,6 @@ export class SnapshotEncoder {
   readonly #warned = new Set<string>()
   #running: Promise<Buffer> | null = null
   #reading: Promise<unknown> | null = null
-  #formatFailure: LogError | null = null
   readonly #deferred: Array<() => void> = []
 
   constructor(applied: AppliedState, clock: Clock, report: (event: LogEvent) => void) {
@@ -52,29 +50,17 @@ export class SnapshotEncoder {
    * Throws or rejects with LogError INVALID or TOO_LARGE.
    */
   encode(): Buffer | Promise<Buffer> {
-    if (this.#formatFailure !== null) throw this.#formatFailure
     if (this.#running !== null) return this.#running
     const steps = this.#steps()
     const onEnd = (): null => (this.#running = null)
     return takeTurn(steps)?.value ?? (this.#running = this.#finish(steps, onEnd))
   }
 
-  /**
-   * Call it after the replay of an opening, and if the format needs a trial, before any snapshot. It
-   * counts as running meanwhile. Rejects with LogError.
-   *
-   * @param replay see {@link AppliedState.tryFormat}
-   */
-  async afterReplay(replay: (scratch: AppliedState) => Promise<void>): Promise<void> {
-    const { definition, needsFormatTrial, end } = this.#applied
-    if (definition.mayDecodeCopies) return
-    if (needsFormatTrial && end > 0) {
-      const trial = this.#applied.tryFormat(replay).then((it) => (this.#formatFailure = it))
-      await (this.#reading = trial.finally(() => (this.#reading = null)))
-    }
-    const risk =
-      this.#formatFailure?.message ?? 'If one cannot be decoded, the changes before it are lost'
-    const message = `The snapshots of ${definition.path} are not tried, because it has its own stateFormat and no version. ${risk}. If decode only returns the state, write version: 1`
+  /** Call it at each opening. It warns a program whose snapshots are stored without a test decoding. */
+  warnIfUntried(): void {
+    const { mayDecodeCopies, path } = this.#applied.definition
+    if (mayDecodeCopies) return
+    const message = `The snapshots of ${path} are not tried, because it has its own stateFormat and no version. If one cannot be decoded, the changes before it are lost. If decode only returns the state, write version: 1`
     this.#warnOnce('log.snapshot.untried', message)
   }
 
