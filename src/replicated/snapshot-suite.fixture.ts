@@ -48,7 +48,7 @@ function visitors() {
   return {
     initial: (): User[] => [{ name: 'ann', visits: 0 }],
     apply(users: User[], name: string) {
-      const user = index.get(name) ?? (users.find((it) => it.name === name) as User)
+      const user = (index.get(name) ?? users.find((it) => it.name === name)) as User
       index.set(name, user)
       user.visits += 1
     },

@@ -185,12 +185,19 @@ export class Snapshotter {
 
   /** Equal states may have different bytes, as when their keys are in another order. */
   #isSameState(a: Buffer, b: Buffer): boolean {
-    const decode = (bytes: Buffer): object => [
-      splitSnapshot(bytes).upgrades,
-      this.#definition.decodeSnapshot(bytes),
-    ]
+    const definition = this.#definition
+    const comparable = (bytes: Buffer): object => {
+      const state = definition.decodeSnapshot(bytes)
+      // A store keeps its rows in private fields, which a deep comparison cannot see. So it is
+      // encoded again: one release of Highwater gives equal stores equal bytes.
+      return [
+        splitSnapshot(bytes).upgrades,
+        definition.store ? [...definition.store.chunksOf(state)] : state,
+      ]
+    }
     return (
-      a.equals(b) || this.#applied.decodingCopies(() => isDeepStrictEqual(decode(a), decode(b)))
+      a.equals(b) ||
+      this.#applied.decodingCopies(() => isDeepStrictEqual(comparable(a), comparable(b)))
     )
   }
 }

@@ -1,0 +1,39 @@
+/** Instances of a replicated store compare their states at each snapshot. */
+import { afterEach, expect, test, vi } from 'vitest'
+import { Snapshots } from './storage/snapshots.ts'
+import { add, answerOf, replicated } from '../store/store-world.fixture.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Answers a snapshot as if another instance had stored an edited one at the same offset. */
+function answerIfOtherHas(text: string, replacement: string, expected: unknown) {
+  return replicated(async ({ open }) => {
+    const store = await open()
+    await store.transact(add('ann', 100), { id: 'first', request: null })
+    await store.transact(add('bob', 200))
+    vi.spyOn(Snapshots.prototype, 'save').mockImplementation(async ({ data }) => {
+      expect(data.toString('latin1')).toContain(text)
+      return Buffer.from(data.toString('latin1').replace(text, replacement), 'latin1')
+    })
+    expect(await answerOf(store.snapshot())).toBe(expected)
+  })
+}
+
+test(
+  'an instance stops if the stored snapshot has another value in a row',
+  answerIfOtherHas('"200"', '"900"', 'DIVERGED'),
+)
+
+test(
+  'an instance stops if the stored snapshot has another answer for an id',
+  answerIfOtherHas('100"]}', '900"]}', 'DIVERGED'),
+)
+
+test(
+  'an instance goes on if the stored snapshot has the same rows in other chunks',
+  answerIfOtherHas(
+    '"ann","bob"],"values":["100","200"]',
+    '"ann"],"values":["100"]}\n{"table":"cents","keys":["bob"],"values":["200"]',
+    undefined,
+  ),
+)
