@@ -24,7 +24,8 @@ export function* encodeState(state: StoreState): Generator<Buffer, void> {
   for (const [keepIdsMs, ids] of answers.recent) yield* chunksOf({ keepIdsMs }, answersOf(ids))
 }
 
-export function decodeState(bytes: Buffer): StoreState {
+/** @param check gets the state before each chunk and at the end, and may throw */
+export function decodeState(bytes: Buffer, check?: (state: StoreState) => void): StoreState {
   const state = new StoreState()
   const { tables, answers } = state
   const lines = linesOf(bytes)
@@ -32,6 +33,7 @@ export function decodeState(bytes: Buffer): StoreState {
   Object.assign(state, { storeId, position, revision, rowBytes })
   answers.timeMs = timeMs
   for (const chunk of lines as Iterable<Owner & Leaf<string>>) {
+    check?.(state)
     const { keys, values } = chunk
     if ('table' in chunk) tableOf(tables, chunk.table).append({ keys, values })
     else {
@@ -42,6 +44,7 @@ export function decodeState(bytes: Buffer): StoreState {
       keys.forEach((id, index) => answers.add(id, values[index] as string, groups, groupKey))
     }
   }
+  check?.(state)
   return state
 }
 

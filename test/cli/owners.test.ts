@@ -108,6 +108,7 @@ const OTHER_COMMANDS = {
   group: 'describe export-offsets list',
   queue: 'dead job jobs list schedules',
   log: 'describe list strays verify',
+  store: 'export get list',
   schema: 'check config copy delete get list register',
   txn: 'abort describe hanging list',
   config: 'describe',

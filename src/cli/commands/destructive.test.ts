@@ -47,6 +47,7 @@ const HARMLESS = {
   backup: 'list restore status verify',
   explain: 'durability',
   log: 'describe list move verify',
+  store: 'export get list',
   context: 'list set use',
 }
 

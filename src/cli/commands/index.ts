@@ -126,6 +126,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./log.ts'),
   },
   {
+    name: 'store',
+    summary: "Get, list and export a store's rows",
+    load: () => import('./store.ts'),
+  },
+  {
     name: 'test-cluster',
     summary: 'Run a command, such as a test suite, with a temporary cluster',
     load: () => import('./test-cluster.ts'),

@@ -2,12 +2,15 @@ import type { Command } from 'commander'
 import { counted, formatSize, isoTime, manualPage } from '../../base/index.ts'
 import { describeDirectory } from '../../embedded/description/index.ts'
 import { nodeIo } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
 import { describeStoreRecord, isStoreVersion } from '../../store/description/index.ts'
+import type { StoreContents, StoreSummary } from '../../store/description/index.ts'
 import {
   countArgument,
   examples,
+  note,
   noteMissing,
   printJson,
   printTable,
@@ -22,13 +25,18 @@ import { oneLine } from '../output.ts'
 import { indented } from '../text/findings.ts'
 import type { Column } from '../text/table.ts'
 import { directoryOf, LOG_HELP, offsetArgument } from './log-argument.ts'
+import { readInCluster, readInDirectory } from './store/read.ts'
+import { printSummary } from './store/summary.ts'
 
 interface DescribeOptions extends CommonOptions {
   readonly changes: number
   readonly from?: number
+  readonly tables: boolean
 }
 
-type Described = LogDescription & Pick<LogStatus, 'log' | 'state' | 'problem'>
+type DescribedLog = LogDescription & Pick<LogStatus, 'log' | 'state' | 'problem'>
+/** `store` is null for another log, and for a store that was not loaded. */
+type Described = DescribedLog & { readonly store: StoreSummary | null }
 
 const CHANGES_MAX = 1_000
 const EXCERPT_CHARS = 200
@@ -37,7 +45,7 @@ export function registerDescribe(log: Command): void {
   const command = log
     .command('describe')
     .description(
-      "Show a log's offsets, version, snapshots, readers and changes, and why it grows or its state machine has stopped",
+      "Show a log's offsets, version, snapshots, readers and changes, a store's tables, and why it grows or its state machine has stopped",
     )
     .argument('<log>', LOG_HELP)
     .option(
@@ -51,6 +59,7 @@ export function registerDescribe(log: Command): void {
       'the first change to show (default: the last changes, or those up to a stop)',
       offsetArgument,
     )
+    .option('--no-tables', "do not load a store's rows to count them")
   withCommon(command)
     .addHelpText(
       'after',
@@ -71,17 +80,43 @@ export function registerDescribe(log: Command): void {
 }
 
 async function describe(name: string, options: DescribeOptions): Promise<Described> {
-  const query = { from: options.from ?? null, count: options.changes }
+  const query = {
+    from: options.from ?? null,
+    count: options.changes,
+    summarize: describeStoreRecord,
+  }
   if (query.count > CHANGES_MAX)
     throw new UsageError(`Cannot show ${query.count} changes: allowed are 0 to ${CHANGES_MAX}`)
   const path = directoryOf(name)
   if (path !== null) {
     const found = await describeDirectory(nodeIo(), path, query)
-    return { log: path, state: found.stop ? 'stopped' : 'ok', problem: null, ...found }
+    const state = found.stop ? 'stopped' : 'ok'
+    const described = { log: path, state, problem: null, ...found } as const
+    return withTables(described, options, () => readInDirectory(path))
   }
-  return useClient(options, async (client) =>
-    describeLog(client, await findLog(client, name), query),
-  )
+  return useClient(options, async (client) => {
+    const described = await describeLog(client, await findLog(client, name), query)
+    return withTables(described, options, () => readInCluster(client, name))
+  })
+}
+
+/** A store that cannot be loaded is still described. */
+async function withTables(
+  described: DescribedLog,
+  { tables }: DescribeOptions,
+  read: () => Promise<StoreContents>,
+): Promise<Described> {
+  if (!tables || !isStoreVersion(described.version)) return { ...described, store: null }
+  try {
+    return { ...described, store: (await read()).summarize() }
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    // These are no faults of the log, or the description has them already. So they fail no script.
+    const isExpected = described.state !== 'ok' || ['TOO_LARGE', 'OUTDATED'].includes(error.code)
+    if (isExpected) note(`the tables are left out. ${oneLine(error.message)}`)
+    const unknown = isExpected ? described.unknown : [...described.unknown, error.message]
+    return { ...described, unknown, store: null }
+  }
 }
 
 const SNAPSHOTS: readonly Column<Described['snapshots'][number]>[] = [
@@ -123,6 +158,7 @@ async function print(described: Described): Promise<void> {
     )
     printText(indented(`-> ${advice}`))
   }
+  if (described.store !== null) await printSummary(described.store)
   await printSection('Snapshots', SNAPSHOTS, described.snapshots)
   await printSection(isStore ? 'Subscribers' : 'Named readers', READERS, described.readers)
   const mark = (offset: number): string => (offset === stop?.offset ? 'stopped at ' : '')
@@ -147,7 +183,7 @@ async function printSection<Row>(
 function changeText(row: ChangeRow): string {
   const { kind, value } = row
   const notes = [kind !== 'change' && `(${kind})`, value?.encoding === 'hex' && '(hex)']
-  const text = describeStoreRecord(row) ?? value?.text ?? ''
+  const text = row.summary?.replaceAll('\n', '; ') ?? value?.text ?? ''
   const rest = text.length > EXCERPT_CHARS && `... (${formatSize(value?.sizeBytes ?? 0)})`
   return [...notes, text.slice(0, EXCERPT_CHARS), rest].filter(Boolean).join(' ')
 }

@@ -49,12 +49,16 @@ export interface ChangeRow {
     readonly sizeBytes: number
     readonly isCut: boolean
   } | null
+  /** What {@link ChangesQuery.summarize} says of the whole value, cut off like its text. */
+  readonly summary?: string
 }
 
 export interface ChangesQuery {
   /** Null: the last changes, or those up to the one at which the machine has stopped. */
   readonly from: number | null
   readonly count: number
+  /** Says in words what a change does. Null if it does not know the format. */
+  readonly summarize?: (record: LogRecord) => string | null
 }
 
 interface RecordSource {
@@ -67,7 +71,7 @@ interface RecordSource {
 export async function describeRecords(
   source: RecordSource,
   { start, end, stop }: LogSummary,
-  { from, count }: ChangesQuery,
+  { from, count, summarize }: ChangesQuery,
 ): Promise<Pick<LogDescription, 'version' | 'changes' | 'unknown'>> {
   const unknown = new Set<string>()
   const noteUnknown = (error: unknown): null => {
@@ -80,8 +84,11 @@ export async function describeRecords(
   const first = Math.min(end, Math.max(start, wanted))
   const changes: ChangeRow[] = []
   try {
-    for await (const record of source.records(first, Math.min(end, first + count)))
-      changes.push(rowOf(record, upgrades ?? []))
+    for await (const record of source.records(first, Math.min(end, first + count))) {
+      const row = rowOf(record, upgrades ?? [])
+      const summary = row.kind === 'change' ? summarize?.(record) : null
+      changes.push(summary ? { ...row, summary: cut(summary) } : row)
+    }
   } catch (error) {
     noteUnknown(error)
   }
@@ -116,4 +123,10 @@ function decode(value: Buffer): ChangeRow['value'] {
   const encoding = isUtf8(value) ? 'utf8' : 'hex'
   const text = value.toString(encoding, 0, VALUE_BYTES_MAX)
   return { text, encoding, sizeBytes: value.length, isCut: value.length > VALUE_BYTES_MAX }
+}
+
+/** Copies the start, because a slice would keep the whole text in memory. */
+function cut(text: string): string {
+  const bytes = Buffer.from(text)
+  return bytes.length > VALUE_BYTES_MAX ? `${bytes.toString('utf8', 0, VALUE_BYTES_MAX)}...` : text
 }

@@ -139,7 +139,7 @@ export async function deleteLog(
   return true
 }
 
-function stateOf(log: string, { move, summary }: InspectedLog): NamedState {
+export function stateOf(log: string, { move, summary }: InspectedLog): NamedState {
   if (move !== null && move.state !== 'here') {
     const problem = `The log '${log}' does not open here: ${describeState(log, move)}`
     return { log, state: move.state === 'left' ? 'moved' : 'incomplete', problem }
@@ -151,6 +151,6 @@ function stateOf(log: string, { move, summary }: InspectedLog): NamedState {
   return { log, state: 'diverged', problem }
 }
 
-function incomplete(name: string): string {
+export function incomplete(name: string): string {
   return `The log '${name}' lacks its topic '${name}', or you may not see it. Restore the log, or remove the rest with 'highwater log delete ${name}'`
 }

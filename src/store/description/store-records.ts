@@ -1,6 +1,6 @@
 /** Says what a store's records do. Their JSON begins with hashes, which tell a person nothing. */
-import type { ChangeRow } from '../../machine/description/index.ts'
-import { STORE_VERSION } from '../../machine/index.ts'
+import { STORE_VERSION, versionOf } from '../../machine/index.ts'
+import type { LogRecord } from '../../machine/index.ts'
 import { parseRecord } from '../format.ts'
 import type { ParsedTransaction } from '../format.ts'
 
@@ -8,17 +8,17 @@ export function isStoreVersion(version: number | null): boolean {
   return version !== null && version >= STORE_VERSION
 }
 
-/** Null unless it is a whole record of a store. */
-export function describeStoreRecord({ version, value }: ChangeRow): string | null {
-  if (version !== STORE_VERSION || value === null) return null
+/** A line for each transaction. Null unless it is a record of a store. */
+export function describeStoreRecord(record: LogRecord): string | null {
+  if (versionOf(record) !== STORE_VERSION) return null
   try {
-    const { transactions, storeId, dropAnswers, elapsedMs } = parseRecord(Buffer.from(value.text))
-    if (transactions !== undefined) return transactions.map(describeTransaction).join('; ')
+    const { transactions, storeId, dropAnswers, elapsedMs } = parseRecord(record.value)
+    if (transactions !== undefined) return transactions.map(describeTransaction).join('\n')
     if (storeId !== undefined) return '(the store is created)'
     if (dropAnswers) return '(the answers are dropped)'
     return elapsedMs === undefined ? '(instances take turns)' : `(ids age by ${elapsedMs} ms)`
   } catch (error) {
-    // It is cut off, or another program has written it.
+    // Another program has written it.
     if (error instanceof SyntaxError || error instanceof TypeError) return null
     throw error
   }

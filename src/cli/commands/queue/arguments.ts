@@ -1,4 +1,4 @@
-/** What the subcommands share: a queue's name, the choice of dead letters, and long listings. */
+/** What the subcommands share: a queue's name, and the choice of dead letters. */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
@@ -7,10 +7,7 @@ import type { QueueLayout } from '../../../queue/index.ts'
 import { failPartly, note, runCommand } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
-import { oneLine, writeOut } from '../../output.ts'
-
-/** So much text is collected for one write. The next items are read only after that write. */
-const WRITE_LENGTH = 64 * 1024
+import { oneLine } from '../../output.ts'
 
 export interface ChoiceOptions {
   readonly all?: true
@@ -50,24 +47,6 @@ export async function withAdmin<T>(
   } finally {
     await admin.close()
   }
-}
-
-/** Prints a line for each item, until the output is closed. Returns false if there was none. */
-export async function printLines<T>(
-  items: AsyncIterable<T>,
-  lineOf: (item: T) => string,
-): Promise<boolean> {
-  let text = ''
-  let hasAny = false
-  for await (const item of items) {
-    hasAny = true
-    text += `${lineOf(item)}\n`
-    if (text.length < WRITE_LENGTH) continue
-    if (!(await writeOut(text))) return true
-    text = ''
-  }
-  await writeOut(text)
-  return hasAny
 }
 
 /** Adds the arguments `<queue> [id...]`, and `--all`. */

@@ -7,7 +7,8 @@ import type { QueueLayout, StoredDeadLetter } from '../../../queue/index.ts'
 import { examples, note, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
-import { printLines, withQueue } from './arguments.ts'
+import { printLines } from '../../print-lines.ts'
+import { withQueue } from './arguments.ts'
 
 export function register(queue: Command): void {
   const command = queue

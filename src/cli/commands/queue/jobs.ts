@@ -6,7 +6,8 @@ import type { QueueLayout, StoredJob } from '../../../queue/index.ts'
 import { examples, note, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
-import { printLines, runOnQueue, withQueue } from './arguments.ts'
+import { printLines } from '../../print-lines.ts'
+import { runOnQueue, withQueue } from './arguments.ts'
 
 interface JobsOptions extends CommonOptions {
   readonly state: 'waiting' | 'delayed'

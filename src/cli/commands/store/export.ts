@@ -1,0 +1,42 @@
+import { Option } from 'commander'
+import type { Command } from 'commander'
+import type { RowText, StoreContents } from '../../../store/description/index.ts'
+import { examples, note, withCluster } from '../../command-kit.ts'
+import type { ClusterOptions } from '../../command-kit.ts'
+import { printLines } from '../../print-lines.ts'
+import { noRowsText, readStore, STORE_HELP } from './read.ts'
+
+const HELP = `
+Each line is {"table":...,"key":...,"value":...}, and all are of one moment. The remembered ids are left out, so this is no backup.
+${examples(
+  'highwater store export ./wallet > wallet.jsonl',
+  "highwater store export wallet accounts | jq -r '[.key, .value.cents] | @csv'",
+)}`
+
+export function register(store: Command): void {
+  const command = store
+    .command('export')
+    .description('Print all rows of a store, or of some tables, as JSON lines')
+    .argument('<store>', STORE_HELP)
+    .argument('[table...]', 'the tables (default: all)')
+  withCluster(command)
+    .addOption(
+      new Option('--format <format>', 'an export is always JSON').choices(['json']).default('json'),
+    )
+    .addHelpText('after', HELP)
+    .action(async (name: string, named: string[], options: ClusterOptions) => {
+      const contents = await readStore(name, options)
+      const { tableNames } = contents
+      const tables = named.length > 0 ? new Set(named) : tableNames
+      for (const table of tables) if (!tableNames.includes(table)) note(noRowsText(contents, table))
+      await printLines(linesOf(contents, tables), (line) => line)
+    })
+}
+
+export function rowAsJson(table: string, [key, text]: RowText): string {
+  return `{"table":${JSON.stringify(table)},"key":${JSON.stringify(key)},"value":${text}}`
+}
+
+function* linesOf(contents: StoreContents, tables: Iterable<string>): Generator<string, void> {
+  for (const table of tables) for (const row of contents.rowsOf(table)) yield rowAsJson(table, row)
+}

@@ -1,0 +1,27 @@
+import type { LogIo } from '../../machine/index.ts'
+import { loadStore } from '../../store/description/index.ts'
+import type { LoadLimits, StoreContents } from '../../store/description/index.ts'
+import { OpenedReadOnlyLog } from '../read-only/log.ts'
+
+/** It takes no lock and writes nothing, so the program may run. Rejects as `loadStore`. */
+export async function readStoreInDirectory(
+  io: LogIo,
+  path: string,
+  limits: LoadLimits,
+): Promise<StoreContents> {
+  // The rows are the same if a damaged snapshot is passed over, so that needs no warning.
+  const log = await OpenedReadOnlyLog.open(path, io, () => {})
+  try {
+    return await loadStore(
+      {
+        name: path,
+        // A snapshot's file is read in one piece, outside the heap.
+        newestSnapshot: () => log.loadSnapshot(),
+        records: (offset) => log.iterate(offset),
+      },
+      limits,
+    )
+  } finally {
+    await log.close()
+  }
+}

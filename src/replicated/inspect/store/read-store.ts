@@ -1,0 +1,55 @@
+import type { ClusterClient } from '../../../client/index.ts'
+import { LogError } from '../../../log/index.ts'
+import { loadStore } from '../../../store/description/index.ts'
+import type { LoadLimits, StoreContents } from '../../../store/description/index.ts'
+import { recordsOf } from '../../partition/reader.ts'
+import { sync } from '../../partition/sync.ts'
+import type { Snapshots } from '../../storage/snapshots.ts'
+import { inspectLog } from '../inspected-log.ts'
+import { findLog, incomplete, stateOf } from '../logs.ts'
+
+/** Small, because all batches of a response are decompressed at once. */
+const FETCH_BYTES = 128 * 1024
+
+/**
+ * The rows after every transaction that was answered before the call. It writes nothing, and needs
+ * READ on both topics. Rejects as `loadStore`, and with the client's errors.
+ */
+export async function readStoreInCluster(
+  client: ClusterClient,
+  name: string,
+  limits: LoadLimits,
+): Promise<StoreContents> {
+  const { isWhole } = await findLog(client, name)
+  if (!isWhole) throw new LogError('UNSUITABLE', incomplete(name))
+  return inspectLog(client, name, (log) => {
+    const { records, snapshots } = log
+    const { state, problem } = stateOf(name, log)
+    // What a move has left behind is out of date, and what it has brought so far is not all.
+    if (state === 'moved' || state === 'incomplete') throw new LogError('UNSUITABLE', `${problem}`)
+    return loadStore(
+      {
+        name: `'${name}'`,
+        newestSnapshot: (checkSize) => newestSnapshot(snapshots, checkSize),
+        async *records(offset) {
+          await sync(records)
+          yield* recordsOf(records, offset, records.end, FETCH_BYTES)
+        },
+      },
+      limits,
+    )
+  })
+}
+
+async function newestSnapshot(snapshots: Snapshots, checkSize: (sizeBytes: number) => void) {
+  const [newest] = await snapshots.list()
+  checkSize(newest?.sizeBytes ?? 0)
+  // It may load another one: a newer that has just been stored, or an older in place of a damaged.
+  return snapshots.load(Infinity, () => {
+    let sizeBytes = 0
+    return Promise.resolve((chunk) => {
+      checkSize((sizeBytes += chunk.length))
+      return chunk
+    })
+  })
+}

@@ -1,0 +1,137 @@
+/** Loads a store from either log by the store's own rules. It writes nothing, and needs no table's name. */
+import { formatSize } from '../../base/index.ts'
+import { LogError } from '../../log/index.ts'
+import { AppliedState, MachineDefinition } from '../../machine/index.ts'
+import type { LogRecord, StateAt } from '../../machine/index.ts'
+import { parseRecord } from '../format.ts'
+import { rulesOf } from '../host.ts'
+import { settingsOf } from '../settings.ts'
+import { decodeState } from '../snapshot.ts'
+import type { StoreState } from '../state.ts'
+import { StoreContents } from './contents.ts'
+import { isStoreVersion } from './store-records.ts'
+
+/** A busy writer can delete the records after a snapshot while that is being loaded. */
+const ATTEMPTS_MAX = 5
+
+export interface StoreSource {
+  /** Its path or quoted name. */
+  readonly name: string
+  /** @param checkSize throws for a size that is too large. Call it before holding so many bytes */
+  newestSnapshot(checkSize: (sizeBytes: number) => void): Promise<StateAt | null>
+  /** Those up to the log's end. Throws LogError OUT_OF_RANGE for an offset that is deleted. */
+  records(offset: number): AsyncIterable<LogRecord>
+}
+
+export interface LoadLimits {
+  /** Of the rows and ids, and also of the snapshot. Both are held in memory. */
+  readonly sizeBytesMax: number
+  /** Of the records after the snapshot, which cost only time. */
+  readonly replayBytesMax: number
+  /** Ends the message of a refusal. */
+  readonly advice: string
+  readonly signal?: AbortSignal
+}
+
+/**
+ * Rejects with the signal's reason, the source's errors, and LogError TOO_LARGE (above a limit),
+ * UNSUITABLE (it is no store), OUTDATED and CORRUPT.
+ */
+export async function loadStore(source: StoreSource, limits: LoadLimits): Promise<StoreContents> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await new Loading(source, limits).run()
+    } catch (error) {
+      if (!isDeleted(error) || attempt === ATTEMPTS_MAX) throw error
+    }
+  }
+}
+
+class Loading {
+  readonly #source: StoreSource
+  readonly #limits: LoadLimits
+  readonly #applied: AppliedState
+
+  constructor(source: StoreSource, limits: LoadLimits) {
+    const rules = rulesOf(settingsOf(source.name, { tables: [], readOnly: true }), () => {})
+    const decode = (bytes: Buffer) => decodeState(bytes, (state) => this.#checkState(state))
+    const options = { ...rules, stateFormat: { ...rules.stateFormat, decode } }
+    this.#source = source
+    this.#limits = limits
+    this.#applied = new AppliedState(new MachineDefinition(source.name, options))
+  }
+
+  async run(): Promise<StoreContents> {
+    const applied = this.#applied
+    await this.#loadSnapshot()
+    let replayedBytes = 0
+    for await (const record of this.#source.records(applied.end)) {
+      replayedBytes += record.value?.length ?? 0
+      this.#check('its records since the last snapshot have', replayedBytes, 'replayBytesMax')
+      this.#change(`the record at offset ${record.offset}`, () => applied.applyRecord(record))
+      if (isStoreVersion(applied.version)) this.#checkState(applied.state as StoreState)
+    }
+    if (!isStoreVersion(applied.version)) throw this.#noStore()
+    const state = applied.state as StoreState
+    return new StoreContents(state, applied.end, await this.#limitNamedAt(state.revision))
+  }
+
+  /** A method of its own, so that the snapshot's bytes are freed before the replay. */
+  async #loadSnapshot(): Promise<void> {
+    const snapshot = await this.#source.newestSnapshot((sizeBytes) =>
+      this.#check('its snapshot has', sizeBytes, 'sizeBytesMax'),
+    )
+    if (snapshot === null) return
+    this.#change(`the snapshot at offset ${snapshot.offset}`, () => this.#applied.load(snapshot))
+  }
+
+  /** The `sizeBytesMax` of the instance that wrote this record. */
+  async #limitNamedAt(offset: number): Promise<number | null> {
+    // A store's first record is its upgrade, so nobody has written yet.
+    if (offset === 0) return null
+    try {
+      for await (const { value } of this.#source.records(offset))
+        return parseRecord(value).sizeBytesMax ?? null
+    } catch (error) {
+      if (!isDeleted(error)) throw error
+    }
+    return null
+  }
+
+  #checkState({ sizeBytes }: StoreState): void {
+    this.#check('its rows and ids have', sizeBytes, 'sizeBytesMax')
+  }
+
+  #check(subject: string, sizeBytes: number, limit: 'sizeBytesMax' | 'replayBytesMax'): void {
+    const { [limit]: bytesMax, advice, signal } = this.#limits
+    signal?.throwIfAborted()
+    if (sizeBytes <= bytesMax) return
+    const message = `Cannot load the store ${this.#source.name}: ${subject} more than ${formatSize(bytesMax)}. ${advice}`
+    throw new LogError('TOO_LARGE', message)
+  }
+
+  /** Replaces the errors of the rules, whose advice is meant for the author of a state machine. */
+  #change(what: string, work: () => unknown): void {
+    try {
+      work()
+    } catch (error) {
+      this.#limits.signal?.throwIfAborted()
+      if (!(error instanceof LogError)) throw error
+      const { code, cause } = error
+      if (code === 'UNSUITABLE') throw this.#noStore()
+      if (cause instanceof LogError) throw cause
+      if (code !== 'FAILED' || !(cause instanceof Error)) throw error
+      const message = `Cannot load the store ${this.#source.name}: ${what} is not valid (${cause.message}). Restore a backup`
+      throw new LogError('CORRUPT', message, cause)
+    }
+  }
+
+  #noStore(): LogError {
+    const message = `Cannot read the rows of ${this.#source.name}: it is no store. 'highwater log describe' shows its records`
+    return new LogError('UNSUITABLE', message)
+  }
+}
+
+function isDeleted(error: unknown): boolean {
+  return error instanceof LogError && error.code === 'OUT_OF_RANGE'
+}

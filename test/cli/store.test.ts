@@ -1,0 +1,159 @@
+/** `highwater store`, and what `log describe` says of a store. */
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import * as embedded from '../../src/embedded/index.ts'
+import type { AnyStore } from '../../src/embedded/index.ts'
+import { openStore } from '../../src/replicated/package/index.ts'
+import { highwater } from '../harness/cli.ts'
+import { temporaryFolder } from '../harness/processes.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
+
+type Tables = { accounts: { cents: number }; notes: unknown }
+type Run = (line: string, ...more: string[]) => ReturnType<typeof highwater>
+
+const OPTIONS = { tables: ['accounts', 'notes'] } as const
+const ODD_KEYS = [
+  '',
+  '-',
+  '<b>x</b>',
+  'a\nb',
+  'a\\nb',
+  '\u001b[2J',
+  '\u009b',
+  '\u202eab',
+  '\ud800',
+  '東京 🍵',
+]
+/** What a terminal would obey. */
+const CONTROL = /(?!\n)[\p{Cc}\u202e]/u
+
+async function openWallet() {
+  const path = join(temporaryFolder('store'), 'wallet')
+  const store = await embedded.openStore<Tables>(path, OPTIONS)
+  onTestFinished(() => store.close())
+  const run: Run = (line, ...more) =>
+    highwater([...line.split(' ').map((it) => (it === '@' ? path : it)), ...more])
+  return { path, store, run }
+}
+
+async function checkCommands(store: AnyStore<Tables>, run: Run): Promise<void> {
+  const jsonOf = async (line: string): Promise<unknown> =>
+    JSON.parse((await run(`${line} --format json`)).stdout)
+  await store.transact((tx) => {
+    for (const name of ['bob', 'ada', 'adam']) tx.set('accounts', name, { cents: name.length })
+  })
+  await store.snapshot()
+  await store.transact((tx) => tx.set('notes', 'long', 'x'.repeat(20_000)))
+
+  const tables = /TABLE +ROWS +SIZE\naccounts +3 +235 B\nnotes +1 +19.6 KiB\n/
+  const { stdout: described } = await run('log describe @')
+  expect(described).toMatch(tables)
+  expect(described).toContain('set notes "long" "xxx')
+  expect((await run('store list @')).stdout).toMatch(tables)
+  expect(await jsonOf('log describe @')).toMatchObject({ store: await jsonOf('store list @') })
+  expect(await jsonOf('log describe @ --no-tables')).toMatchObject({ store: null })
+
+  expect((await run('store get @ accounts ada')).stdout).toBe('{\n  "cents": 3\n}\n')
+  const ada = { table: 'accounts', key: 'ada', value: { cents: 3 } }
+  expect(await jsonOf('store get @ accounts ada')).toEqual(ada)
+  expect(await run('store list @ accounts --prefix ad --limit 1')).toMatchObject({
+    code: 0,
+    stdout: 'KEY  VALUE\nada  {"cents":3}\n',
+    stderr: expect.stringContaining('more rows follow ada') as string,
+  })
+  expect(await jsonOf('store list @ accounts --prefix ad --after ada --limit 1')).toEqual({
+    rows: [{ key: 'adam', value: { cents: 4 } }],
+    hasMore: false,
+  })
+  const lines = (await run('store export @')).stdout.trimEnd().split('\n')
+  expect(lines.map((it) => (JSON.parse(it) as typeof ada).key).join()).toBe('ada,adam,bob,long')
+  expect((await run('store export @ notes')).stdout).toBe(`${lines[3]}\n`)
+}
+
+test('the commands show a store in a directory while its program runs, and change no file', async () => {
+  const { path, store, run } = await openWallet()
+  await checkCommands(store, run)
+  await store.close()
+  const files = () =>
+    readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => [
+      name,
+      statSync(join(path, name)).mtimeMs,
+    ])
+  const before = files()
+  expect((await run('store export @')).stdout).toContain('"ada"')
+  expect(files()).toEqual(before)
+})
+
+test('the commands show a store on a cluster, until it moves away', { tags: 'ci' }, async () => {
+  const kafka = await startTestCluster({ brokers: 1 })
+  onTestFinished(async () => kafka[Symbol.asyncDispose]())
+  const store = await openStore<Tables>('wallet', { ...OPTIONS, brokers: [kafka.bootstrap] })
+  const run: Run = (line) =>
+    highwater([...line.replace('@', 'wallet').split(' '), '-b', kafka.bootstrap])
+  await checkCommands(store, run)
+  await store.close()
+  expect((await run('store list walet')).stderr).toContain("Cannot find the replicated log 'walet'")
+
+  expect((await run(`log move ${temporaryFolder('moved')}/wallet --from @`)).code).toBe(0)
+  expect(await run('store export @')).toMatchObject({ code: 1, stdout: '' })
+  expect((await run('log describe @')).code).toBe(0)
+})
+
+test('keys and values with markup, control characters and other scripts stay text, and JSON keeps them', async () => {
+  const { store, run } = await openWallet()
+  await store.transact((tx) => {
+    for (const key of ODD_KEYS) tx.set('notes', key, { [key]: key })
+  })
+  const rows = store.read((view) => view.list('notes'))
+  const { stdout: listed } = await run('store list @ notes')
+  const keys = listed.split('\n').map((line) => line.split('  ')[0])
+  expect(new Set(keys.slice(1, -1)).size).toBe(ODD_KEYS.length)
+  expect(keys).toHaveLength(ODD_KEYS.length + 2)
+  expect(listed).toContain('"東京 🍵"')
+
+  const { stdout: exported } = await run('store export @')
+  const lines = exported.trimEnd().split('\n')
+  expect(lines.map((it): unknown => JSON.parse(it))).toEqual(
+    rows.map((row) => ({ table: 'notes', ...row })),
+  )
+  const { stdout: asJson } = await run('store list @ notes --format json')
+  expect(JSON.parse(asJson)).toEqual({ rows, hasMore: false })
+  const { stdout: one } = await run('store get @ notes', '\u009b')
+  expect(JSON.parse(one)).toEqual({ '\u009b': '\u009b' })
+  const { stdout: described } = await run('log describe @')
+  const { stderr } = await run('store get @', '\u001b[2J', '\u009b')
+  expect(listed + exported + asJson + one + described + stderr).not.toMatch(CONTROL)
+})
+
+test('a missing row, table or store, and a wrong option, are each named', async () => {
+  const { path, store, run } = await openWallet()
+  await store.transact((tx) => tx.set('accounts', 'ada', { cents: 1 }))
+  const outcomes = {
+    'store get @ accounts bob': [1, "the table 'accounts' has no such key"],
+    'store get @ acounts ada': [1, "the table 'acounts' has no rows. These have: accounts"],
+    'store list @ acounts': [0, 'These have: accounts'],
+    'store export @ acounts': [0, 'These have: accounts'],
+    'store list @ --prefix a': [2, 'without a table'],
+    'store list @ accounts --limit 10001': [2, 'allowed are 1 to 10000'],
+  } as const
+  for (const [line, [code, text]] of Object.entries(outcomes))
+    expect(await run(line)).toMatchObject({ code, stderr: expect.stringContaining(text) as string })
+  const { stdout } = await run('store get @ accounts bob --format json')
+  expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'NOT_FOUND' } })
+  expect((await run('store export', `${path}2`)).stderr).toContain('it has no log')
+})
+
+test(
+  'with too small a heap the commands refuse, and log describe shows the rest',
+  { tags: 'ci' },
+  async () => {
+    const { path, store } = await openWallet()
+    for (let index = 0; index < 80; index++)
+      await store.transact((tx) => tx.set('notes', `${index}`, `€${'x'.repeat(900_000)}`))
+    const env = { NODE_OPTIONS: '--max-old-space-size=96' }
+    const stderr = expect.stringContaining('Give the command a larger heap') as string
+    expect(await highwater(['store', 'export', path], { env })).toMatchObject({ code: 1, stderr })
+    expect(await highwater(['log', 'describe', path], { env })).toMatchObject({ code: 0, stderr })
+  },
+)
