@@ -45,7 +45,7 @@ import { QueueError } from './errors.ts'
 import { observeAdd } from './instruments.ts'
 import type { ObservedAdd } from './instruments.ts'
 import { refuseSurplusOptions } from './other-libraries.ts'
-import { withoutRepeats } from './repeated-errors.ts'
+import { RepeatedErrors } from './repeated-errors.ts'
 import { JobResults } from './results/job-results.ts'
 import { asQueueError } from './wrap-error.ts'
 import { SharedState } from './state/shared-state.ts'
@@ -86,6 +86,7 @@ export class JobQueue<T> implements Queue<T> {
   readonly #admin: QueueAdmin
   readonly #history: JobHistory | null
   readonly #options: JobQueueOptions<T>
+  readonly #errors: RepeatedErrors
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
   readonly #closed = Promise.withResolvers<void>()
@@ -106,8 +107,14 @@ export class JobQueue<T> implements Queue<T> {
   /** Stays true during a close until the last handler has ended, because handlers may add jobs. */
   #acceptsCalls = true
 
-  private constructor(store: JobStore, history: JobHistory | null, options: JobQueueOptions<T>) {
+  private constructor(
+    store: JobStore,
+    history: JobHistory | null,
+    options: JobQueueOptions<T>,
+    errors: RepeatedErrors,
+  ) {
     this.#history = history
+    this.#errors = errors
     this.name = store.layout.name
     this.#store = store
     this.#options = options
@@ -127,7 +134,8 @@ export class JobQueue<T> implements Queue<T> {
     name: string,
     options: JobQueueOptions<T>,
   ): Promise<JobQueue<T>> {
-    options = { ...options, report: withoutRepeats(client.io.clock, options.report) }
+    const errors = new RepeatedErrors(client.io.clock, options.report)
+    options = { ...options, report: errors.report }
     client.onWarning = (message) =>
       options.report(new QueueError('UNAVAILABLE', `Queue '${name}': ${message}`))
     try {
@@ -146,7 +154,7 @@ export class JobQueue<T> implements Queue<T> {
       })
       const source =
         topic === undefined ? null : await SourceLog.open(client, layout, topic, report, warn)
-      return new JobQueue(new JobStore(client, layout, limits, source), history, options)
+      return new JobQueue(new JobStore(client, layout, limits, source), history, options, errors)
     } catch (error) {
       await client.end()
       throw error
@@ -261,7 +269,10 @@ export class JobQueue<T> implements Queue<T> {
     const limits = { concurrency, attempts, pauseMs, timeoutMs, rateLimit }
     this.#workers.push(
       new Worker(this.#store, this.#sharedState, queueOptions.report, {
-        handler,
+        handler: (...given) => {
+          this.#errors.noteJob()
+          return handler(...given)
+        },
         codec: this.#codec,
         queue: queueOptions,
         history: this.#history,

@@ -4,24 +4,53 @@ import type { Clock } from '../io/index.ts'
 import type { QueueError } from './errors.ts'
 
 const REPEAT_MS = 60_000
+/** The loops retry more often than this, so an outage that none has met for so long is over. */
+const OUTAGE_GAP_MS = 5_000
 
 type Report = (error: QueueError) => void
 
-/** Passes on every error of a job, and any other fault once a minute. */
-export function withoutRepeats(clock: Clock, report: Report): Report {
-  /** Oldest first. */
-  const reportedMs = new Map<string, number>()
-  return (error) => {
-    if (error.jobId !== null) return report(error)
-    const nowMs = clock.monotonicMs()
-    for (const [fault, atMs] of reportedMs) {
-      if (nowMs - atMs < REPEAT_MS) break
-      reportedMs.delete(fault)
+/**
+ * Passes on every error of a job, and any other fault once a minute. A new outage does not wait for
+ * that minute, because the program may have taken the last one to be over.
+ */
+export class RepeatedErrors {
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #report: Report
+  /** When each fault was last reported, when it was last met, and how many jobs had started at that report. The oldest report comes first. */
+  readonly #faults = new Map<
+    string,
+    { readonly reportedMs: number; metMs: number; jobCount: number }
+  >()
+  #jobCount = 0
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, report: Report) {
+    this.#clock = clock
+    this.#report = report
+  }
+
+  /** Call it when a job starts, which tells the program that the cluster is back. */
+  noteJob(): void {
+    this.#jobCount += 1
+  }
+
+  readonly report: Report = (error) => {
+    if (error.jobId !== null) return this.#report(error)
+    const nowMs = this.#clock.monotonicMs()
+    for (const [fault, { reportedMs }] of this.#faults) {
+      if (nowMs - reportedMs < REPEAT_MS) break
+      this.#faults.delete(fault)
     }
     const fault = faultOf(error)
-    if (reportedMs.has(fault)) return
-    reportedMs.set(fault, nowMs)
-    report(error)
+    const known = this.#faults.get(fault)
+    if (known !== undefined) {
+      // If only some partitions are away, jobs start all the time. So even then reports keep a gap.
+      const sinceMs = this.#jobCount > known.jobCount ? known.reportedMs : known.metMs
+      known.metMs = nowMs
+      if (error.code !== 'UNAVAILABLE' || nowMs - sinceMs <= OUTAGE_GAP_MS) return
+      this.#faults.delete(fault)
+    }
+    this.#faults.set(fault, { reportedMs: nowMs, metMs: nowMs, jobCount: this.#jobCount })
+    this.#report(error)
   }
 }
 
