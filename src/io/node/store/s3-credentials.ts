@@ -17,6 +17,8 @@ export type CredentialSource = () => Promise<Credentials>
 
 const SDK = '@aws-sdk/credential-provider-node'
 const SDK_TIMEOUT_MS = 30_000
+/** Temporary credentials are renewed this long before they expire, as the SDK itself would. */
+const RENEW_AHEAD_MS = 5 * 60_000
 const MESSAGE_LENGTH_MAX = 400
 
 /** Asks nobody yet. Throws StoreError INVALID. */
@@ -100,28 +102,56 @@ function profileIn(text: string, profile: string): Credentials {
   throw new StoreError('INVALID', message)
 }
 
+type SdkProvider = () => Promise<Credentials & { readonly expiration?: Date | undefined }>
+
+/**
+ * Remembers and renews the credentials here, with a new provider each time. In some releases of the
+ * SDK, a provider whose own renewal fails causes an unhandled rejection, which ends the process
+ * (aws/aws-sdk-js-v3#8280).
+ */
 function sdkSource(load: typeof loadPackage): CredentialSource {
-  let provide: () => Promise<Credentials>
+  const newProvider = providerFactory(load)
+  let known: { readonly credentials: Credentials; readonly expiresMs: number } | null = null
+  let renewal: Promise<Credentials> | null = null
+  const renew = async (): Promise<Credentials> => {
+    known = await askSdk(newProvider)
+    return known.credentials
+  }
+  return async () => {
+    const leftMs = known === null ? 0 : known.expiresMs - Date.now()
+    if (known !== null && leftMs > RENEW_AHEAD_MS) return known.credentials
+    renewal ??= renew().finally(() => (renewal = null))
+    if (known === null || leftMs <= 0) return renewal
+    // The old credentials are still valid, and the next request tries again.
+    renewal.catch(() => undefined)
+    return known.credentials
+  }
+}
+
+function providerFactory(load: typeof loadPackage): () => SdkProvider {
   try {
-    // The provider remembers credentials, and renews them before they expire.
-    provide = (load(SDK) as { defaultProvider(): typeof provide }).defaultProvider()
+    const sdk = load(SDK) as { defaultProvider(): SdkProvider }
+    return sdk.defaultProvider.bind(sdk)
   } catch {
     throw new StoreError(
       'INVALID',
       `backup.s3.credentials=aws needs a package that is missing or does not load; run 'npm install ${SDK}' where highwater is installed`,
     )
   }
-  return async () => {
-    const late = Promise.withResolvers<never>()
-    const timer = setTimeout(() => late.reject(new Error('no answer')), SDK_TIMEOUT_MS).unref()
-    try {
-      return checked(await Promise.race([provide(), late.promise]))
-    } catch (error) {
-      const cause = quotable(error instanceof Error ? error.message : String(error))
-      throw new StoreError('DENIED', `the AWS SDK gave no credentials: ${cause}`)
-    } finally {
-      clearTimeout(timer)
-    }
+}
+
+/** Rejects with StoreError DENIED. */
+async function askSdk(newProvider: () => SdkProvider) {
+  const late = Promise.withResolvers<never>()
+  const timer = setTimeout(() => late.reject(new Error('no answer')), SDK_TIMEOUT_MS).unref()
+  try {
+    const found = await Promise.race([newProvider()(), late.promise])
+    return { credentials: checked(found), expiresMs: found.expiration?.getTime() ?? Infinity }
+  } catch (error) {
+    const cause = quotable(error instanceof Error ? error.message : String(error))
+    throw new StoreError('DENIED', `the AWS SDK gave no credentials: ${cause}`)
+  } finally {
+    clearTimeout(timer)
   }
 }
 

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { StoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
 import { openStore } from './open-store.ts'
@@ -335,15 +335,49 @@ describe('the settings of a store', () => {
     expect((await credentialSourceOf({ accessKeyId: 'x' }, env)()).sessionToken).toBeUndefined()
   })
 
-  it('asks the AWS SDK only if the setting says so, and then before each request', async () => {
-    const answers = [() => Promise.resolve(KEYS), () => Promise.reject(new Error('no role'))]
+  it('asks the AWS SDK only if the setting says so, and names its failure', async () => {
+    const answers = [() => Promise.reject(new Error('no role')), () => Promise.resolve(KEYS)]
     const standIn = () => ({ defaultProvider: () => () => answers.shift()?.() })
     expect(() => credentialSourceOf({}, {}, standIn)).toThrow(/found no key/)
     const source = credentialSourceOf({ credentials: 'aws' }, {}, standIn)
-    expect(await source()).toEqual(KEYS)
     expect(await failureOf(source())).toMatch(/^DENIED .*no role/)
+    expect([await source(), await source()]).toEqual([KEYS, KEYS])
     expect(() => credentialSourceOf({ credentials: 'aws' }, {}, () => undefined)).toThrow(
       /npm install @aws-sdk\/credential-provider-node/,
     )
+  })
+
+  it("keeps the AWS SDK's keys through failed refreshes, until they expire", async () => {
+    vi.useFakeTimers({ toFake: ['Date'], now: 0 })
+    onTestFinished(() => void vi.useRealTimers())
+    let [isDown, askedCount] = [false, 0]
+    const ask = async () => {
+      askedCount += 1
+      if (isDown) throw new Error('STS is down')
+      const expiration = new Date(Date.now() + 60 * 60_000)
+      return { ...KEYS, accessKeyId: `minute ${Date.now() / 60_000}`, expiration }
+    }
+    // Some releases of the SDK leave a rejection unhandled when a provider refreshes its own keys.
+    const defaultProvider = () => {
+      let first: ReturnType<typeof ask> | undefined
+      return () => (first ? expect.unreachable('a provider was used again') : (first = ask()))
+    }
+    const source = credentialSourceOf({ credentials: 'aws' }, {}, () => ({ defaultProvider }))
+    const keyAt = async (minute: number): Promise<string> => {
+      vi.setSystemTime(minute * 60_000)
+      const [{ accessKeyId }] = await Promise.all([source(), source()])
+      await new Promise((resolve) => setImmediate(resolve))
+      return accessKeyId
+    }
+    expect([await keyAt(0), await keyAt(54), askedCount]).toEqual(['minute 0', 'minute 0', 1])
+    isDown = true
+    expect([await keyAt(56), await keyAt(57), askedCount]).toEqual(['minute 0', 'minute 0', 3])
+    expect(await failureOf(keyAt(61))).toMatch(/^DENIED .*STS is down/)
+    isDown = false
+    expect([await keyAt(62), await keyAt(120), await keyAt(121)]).toEqual([
+      'minute 62',
+      'minute 62',
+      'minute 120',
+    ])
   })
 })
