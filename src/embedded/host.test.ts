@@ -1,8 +1,17 @@
 /** What a host does to an open log: it changes its directory, removes the lock, or runs out of descriptors. */
 import { execFileSync } from 'node:child_process'
-import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { byDepth } from '../../test/harness/depth.ts'
+import { machineIo } from './index.ts'
 import { codeOf, open, path, values, withLogs } from './embedded-logs.fixture.ts'
 import { Shop, upTo } from './losses/shop.fixture.ts'
 
@@ -176,6 +185,40 @@ test("a log outlives a deploy that removes the program's folder", () => {
 
 test("a node outlives a deploy that removes the program's folder", { tags: 'long' }, () => {
   expect(() => deployUnder("await (await load('node/embedded')).startNode({ data })")).not.toThrow()
+})
+
+test.each([
+  ['dist/../data/shop', 'data/shop'],
+  ['dist/bin/../../data/shop', 'data/shop'],
+  ['dist/../link/../data/shop', 'elsewhere/data/shop'],
+])('the path %s opens although dist does not exist', async (given, real) => {
+  mkdirSync(`${path}/elsewhere/target`, { recursive: true })
+  symlinkSync(`${path}/elsewhere/target`, `${path}/link`)
+  const syncDirectory = vi.spyOn(machineIo.disk, 'syncDirectory')
+  onTestFinished(() => syncDirectory.mockRestore())
+  const log = await open(`${path}/${given}`)
+  await log.commit('a')
+  await log.close()
+  expect(syncDirectory).toHaveBeenCalledWith(`${path}/${real}`.replace(/\/shop$/, ''))
+  expect(await values(await open(`${path}/${real}`))).toEqual(['a'])
+})
+
+test.each<[string, () => void]>([
+  ['has no SharedArrayBuffer', () => vi.stubGlobal('SharedArrayBuffer', undefined)],
+  [
+    'forbids Atomics.wait',
+    () => vi.stubGlobal('Atomics', { wait: () => expect.unreachable('on this thread') }),
+  ],
+])("a log opens after a crash in a host that %s, as Electron's renderers do", async (_, limit) => {
+  const first = await open()
+  await first.commit('a')
+  // The stamp that a crash leaves behind makes the next opening wait for a moment.
+  const stamp = readFileSync(`${path}/highwater.holder`)
+  await first.close()
+  writeFileSync(`${path}/highwater.holder`, stamp)
+  onTestFinished(() => void vi.unstubAllGlobals())
+  limit()
+  expect(await values(await open())).toEqual(['a'])
 })
 
 test('LOCKED names the ways to run several instances of a program', async () => {

@@ -422,8 +422,10 @@ export async function syncAncestors(disk: AsyncDisk, path: string): Promise<void
     try {
       await disk.syncDirectory(parent)
     } catch (error) {
-      if (error instanceof DiskError && error.code === 'DENIED') return
-      throw error
+      const code = error instanceof DiskError ? error.code : null
+      if (code === 'DENIED') return
+      // In `dist/../data`, the folder `dist` is no real parent, and need not exist.
+      if (code !== 'NOT_FOUND' || !path.includes('..')) throw error
     }
   }
 }

@@ -22,6 +22,7 @@ import { dirname, join } from 'node:path'
 import { DiskError } from '../../disk.ts'
 import type { DirectoryEntry, Disk, DiskSpace, FileStat } from '../../disk.ts'
 import { waitingForHeldFiles } from '../../held-files.ts'
+import { block } from './block.ts'
 import { NodeDiskFile } from './disk-file.ts'
 import { diskError } from '../errors.ts'
 import { logFilesMax } from '../process/limits.ts'
@@ -77,10 +78,6 @@ export const nodeDisk: Disk =
 
 function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, delayMs))
-}
-
-function block(delayMs: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs)
 }
 
 /** Runs an asynchronous `node:fs` call and turns its error into a DiskError. */

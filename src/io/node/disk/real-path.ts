@@ -11,8 +11,14 @@ export function diskAtRealPath(disk: Disk, dir: string): Disk {
   const base = workingDirectory()
   const real = realPathSoFar(absolutePath(base, dir))
   if (real === resolve(base ?? sep, dir) && !dir.includes('..')) return disk
+  // A log flushes the parents of its directory. In `dist/../data/shop` they lead through `dist` too.
+  const parents = new Map<string, string>()
+  for (let child = dir; dirname(child) !== child; child = dirname(child))
+    parents.set(dirname(child), realPathSoFar(absolutePath(base, dirname(child))))
   return new AnchoredDisk(disk, (path) =>
-    path === dir || path.startsWith(`${dir}/`) ? real + path.slice(dir.length) : path,
+    path === dir || path.startsWith(`${dir}/`)
+      ? real + path.slice(dir.length)
+      : (parents.get(path) ?? path),
   )
 }
 
@@ -25,6 +31,9 @@ export function realPathSoFar(path: string): string {
     // The first use of the path reports any other error.
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
     const parent = dirname(path)
-    return isMissing && parent !== path ? join(realPathSoFar(parent), basename(path)) : path
+    if (!isMissing || parent === path) return path
+    // After `missing/..`, the path may go on through parts that exist.
+    const shorter = join(realPathSoFar(parent), basename(path))
+    return shorter === path ? path : realPathSoFar(shorter)
   }
 }

@@ -16,6 +16,7 @@ import {
 import { HOLDER_FILE } from '../../lock/file-lock.ts'
 import type { Stamp } from '../../lock/file-lock.ts'
 import { nodeEntropy } from '../entropy.ts'
+import { block } from './block.ts'
 
 interface Holder {
   readonly id: string
@@ -92,7 +93,7 @@ export class StampFile implements Stamp {
   }
 
   async sleep(delayMs: number): Promise<void> {
-    if (delayMs < SHORT_MS) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs)
+    if (delayMs < SHORT_MS) block(delayMs)
     else await new Promise((resolve) => void setTimeout(resolve, delayMs))
   }
 
