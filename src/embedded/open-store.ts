@@ -1,12 +1,18 @@
 /** `openStore` of the embedded log. */
 import { META_PROPERTIES } from '../log/index.ts'
-import { instrumentCommits, missingStore } from '../machine/index.ts'
-import type { Log, OpenLogOptions, OptionNames } from '../machine/index.ts'
-import { OpenedStore, refuseUnknown, settingsOf, STORE_OPTIONS } from '../store/index.ts'
-import type { AnyStore, ReadableStore, StoreMachineOptions, StoreSettings } from '../store/index.ts'
+import { defineBuiltIn, instrumentCommits } from '../machine/index.ts'
+import type { BuiltInMachine, Log, OpenLogOptions, OptionNames } from '../machine/index.ts'
+import {
+  missingStore,
+  OpenedStore,
+  refuseUnknown,
+  settingsOf,
+  STORE_OPTIONS,
+} from '../store/index.ts'
+import type { AnyStore, ReadableStore, StoreSettings } from '../store/index.ts'
 import { hasEmbeddedLog } from './directory/internals.ts'
 import { OpenedLog } from './log.ts'
-import { openStateMachine } from './machine/open.ts'
+import { openMachine } from './machine/open.ts'
 import { ioOf, validateOpenArguments } from './open-log.ts'
 
 /** An unknown option is refused. */
@@ -77,8 +83,8 @@ export async function openStore(path: string, options: object): Promise<object> 
     !hasEmbeddedLog(io.disk, path)
   )
     throw missingStore(path)
-  const open = async (rules: StoreMachineOptions) => {
-    const machine = await openStateMachine(path, { ...ofLog, ...rules })
+  const open = async (rules: BuiltInMachine) => {
+    const machine = await openMachine(defineBuiltIn(path, rules), ofLog)
     const { log } = machine
     return { machine, log, retention: log instanceof OpenedLog ? log.retention : null }
   }

@@ -7,7 +7,6 @@
  */
 import { assert, crc32c } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
-import { missingStore } from './definition.ts'
 import type { MachineDefinition } from './definition.ts'
 import { missingFields } from './fingerprint.ts'
 import {
@@ -142,8 +141,12 @@ export class AppliedState implements CheckedState {
     if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes: data.length }
   }
 
-  /** Returns the result of `apply`, or {@link NOT_APPLIED}. */
-  applyRecord(record: LogRecord): unknown {
+  /**
+   * Returns the result of `apply`, or {@link NOT_APPLIED}.
+   *
+   * @param own the change that this instance has committed at that offset, if there is one
+   */
+  applyRecord(record: LogRecord, own?: EncodedChange): unknown {
     const { offset, value } = record
     assert(offset === this.end, 'A state machine applies each record once, in order')
     const upgrade = upgradeOf(record)
@@ -153,7 +156,7 @@ export class AppliedState implements CheckedState {
     } else if (this.#counts(record)) {
       const { rules, state } = this
       try {
-        result = rules.apply(state, rules.decodeChange(value, offset), offset)
+        result = rules.apply(state, rules.decodeChange(value, offset, own), offset)
       } catch (error) {
         throw withAdvice(error as LogError, offset)
       }
@@ -191,8 +194,8 @@ export class AppliedState implements CheckedState {
   /** The state that an upgrade would give now. It changes nothing. Throws LogError INVALID. */
   tryUpgrade(version: number): object {
     const target = this.definition.rulesOf(version, 'the upgrade')
-    if (this.end === 0 && this.definition.store?.mayCreate === false)
-      throw missingStore(this.definition.path)
+    const missingError = this.definition.builtIn?.missingError
+    if (this.end === 0 && missingError) throw missingError(this.definition.path)
     if (this.end === 0) return target.initial()
     const { rules, definition } = this
     if (definition.misspelled !== null) {

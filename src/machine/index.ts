@@ -1,5 +1,6 @@
 /** What the embedded and the replicated log share. See README.md. */
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
+export type { BuiltInMachine } from './built-in.ts'
 export {
   abortable,
   aborted,
@@ -26,7 +27,9 @@ export type {
   StateMachineOptions,
   StateOf,
 } from './contracts.ts'
-export { MachineDefinition, missingStore } from './definition.ts'
+export { defineMachine } from './define.ts'
+export { defineBuiltIn } from './definition.ts'
+export type { MachineDefinition } from './definition.ts'
 export { classOf, isRootPrototype, located, refusedPrimitive } from './encoding/json-values.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
 export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
@@ -97,8 +100,8 @@ export type { DamagedRange, LogRecord } from './log/reading.ts'
 export { nodeUtil } from './node-util.ts'
 export { differsFrom, RuleCheck } from './rule-check.ts'
 export type { ListedFingerprint } from './rule-check.ts'
-export { copyOf, ENCODE_IN_PARTS, STORE_RULES, TAKES_EARLIER_CHANGE } from './rules.ts'
-export type { EncodedChange, StoreRules } from './rules.ts'
+export { copyOf } from './rules.ts'
+export type { EncodedChange } from './rules.ts'
 export { shownStateOf } from './shown-state.ts'
 export type { ShownState } from './shown-state.ts'
 export { MachineStatus } from './status.ts'

@@ -9,11 +9,12 @@ export class ReducerCheck {
   readonly #applied: AppliedState
   readonly #report: (event: LogEvent) => void
   #firstChecksum: number | null = null
-  #isDone = false
+  #isDone: boolean
 
   constructor(applied: AppliedState, report: (event: LogEvent) => void) {
     this.#applied = applied
     this.#report = report
+    this.#isDone = applied.definition.builtIn !== null
   }
 
   /** Call it right after `apply`. */

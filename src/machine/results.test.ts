@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { MachineDefinition } from './definition.ts'
+import { defineMachine } from './define.ts'
 import { copyResult, isObject } from './encoding/copy-result.ts'
 import { ResultCheck } from './result-check.ts'
 
@@ -51,7 +51,7 @@ test('a result is copied with a cycle, at any depth, and from another realm', ()
 
 function checkWith(copyResults?: boolean) {
   const messages: string[] = []
-  const definition = new MachineDefinition('log', { initial: () => ({}), apply() {}, copyResults })
+  const definition = defineMachine('log', { initial: () => ({}), apply() {}, copyResults })
   return { messages, check: new ResultCheck(definition, (it) => messages.push(it.message)) }
 }
 

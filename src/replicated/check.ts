@@ -1,13 +1,7 @@
 /** Replays into a scratch state: for `checkStateMachine`, and to compare with copies that have closed. */
 import type { ClusterClient } from '../client/index.ts'
-import {
-  AppliedState,
-  differsFrom,
-  MachineDefinition,
-  RuleCheck,
-  RUNNING,
-} from '../machine/index.ts'
-import type { Fingerprint, MachineCheck } from '../machine/index.ts'
+import { AppliedState, defineMachine, differsFrom, RuleCheck, RUNNING } from '../machine/index.ts'
+import type { Fingerprint, MachineCheck, MachineDefinition } from '../machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
@@ -21,7 +15,7 @@ export async function checkMachine<State>(
   settings: LogSettings,
 ): Promise<MachineCheck<State>> {
   try {
-    const definition = new MachineDefinition(`'${name}'`, settings)
+    const definition = defineMachine(`'${name}'`, settings)
     const applied = await abortable(settings.signal, async () =>
       replay(await openStore(client, name, { ...settings, readOnly: true }), definition),
     )

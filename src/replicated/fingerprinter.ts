@@ -46,8 +46,8 @@ export class Fingerprinter {
 
   /** Call it when the machine has opened. */
   start(): void {
-    const { check, definition, end } = this.#applied
-    if (check !== null && definition.namesVersion && !definition.store) this.#coveredEnd = end
+    const { definition, end } = this.#applied
+    if (definition.builtIn === null && definition.namesVersion) this.#coveredEnd = end
   }
 
   /** Call it after applying changes. */

@@ -1,8 +1,9 @@
 /** Puts a store (`src/store`) on a replicated state machine. */
 import type { ClusterClient } from '../client/index.ts'
 import type { ConnectionOptions } from '../client/options/index.ts'
+import type { BuiltInMachine } from '../machine/index.ts'
 import { OpenedStore, settingsOf } from '../store/index.ts'
-import type { AnyStore, StoreMachineOptions, StoreSettings } from '../store/index.ts'
+import type { AnyStore, StoreSettings } from '../store/index.ts'
 import type { Log, LogSettings } from './api.ts'
 import type { ReplicatedLog } from './log.ts'
 import { ReadOnlyMachine } from './read-only/state-machine.ts'
@@ -36,11 +37,11 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
 ): Promise<Store<Tables, Event> & { readonly log: ReplicatedLog }> {
   const settings = settingsOf(`'${name}'`, options)
   const { timeoutMs = TIMEOUT_MS, compression, onEvent, signal } = options
-  const open = async (rules: StoreMachineOptions) => {
-    const all = { timeoutMs, compression, onEvent, signal, ...rules }
+  const open = async (rules: BuiltInMachine) => {
+    const all = { timeoutMs, compression, onEvent, signal }
     const machine = await (settings.isReadOnly
-      ? ReadOnlyMachine.open(client, name, all)
-      : ReplicatedMachine.open(client, name, all))
+      ? ReadOnlyMachine.openBuiltIn(client, name, all, rules)
+      : ReplicatedMachine.openBuiltIn(client, name, all, rules))
     return { machine, log: machine.log, retention: machine.retention }
   }
   const store: object = await OpenedStore.open(

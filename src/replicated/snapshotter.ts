@@ -7,7 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask } from '../log/index.ts'
-import { splitSnapshot } from '../machine/index.ts'
+import { splitSnapshot, versionAt } from '../machine/index.ts'
 import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
 import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
@@ -185,15 +185,10 @@ export class Snapshotter {
 
   /** Equal states may have different bytes, as when their keys are in another order. */
   #isSameState(a: Buffer, b: Buffer): boolean {
-    const definition = this.#definition
     const comparable = (bytes: Buffer): object => {
-      const state = definition.decodeSnapshot(bytes)
-      // A store keeps its rows in private fields, which a deep comparison cannot see. So it is
-      // encoded again: one release of Highwater gives equal stores equal bytes.
-      return [
-        splitSnapshot(bytes).upgrades,
-        definition.store ? [...definition.store.chunksOf(state)] : state,
-      ]
+      const { upgrades, state } = splitSnapshot(bytes)
+      const rules = this.#definition.rulesOf(versionAt(upgrades, Infinity), 'its snapshot')
+      return [upgrades, rules.comparable(rules.decodeState(state))]
     }
     return (
       a.equals(b) ||

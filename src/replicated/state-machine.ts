@@ -14,9 +14,10 @@ import {
   COMMIT_OPTIONS,
   CommitQueue,
   countFailedSnapshot,
+  defineBuiltIn,
+  defineMachine,
   ERASE_OPTIONS,
   History,
-  MachineDefinition,
   MachineStatus,
   NOT_APPLIED,
   RuleCheck,
@@ -26,10 +27,12 @@ import {
   versionAt,
 } from '../machine/index.ts'
 import type {
+  BuiltInMachine,
   ChangesOptions,
   Commit,
   EncodedChange,
   LogRecord,
+  MachineDefinition,
   OpenReaderOptions,
 } from '../machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
@@ -37,6 +40,7 @@ import type {
   CallOptions,
   CommitOptions,
   EraseOptions,
+  LogSettings,
   MachineSettings,
   StateMachine,
   UpgradeOptions,
@@ -58,15 +62,19 @@ import { upgradeLog } from './upgrader.ts'
 /** Closing waits no longer for its fingerprint to be stored. */
 const FINGERPRINT_MS = 2000
 
+interface OwnChange {
+  /** An upgrade has none. */
+  readonly change?: EncodedChange
+  /** Gets what `apply` has returned. */
+  readonly takeResult: (result: unknown) => void
+}
+
 export class ReplicatedMachine<
   State extends object,
   Change,
   Result,
   Stored = Change,
 > implements StateMachine<State, Change, Result, Stored> {
-  /** A setting for rules that come with Highwater, such as the queue's: they get no fingerprint, their snapshots no trial decoding, their results no check, and a replay at most one snapshot. */
-  static readonly TRUSTED_RULES = Symbol('trusted rules')
-
   readonly log: ReplicatedLog
   readonly #store: Store
   readonly #applied: AppliedState
@@ -78,12 +86,12 @@ export class ReplicatedMachine<
   readonly #snapshotter: Snapshotter
   readonly #metaLimit: MetaLimit
   readonly #fingerprinter: Fingerprinter
-  /** Null for trusted rules, whose owner reports its own errors. */
+  /** Null for a built-in machine with `ownerReportsErrors`. */
   #stops: StopReporter | null = null
   /** Of all changes since the log began. The same in every copy. */
   #appliedBytes = 0
-  /** By the offsets of this copy's commits: takes the result of `apply`. */
-  readonly #ownChanges = new Map<number, (result: unknown) => void>()
+  /** By offset: what this instance has committed there. */
+  readonly #ownChanges = new Map<number, OwnChange>()
   /** Commits wait for these: an upgrade, the pause for one, and the snapshot after one. None rejects. */
   readonly #holds = new Set<Promise<unknown>>()
   /** Resolves when the calls of `upgrade` so far have ended, in whichever way. */
@@ -93,7 +101,7 @@ export class ReplicatedMachine<
   /** Of the last upgrade that did not count. */
   #lastAttemptOffset = -1
   #hasReplayed = false
-  /** Set while the log is replayed by trusted rules. */
+  /** Set during the replay of a built-in machine with `snapshotsAfterReplay`. */
   #deferred: { isSnapshotDue: boolean } | null = null
 
   private constructor(store: Store, definition: MachineDefinition) {
@@ -142,27 +150,38 @@ export class ReplicatedMachine<
   static async open<State extends object, Change, Result = void, Previous = State, Input = Change>(
     client: ClusterClient,
     name: string,
-    settings: MachineSettings<State, Change, Result, Previous, Input> & {
-      readonly [ReplicatedMachine.TRUSTED_RULES]?: true
-    },
+    settings: MachineSettings<State, Change, Result, Previous, Input>,
   ): Promise<ReplicatedMachine<State, Input, Result, Change>> {
-    const isTrusted = ReplicatedMachine.TRUSTED_RULES in settings
-    const definition = new MachineDefinition(
-      `'${name}'`,
-      isTrusted ? { copyResults: false, ...settings } : settings,
-    )
-    const mayCreate = definition.store?.mayCreate ?? true
+    return ReplicatedMachine.#open(client, name, settings, defineMachine(`'${name}'`, settings))
+  }
+
+  /** The same for one of Highwater's own machines. */
+  static async openBuiltIn<State extends object, Change>(
+    client: ClusterClient,
+    name: string,
+    settings: LogSettings,
+    machine: BuiltInMachine<State, Change>,
+  ): Promise<ReplicatedMachine<State, Change, unknown>> {
+    return ReplicatedMachine.#open(client, name, settings, defineBuiltIn(`'${name}'`, machine))
+  }
+
+  static async #open<State extends object, Input, Result, Change>(
+    client: ClusterClient,
+    name: string,
+    settings: LogSettings,
+    definition: MachineDefinition,
+  ): Promise<ReplicatedMachine<State, Input, Result, Change>> {
     const store = await openStore(client, name, {
       ...settings,
       exclusive: false,
-      mayCreate,
+      mayCreate: definition.builtIn?.missingError === undefined,
       isMachine: true,
     })
     const machine = new ReplicatedMachine<State, Input, Result, Change>(store, definition)
     try {
       await abortable(settings.signal, () =>
         store.retention.configureAround(definition.history, async () => {
-          await machine.#replay(isTrusted)
+          await machine.#replay()
           await machine.#becomeWriter(settings.exclusive === true)
         }),
       )
@@ -310,7 +329,8 @@ export class ReplicatedMachine<
     return hold
   }
 
-  async #send(commit: Commit<CommitOptions>, { record, version }: EncodedChange): Promise<void> {
+  async #send(commit: Commit<CommitOptions>, change: EncodedChange): Promise<void> {
+    const { record, version } = change
     assert(
       !this.#applied.mustSnapshotFirst,
       'No change comes between the first upgrade and its snapshot',
@@ -323,8 +343,8 @@ export class ReplicatedMachine<
     let result: unknown = NOT_APPLIED
     let offset = -1
     let failure: unknown = null
-    const onStored = (at: number) =>
-      this.#ownChanges.set(at, (applied) => (result = this.#commits.takeResult(commit, applied)))
+    const takeResult = (applied: unknown) => (result = this.#commits.takeResult(commit, applied))
+    const onStored = (at: number) => this.#ownChanges.set(at, { change, takeResult })
     try {
       offset = await this.#store.writer.commit([record], { signal, ifEnd, onStored })
       if (result === NOT_APPLIED) await this.#follower.reach(offset + 1, signal)
@@ -339,11 +359,11 @@ export class ReplicatedMachine<
     this.#commits.reject(commit, failure ?? new LogError('OUT_OF_RANGE', message, undefined, true))
   }
 
-  async #replay(areRulesTrusted: boolean): Promise<void> {
+  async #replay(): Promise<void> {
     const applied = this.#applied
     const { fingerprints, report, stops, records, commitRight, manifestsEndAtOpening } = this.#store
-    this.#encoder.checksFormat = !areRulesTrusted
-    if (!areRulesTrusted) {
+    const { ownerReportsErrors, snapshotsAfterReplay } = applied.definition.builtIn ?? {}
+    if (!ownerReportsErrors) {
       const message = commitRight.refusal
       if (message !== null) report({ level: 'warn', event: 'log.not.writable', message })
       this.#stops = new StopReporter(stops, records.client.io.clock, () => this.sync())
@@ -353,10 +373,10 @@ export class ReplicatedMachine<
       )
     }
     await this.#loadSnapshot(manifestsEndAtOpening)
-    if (areRulesTrusted) this.#deferred = { isSnapshotDue: false }
+    if (snapshotsAfterReplay) this.#deferred = { isSnapshotDue: false }
     await this.#follower.start()
     this.#encoder.warnIfUntried()
-    if (!areRulesTrusted) await this.#fingerprinter.afterReplay()
+    if (!ownerReportsErrors) await this.#fingerprinter.afterReplay()
     this.#hasReplayed = true
     if (this.#deferred?.isSnapshotDue) void this.#snapshotOrReport(false)
     this.#deferred = null
@@ -385,7 +405,8 @@ export class ReplicatedMachine<
       await this.log.sync()
       await this.#follower.reach(this.log.end)
     }
-    const onStored = (at: number) => this.#ownChanges.set(at, () => this.#ownChanges.delete(at))
+    const onStored = (at: number) =>
+      this.#ownChanges.set(at, { takeResult: () => this.#ownChanges.delete(at) })
     try {
       if (applied.version < version) {
         if (!isForced) applied.refuseHiddenUpgrade('changeFormat', 'stateFormat')
@@ -431,10 +452,10 @@ export class ReplicatedMachine<
 
   #apply(record: LogRecord): void {
     const { offset, value } = record
-    const result = this.#applied.applyRecord(record)
-    const takeResult = this.#ownChanges.get(offset)
-    takeResult?.(result)
-    const isOwn = takeResult !== undefined
+    const own = this.#ownChanges.get(offset)
+    const result = this.#applied.applyRecord(record, own?.change)
+    own?.takeResult(result)
+    const isOwn = own !== undefined
     const bytesBefore = this.#appliedBytes
     this.#appliedBytes += BATCH_HEADER_SIZE + (value?.length ?? 0)
     if (result === NOT_APPLIED && this.#hasReplayed) this.#noteUpgrade(record, isOwn)

@@ -1,4 +1,5 @@
 import { LogError } from '../log/index.ts'
+import { STORE_VERSION } from '../machine/index.ts'
 
 /**
  * - REFUSED: the function has called `tx.refuse`, now or when its id was first used. The message is
@@ -41,4 +42,17 @@ export function hasCode(error: unknown, code: LogError['code']): error is LogErr
 
 export function closed(label: string): LogError {
   return new LogError('CLOSED', `Cannot use ${label}: it is closed`, undefined, false)
+}
+
+export function missingStore(path: string): LogError {
+  const message = `Cannot open the store ${path}: there is none. Check its name and its place, or first open it without create: false and readOnly`
+  return new LogError('NOT_FOUND', message)
+}
+
+/** @param version that of the log, which is not the one that this release gives a store */
+export function notThisStore(path: string, version: number): LogError {
+  if (version > STORE_VERSION)
+    return new LogError('OUTDATED', `Cannot use the store ${path}: it needs a newer Highwater`)
+  const message = `Cannot open ${path} as a store: it has the records of a log or a state machine. Open it as that, and give the store another name`
+  return new LogError('UNSUITABLE', message)
 }

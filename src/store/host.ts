@@ -1,15 +1,15 @@
 /** What a store needs from the embedded or the replicated log, and the rules that it gives them. */
-import { STORE_RULES, STORE_VERSION } from '../machine/index.ts'
+import { STORE_VERSION } from '../machine/index.ts'
 import type {
   AnyStateMachine,
+  BuiltInMachine,
   LogEvent,
   LogIo,
   LogRecord,
-  MachineOptions,
   ReadableStateMachine,
   Retention,
-  StoreRules,
 } from '../machine/index.ts'
+import { missingStore, notThisStore } from './errors.ts'
 import { decodeRecord, encodeRecord } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import type { Settings } from './settings.ts'
@@ -17,7 +17,6 @@ import { decodeState, encodeState } from './snapshot.ts'
 import { StoreState } from './state.ts'
 
 export type StoreMachine = AnyStateMachine<StoreState, StoreRecord>
-export type StoreMachineOptions = MachineOptions<StoreState, StoreRecord, void>
 
 export interface OpenedParts {
   /** A {@link StoreMachine}, unless the store is read-only. */
@@ -33,7 +32,7 @@ export interface StoreHost {
   /** How long a transaction goes on retrying. */
   readonly timeoutMs: number
   readonly onEvent: ((event: LogEvent) => void) | undefined
-  open(rules: StoreMachineOptions): Promise<OpenedParts>
+  open(rules: BuiltInMachine): Promise<OpenedParts>
 }
 
 /** What the parts of an open store share. */
@@ -43,33 +42,32 @@ export interface StoreContext
   readonly report: (event: LogEvent) => void
 }
 
-/** @param onApplied gets each record, and null for a snapshot */
+/** @param onApplied is called after each record is applied, and with null when a snapshot is loaded */
 export function rulesOf(
   { mayCreate, snapshotBytes }: Settings,
   onApplied: (record: StoreRecord | null) => void,
-): StoreMachineOptions & { readonly [STORE_RULES]: StoreRules } {
-  /** This instance's last record, which it need not parse. */
-  let own: { readonly bytes: Buffer; readonly record: StoreRecord } | null = null
+): BuiltInMachine<StoreState, StoreRecord> {
   return {
     version: STORE_VERSION,
     snapshotBytes,
-    copyResults: false,
     initial: () => new StoreState(),
     apply(state, record, offset) {
       state.apply(record, offset)
       onApplied(record)
     },
-    changeFormat: {
-      encode: (record) => (own = { bytes: encodeRecord(record), record }).bytes,
-      decode: (bytes) => (own?.bytes.equals(bytes) ? own.record : decodeRecord(bytes)),
-    },
+    changeFormat: { encode: encodeRecord, decode: decodeRecord },
+    reusesChanges: true,
     stateFormat: {
-      encode: (state) => Buffer.concat([...encodeState(state)]),
+      encode: encodeState,
       decode(bytes) {
         onApplied(null)
         return decodeState(bytes)
       },
     },
-    [STORE_RULES]: { mayCreate, chunksOf: (state) => encodeState(state as StoreState) },
+    // The rows lie in private fields, which a deep comparison cannot see. One release of Highwater
+    // gives equal stores equal bytes.
+    comparable: (state) => [...encodeState(state)],
+    missingError: mayCreate ? undefined : missingStore,
+    otherVersionError: notThisStore,
   }
 }

@@ -19,8 +19,7 @@ export type {
   TransactOptions,
   StoreSettings,
 } from './contracts.ts'
-export { TransactionError } from './errors.ts'
+export { missingStore, TransactionError } from './errors.ts'
 export type { TransactionErrorCode } from './errors.ts'
-export type { StoreMachineOptions } from './host.ts'
 export { refuseUnknown, settingsOf, STORE_OPTIONS } from './settings.ts'
 export { OpenedStore } from './store.ts'

@@ -1,12 +1,6 @@
 /** Implements {@link AnyStore}, where the members are documented, on either log. */
 import { inMicrotask } from '../io/index.ts'
-import {
-  abortable,
-  disableWriteMethods,
-  emitOrWarn,
-  ERASE_OPTIONS,
-  missingStore,
-} from '../machine/index.ts'
+import { abortable, disableWriteMethods, emitOrWarn, ERASE_OPTIONS } from '../machine/index.ts'
 import type { CallOptions } from '../machine/index.ts'
 import { updateLine } from './appender.ts'
 import type {
@@ -20,7 +14,7 @@ import type {
   Transaction,
   TransactOptions,
 } from './contracts.ts'
-import { closed, invalid } from './errors.ts'
+import { closed, invalid, missingStore } from './errors.ts'
 import { rulesOf } from './host.ts'
 import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
 import { refuseUnknown } from './settings.ts'

@@ -1,14 +1,15 @@
 /** `openStateMachine` and `checkStateMachine` of the embedded log. */
 import {
   AppliedState,
+  defineMachine,
   emitOrWarn,
   instrumentCommits,
-  MachineDefinition,
   RuleCheck,
 } from '../../machine/index.ts'
 import type {
   LogIo,
   MachineCheck,
+  MachineDefinition,
   OpenLogOptions,
   OptionNames,
   StateMachine,
@@ -87,8 +88,21 @@ export async function openStateMachine(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
 ): Promise<StateMachine<object, unknown, unknown> | ReadOnlyStateMachine<object>> {
-  const applied = new AppliedState(new MachineDefinition(path, options))
+  const definition = defineMachine(path, options)
   validateOpenArguments(path, options, MACHINE_OPTIONS)
+  const machine = await openMachine(definition, options)
+  return machine instanceof OpenedMachine
+    ? instrumentCommits(machine, 'commit', path, 'internal')
+    : machine
+}
+
+/** Opens a program's machine or a built-in one. The caller has validated the options. */
+export async function openMachine(
+  definition: MachineDefinition,
+  options: OpenLogOptions | ReadOnlyOptions,
+): Promise<OpenedMachine | ReadOnlyMachine> {
+  const { path } = definition
+  const applied = new AppliedState(definition)
   if (options.readOnly === true) return openReadOnly(applied, options)
   const log = await openForWriting(path, options, { isMachine: true })
   try {
@@ -96,10 +110,7 @@ export async function openStateMachine(
     const machine = new OpenedMachine(log, applied, options)
     await machine.start()
     await markMachineDirectory(log.io.disk, path, applied.check?.fingerprintOf(applied, null))
-    // A store reports its transactions instead.
-    return applied.definition.store
-      ? machine
-      : instrumentCommits(machine, 'commit', path, 'internal')
+    return machine
   } catch (error) {
     // Ignore an error from `close`, so that it does not mask the original error.
     await log.close().catch(() => undefined)
@@ -121,7 +132,7 @@ export async function checkStateMachine<
   path: string,
   options: StateMachineOptions<State, Change, Result, Previous, Input>,
 ): Promise<MachineCheck<State>> {
-  const applied = new AppliedState(new MachineDefinition(path, { ...options, autoUpgrade: true }))
+  const applied = new AppliedState(defineMachine(path, { ...options, autoUpgrade: true }))
   validateOpenArguments(path, options, MACHINE_OPTIONS)
   const machine = await openReadOnly(applied, { ...options, readOnly: true })
   await machine.close()

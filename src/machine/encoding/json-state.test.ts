@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { temporaryFolder } from '../../../test/harness/processes.ts'
 import { openStateMachine } from '../../embedded/index.ts'
-import { Rules } from '../rules.ts'
+import { GuardedRules } from '../guarded-rules.ts'
 import { findLoss } from './find-loss.ts'
 import { decodeJsonState, JSON_BYTES_MAX, JsonStateWriter } from './json-state.ts'
 
@@ -73,7 +73,7 @@ test.for<[string, (state: Lists) => unknown]>([
     },
   ],
 ])('a snapshot has each entry once, although the program %s between its steps', ([, change]) => {
-  const rules = new Rules('/log', { initial: () => ({}), apply() {} }, false)
+  const rules = new GuardedRules('/log', { initial: () => ({}), apply() {} }, false)
   const all = Array.from({ length: 7500 }, (_, index) => index)
   for (const changedAfter of [[1], [2], [3], [1, 2], [1, 2, 3, 4]]) {
     const byKey = Object.fromEntries(all.slice(5000).map((it) => [`k${it}`, it]))

@@ -15,8 +15,6 @@ const STEPS_PER_TURN = 5
 const COPIED_BYTES_PER_STEP = 1024 * 1024
 
 export class SnapshotEncoder {
-  /** False for a format that comes with Highwater, and needs no trial decoding. */
-  checksFormat = true
   readonly #applied: AppliedState
   readonly #clock: Clock
   readonly #report: (event: LogEvent) => void
@@ -106,12 +104,12 @@ export class SnapshotEncoder {
   }
 
   *#encodeState() {
-    const { rules, state } = this.#applied
+    const { rules, state, definition } = this.#applied
     try {
-      return yield* rules.encodeInSteps(state, this.checksFormat)
+      return yield* rules.encodeInSteps(state, true)
     } catch (error) {
       const step = 'Leave this version as it is, and mend the state in the migrate of a new version'
-      throw this.checksFormat ? withStep(error, step) : error
+      throw definition.builtIn ? error : withStep(error, step)
     }
   }
 

@@ -69,7 +69,7 @@ it('rows outlast a snapshot and the removal of others, and those of vanished job
     jobs.filter((_, index) => index % 3 > 0),
   )
   take(2, [])
-  const copy = ROW_SNAPSHOT_FORMAT.decode(ROW_SNAPSHOT_FORMAT.encode(state))
+  const copy = ROW_SNAPSHOT_FORMAT.decode(Buffer.concat(ROW_SNAPSHOT_FORMAT.encode(state)))
   for (const it of [state, copy]) {
     expect(jobs.map(({ id }) => rowOfId(it, id)?.row.token)).toEqual(
       jobs.map((_, index) => (index % 3 > 0 ? undefined : index)),

@@ -39,7 +39,7 @@ import type {
 } from './row-machine.ts'
 import { isOpen, rowOfJob } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
-import { encodeInParts, ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { readSummary, summarize, SUMMARY_OFFSET_MIN, toStoredSummary } from './summary.ts'
 import type { StoredSummary, Summary } from './summary.ts'
 import { TopicExistenceChecker } from './topic-finder.ts'
@@ -431,22 +431,32 @@ export class SharedState {
         else ends.summarized = Math.max(ends.summarized, change.summary.at)
         return applyChange(state, change, offset)
       }
-    const settings = {
-      version: 2,
-      previous: { ...OLD_RULES, apply: noting(OLD_RULES.apply), changeFormat: CHANGE_FORMAT },
-      autoUpgrade: false,
-      initial: initialRowState,
-      migrate,
-      apply: noting(apply),
+    const { initial, stateFormat } = OLD_RULES
+    const version1 = {
+      version: 1,
+      initial,
+      apply: noting(OLD_RULES.apply),
       changeFormat: CHANGE_FORMAT,
-      stateFormat: ROW_SNAPSHOT_FORMAT,
-      ...logSettings,
+      stateFormat: { ...stateFormat, encode: (state: RowState) => [stateFormat.encode(state)] },
     }
-    const machine = await builtInMachines.open<RowState, QueueCommand, RowState>(
+    const machine = await builtInMachines.open<RowState, QueueCommand>(
       client,
       this.layout.state,
-      settings,
-      { encodeInParts, takesEarlierChange: countsAfterUpgrade },
+      logSettings,
+      {
+        version: 2,
+        earlierVersions: [version1],
+        autoUpgrade: false,
+        initial: initialRowState,
+        migrate,
+        apply: noting(apply),
+        changeFormat: CHANGE_FORMAT,
+        stateFormat: ROW_SNAPSHOT_FORMAT,
+        listsFields: true,
+        takesEarlierChange: countsAfterUpgrade,
+        ownerReportsErrors: true,
+        snapshotsAfterReplay: true,
+      },
     )
     await this.#upgradeIfNew(client, machine, machine.appliedEnd, () =>
       upgradeMachine(machine, { isNew: true }),

@@ -47,18 +47,16 @@ export const SNAPSHOT_FORMAT = {
 
 /** Version 2: the same lines, an empty line, and the bytes of the rows (row-table.ts). */
 export const ROW_SNAPSHOT_FORMAT = {
-  encode: (state: RowState): Buffer => Buffer.concat(encodeInParts(state)),
+  /** Most parts are views on the state. */
+  encode({ rows, ...rest }: RowState): Buffer[] {
+    return [SNAPSHOT_FORMAT.encode(rest), Buffer.of(NEWLINE), ...rows.encode()]
+  },
 
   decode(bytes: Buffer): RowState {
     const linesEnd = bytes.indexOf('\n\n') + 1
     const rest = SNAPSHOT_FORMAT.decode(bytes.subarray(0, linesEnd)) as RowState
     return { ...rest, rows: new RowTable(bytes.subarray(linesEnd + 1)) }
   },
-}
-
-/** Most parts are views on the state. */
-export function encodeInParts({ rows, ...rest }: RowState): Buffer[] {
-  return [SNAPSHOT_FORMAT.encode(rest), Buffer.of(NEWLINE), ...rows.encode()]
 }
 
 /** The returned function takes a snapshot of version 2 piece by piece, and filters its rows. */

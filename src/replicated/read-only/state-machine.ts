@@ -8,13 +8,19 @@ import {
   AppliedState,
   CALL_OPTIONS,
   disableWriteMethods,
+  defineBuiltIn,
+  defineMachine,
   History,
-  MachineDefinition,
   MachineStatus,
   RuleCheck,
   shownStateOf,
 } from '../../machine/index.ts'
-import type { ChangesOptions, OpenReaderOptions, ShownState } from '../../machine/index.ts'
+import type {
+  BuiltInMachine,
+  ChangesOptions,
+  OpenReaderOptions,
+  ShownState,
+} from '../../machine/index.ts'
 import type { CallOptions, LogSettings, MachineSettings } from '../api.ts'
 import { abortable } from '../errors.ts'
 import { Follower } from '../follower.ts'
@@ -77,8 +83,28 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
       | (LogSettings & DecodeOptions),
   ): Promise<ReadOnlyMachine<State, Change>> {
     const applied = hasRules(settings)
-      ? new AppliedState(new MachineDefinition(`'${name}'`, settings))
+      ? new AppliedState(defineMachine(`'${name}'`, settings))
       : new LogVersions(name, settings)
+    return ReadOnlyMachine.#open(client, name, settings, applied)
+  }
+
+  /** The same for one of Highwater's own machines. */
+  static async openBuiltIn<State extends object, Change>(
+    client: ClusterClient,
+    name: string,
+    settings: LogSettings,
+    machine: BuiltInMachine<State, Change>,
+  ): Promise<ReadOnlyMachine<State, Change>> {
+    const applied = new AppliedState(defineBuiltIn(`'${name}'`, machine))
+    return ReadOnlyMachine.#open(client, name, settings, applied)
+  }
+
+  static async #open<State extends object, Change>(
+    client: ClusterClient,
+    name: string,
+    settings: LogSettings,
+    applied: AppliedState | LogVersions,
+  ): Promise<ReadOnlyMachine<State, Change>> {
     const store = await openStore(client, name, { ...settings, readOnly: true, isMachine: true })
     const machine = new ReadOnlyMachine<State, Change>(store, applied)
     try {

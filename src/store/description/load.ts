@@ -1,7 +1,7 @@
 /** Loads a store from either log by the store's own rules. It writes nothing, and needs no table's name. */
 import { formatSize } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
-import { AppliedState, MachineDefinition } from '../../machine/index.ts'
+import { AppliedState, defineBuiltIn } from '../../machine/index.ts'
 import type { LogRecord, StateAt } from '../../machine/index.ts'
 import { parseRecord } from '../format.ts'
 import { rulesOf } from '../host.ts'
@@ -58,7 +58,7 @@ class Loading {
     const options = { ...rules, stateFormat: { ...rules.stateFormat, decode } }
     this.#source = source
     this.#limits = limits
-    this.#applied = new AppliedState(new MachineDefinition(source.name, options))
+    this.#applied = new AppliedState(defineBuiltIn(source.name, options))
   }
 
   async run(): Promise<StoreContents> {

@@ -1,0 +1,59 @@
+/**
+ * How Highwater's own state machines, the store and the job queue's state, define themselves. Their
+ * code is tested with each release, so it runs without the guards that a program's rules get in
+ * `guarded-rules.ts`. Programs cannot reach this interface: it is an argument, and no option.
+ */
+import type { LogError } from '../log/index.ts'
+import type { Serializer } from './contracts.ts'
+
+/** The code of one version. No function may change its behaviour once it is released. */
+export interface VersionCode<State extends object = object, Change = unknown> {
+  readonly version: number
+  initial(): State
+  apply(state: State, change: Change, offset: number): unknown
+  /** Takes the state of the version before. Without it, the state stays as it is. */
+  migrate?(state: never): State
+  /** `encode` returns bytes of its own, and the result of `decode` keeps no reference to its bytes. */
+  readonly changeFormat: Serializer<Change>
+  readonly stateFormat: {
+    /**
+     * The parts of a snapshot, which may be views on the state. The event loop may turn between the
+     * parts of a generator, so a large state should use one. Nothing is applied meanwhile.
+     */
+    encode(state: State): Iterable<Buffer>
+    decode(bytes: Buffer): State
+  }
+  /**
+   * The writer applies the very object that it has committed, and does not decode its record. That
+   * object must have the same effect as the decoded one, and nobody may modify it.
+   */
+  readonly reusesChanges?: boolean
+  /** The header of a snapshot lists the fields of the initial state. */
+  readonly listsFields?: boolean
+  /** Tells which changes count although they were written for an earlier version. */
+  takesEarlierChange?(bytes: Buffer | null): boolean
+  /** What two instances compare deeply to tell whether their states are equal. Default: the state. */
+  comparable?(state: State): unknown
+}
+
+export interface BuiltInMachine<
+  State extends object = object,
+  Change = unknown,
+> extends VersionCode<State, Change> {
+  /** The versions before this one, the oldest first. */
+  readonly earlierVersions?: readonly VersionCode[]
+  /** These two are as in `MachineOptions`. */
+  readonly autoUpgrade?: boolean
+  readonly snapshotBytes?: number
+  /** If set, opening creates no log, and fails with this error where it finds an empty one. */
+  readonly missingError?: ((path: string) => LogError) | undefined
+  /** The error for a log whose version is none of these. Default: the advice that a program gets. */
+  readonly otherVersionError?: (path: string, version: number) => LogError
+  /**
+   * On a replicated log: the owner reports all errors. So the machine stores neither why it has
+   * stopped nor a fingerprint, and does not warn that its user may not write.
+   */
+  readonly ownerReportsErrors?: boolean
+  /** On a replicated log: a replay takes at most one snapshot, at its end. */
+  readonly snapshotsAfterReplay?: boolean
+}
