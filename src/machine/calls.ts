@@ -31,10 +31,22 @@ export function isMet(answer: unknown): boolean {
   )
 }
 
-/** The same error, for a commit whose fate is known this far. */
-export function ofCommit({ code, message, cause }: LogError, mayBeStored: boolean): LogError {
-  const fate = mayBeStored ? 'The commit may be stored' : 'The commit is not stored'
-  return new LogError(code, `${message.replace(/\.$/, '')}. ${fate}`, cause, mayBeStored)
+/** An error of {@link ofCommit}. `problem` is its message without the sentence about the commit. */
+type CommitError = LogError & { readonly problem?: string }
+
+/** A copy of the error whose message and `mayBeStored` say whether the commit may be in the log. */
+export function ofCommit(error: CommitError, mayBeStored: boolean): LogError {
+  const { code, message, cause, problem = message.replace(/\.$/, '') } = error
+  const outcome = mayBeStored ? 'The commit may be stored' : 'The commit is not stored'
+  const copy = new LogError(code, `${problem}. ${outcome}`, cause, mayBeStored)
+  // Not enumerable, so that a program which prints the error does not show the text twice.
+  return Object.defineProperty(copy, 'problem', { value: problem })
+}
+
+/** A copy of the error with `mayBeStored: false`. If its message speaks of a commit, it says so too. */
+export function asNotStored(error: CommitError): LogError {
+  if (error.problem !== undefined) return ofCommit(error, false)
+  return new LogError(error.code, error.message, error.cause, false)
 }
 
 export function aborted(signal: AbortSignal): LogError {

@@ -8,6 +8,7 @@ import { within, withProcessKeptAlive } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { AppliedState } from './applied-state.ts'
+import { ofCommit } from './calls.ts'
 import { copyResult } from './encoding/copy-result.ts'
 import type { LogEvent } from './log/options.ts'
 import { ReducerCheck } from './reducer-check.ts'
@@ -182,9 +183,9 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
     this.#sendWaiting()
   }
 
-  #refuse(commit: Commit<Options>, { code, message, cause }: LogError): void {
+  #refuse(commit: Commit<Options>, error: LogError): void {
     this.#stopWaiting(commit)
-    commit.reject(new LogError(code, `${message}. The commit is not stored`, cause, false))
+    commit.reject(ofCommit(error, false))
   }
 
   /** If not, {@link #sendWaiting} is called when that may have changed. */

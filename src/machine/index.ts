@@ -4,6 +4,7 @@ export type { BuiltInMachine } from './built-in.ts'
 export {
   abortable,
   aborted,
+  asNotStored,
   CALL_OPTIONS,
   checkCommitOptions,
   COMMIT_OPTIONS,

@@ -7,6 +7,7 @@
  */
 import { assert } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
+import { asNotStored } from '../machine/index.ts'
 import { hasCode } from './errors.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
@@ -123,6 +124,5 @@ export class Appender {
 /** The same LogError, for a transaction that was not sent. Throws any other error. */
 export function notStored(error: unknown): LogError {
   if (!(error instanceof LogError)) throw error
-  const message = error.message.replace('The commit may be stored', 'The commit is not stored')
-  return new LogError(error.code, message, error.cause, false)
+  return asNotStored(error)
 }

@@ -140,6 +140,7 @@ class AddressWriter {
   }
 }
 
+/** Adds to an error LOCKED who has the directory: in words, and as the field `isThisProcess`. */
 function withOwner(error: unknown): unknown {
   const isLocked = error instanceof LogError && error.code === 'LOCKED'
   if (!isLocked || !(error.cause instanceof DiskError)) return error
@@ -147,11 +148,12 @@ function withOwner(error: unknown): unknown {
   const running = readRunningNode(dir)
   if (running === null) return error
   const self = thisProcess()
-  const who =
-    running.owner.pid === self.pid && running.owner.hostname === self.hostname
-      ? 'this process already does. Close that node first, or start both with shared: true'
-      : `another process does (${describeOwner(running)})`
-  return new LogError('LOCKED', `Cannot use log dir ${dir}: ${who}`, error.cause)
+  const isThisProcess = running.owner.pid === self.pid && running.owner.hostname === self.hostname
+  const who = isThisProcess
+    ? 'this process already does. Close that node first, or start both with shared: true'
+    : `another process does (${describeOwner(running)})`
+  const locked = new LogError('LOCKED', `Cannot use log dir ${dir}: ${who}`, error.cause)
+  return Object.defineProperty(locked, 'isThisProcess', { value: isThisProcess })
 }
 
 /** A client must reach the advertised address anyway, and a certificate names that host. */

@@ -54,8 +54,8 @@ async function run(
     node = await startWithAddressFile(io, sources, stopped, { sharing })
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
-    const error = caught as NodeJS.ErrnoException
-    if (error.code === 'LOCKED' && !setup.sharing && !error.message.includes('shared: true'))
+    const error = caught as NodeJS.ErrnoException & { readonly isThisProcess?: boolean }
+    if (error.code === 'LOCKED' && !setup.sharing && !error.isThisProcess)
       error.message +=
         '. If several instances of a program run, as under pm2 -i, start each with shared: true'
     return { code: REFUSALS.find((code) => code === error.code) ?? 'FAILED', error }
