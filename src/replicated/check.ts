@@ -5,8 +5,8 @@ import type { Fingerprint, MachineCheck, MachineDefinition } from '../machine/in
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
-import { openStore } from './storage/store.ts'
-import type { Store } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
+import type { Store } from './storage/open.ts'
 
 /** Takes the settings of a machine, and ends the client. Rejects with LogError. */
 export async function checkMachine<State>(

@@ -4,7 +4,7 @@ import * as embedded from '../embedded/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 
 type Settings = Pick<embedded.OpenLogOptions, keyof LogSettings & keyof embedded.OpenLogOptions>
 type Definition<S extends object, C, R> = Omit<MachineSettings<S, C, R>, keyof LogSettings | 'skip'>

@@ -5,7 +5,7 @@ import { filesWith, MARK } from '../../test/harness/traces.ts'
 import { openLog, openStateMachine } from '../embedded/index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 
 const RULES = {
   ...LIST,

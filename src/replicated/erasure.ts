@@ -7,7 +7,7 @@ import type { EraseOptions } from '../machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { asLogError, closed } from './errors.ts'
 import type { DueSnapshot } from './snapshotter.ts'
-import type { Store } from './storage/store.ts'
+import type { Store } from './storage/open.ts'
 
 /** A copy that has not read a change by then loads a snapshot, and cannot tell that change's result. */
 const CATCH_UP_MS = 1_000

@@ -7,7 +7,7 @@ import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { checksumInSteps, RUNNING } from '../machine/index.ts'
 import type { AppliedState, SnapshotEncoder } from '../machine/index.ts'
-import type { Store } from './storage/store.ts'
+import type { Store } from './storage/open.ts'
 
 const DELAY_MS = 5_000
 /** Commits wait while a checksum is computed, so the next one comes so many times its duration later. */

@@ -3,7 +3,7 @@ import { LogError } from '../log/index.ts'
 import type { MachineStatus } from '../machine/index.ts'
 import { Reader } from './partition/reader.ts'
 import type { Batch } from './partition/reader.ts'
-import type { Store } from './storage/store.ts'
+import type { Store } from './storage/open.ts'
 
 /** Its calls throw LogError. */
 interface FollowerHost {

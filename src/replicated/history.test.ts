@@ -12,7 +12,7 @@ import {
 import type { Place } from './history-suite.fixture.ts'
 import { moveToCluster, moveToDirectory } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 
 function inCluster(world: LogWorld): Place {
   return {

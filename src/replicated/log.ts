@@ -28,8 +28,8 @@ import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
 import { sync } from './partition/sync.ts'
 import type { SnapshotFilter } from './storage/snapshots.ts'
-import { openStore } from './storage/store.ts'
-import type { Store, StoreSettings } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
+import type { Store, StoreSettings } from './storage/open.ts'
 
 const WRITE_METHODS = ['commit', 'commitAll', 'truncateBefore', 'erase', 'saveSnapshot']
 

@@ -7,7 +7,7 @@ import type { ReplicatedMachine } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
 import { Snapshots } from './storage/snapshots.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 
 const VERSION_2 = { version: 2, previous: LIST }
 /** Its changes never make a snapshot due here, but 100 positions do. */

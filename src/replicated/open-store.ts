@@ -8,7 +8,7 @@ import type { Log, LogSettings } from './api.ts'
 import type { ReplicatedLog } from './log.ts'
 import { ReadOnlyMachine } from './read-only/state-machine.ts'
 import { ReplicatedMachine } from './state-machine.ts'
-import { TIMEOUT_MS } from './storage/store.ts'
+import { TIMEOUT_MS } from './storage/open.ts'
 
 /** An unknown option is refused. */
 export interface StoreOptions<Tables, Event = unknown>

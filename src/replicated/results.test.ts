@@ -19,7 +19,7 @@ import {
   RESULTS,
 } from './results-suite.fixture.ts'
 import type { Place } from './results-suite.fixture.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 import { expectRefusal } from './versions-suite.fixture.ts'
 
 const sorted = (offsets: number[]): number[] => [...new Set(offsets)].sort((a, b) => a - b)

@@ -7,7 +7,7 @@ import { ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
 import type { Manifest } from './storage/format.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 import { META } from './storage/topics.ts'
 import { crc32c } from '../base/index.ts'
 

@@ -11,7 +11,7 @@ import { splitSnapshot, versionAt } from '../machine/index.ts'
 import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
 import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
-import type { Store } from './storage/store.ts'
+import type { Store } from './storage/open.ts'
 
 /** How long a copy waits for another one's snapshot. */
 const PATIENCE_MS = 10_000

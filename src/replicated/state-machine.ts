@@ -55,8 +55,8 @@ import type { Batch } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import type { DueSnapshot } from './snapshotter.ts'
 import { StopReporter } from './stop-reporter.ts'
-import { openStore } from './storage/store.ts'
-import type { Store } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
+import type { Store } from './storage/open.ts'
 import { upgradeLog } from './upgrader.ts'
 
 /** Closing waits no longer for its fingerprint to be stored. */

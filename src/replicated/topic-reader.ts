@@ -11,8 +11,8 @@ import type { LogSettings } from './api.ts'
 import { hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import { KEEP_HEADER, LogVersions } from './read-only/log-versions.ts'
-import { openStore } from './storage/store.ts'
-import type { Store } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
+import type { Store } from './storage/open.ts'
 
 /**
  * How many records before the first delivered one are searched for upgrades. A state machine stores

@@ -8,7 +8,7 @@
 import { LogError } from '../log/index.ts'
 import { encodeUpgrade } from '../machine/index.ts'
 import type { AppliedState } from '../machine/index.ts'
-import type { Store } from './storage/store.ts'
+import type { Store } from './storage/open.ts'
 
 const ATTEMPTS_MAX = 10
 const PAUSE_MS = { min: 1000, max: 20_000 }

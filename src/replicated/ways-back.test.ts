@@ -19,7 +19,7 @@ import {
   moveToDirectory,
 } from './move/move.ts'
 import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
-import { openStore } from './storage/store.ts'
+import { openStore } from './storage/open.ts'
 import {
   expectRefusal,
   ROLLING_STORIES,

@@ -12,7 +12,7 @@ import {
 } from '../../src/replicated/inspect/index.ts'
 import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
 import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
-import { openStore } from '../../src/replicated/storage/store.ts'
+import { openStore } from '../../src/replicated/storage/open.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
 function open(world: LogWorld, keepChangesMs?: number, timeoutMs = 8_000) {

@@ -4,7 +4,7 @@ import { createTopic, deleteTopics } from '../../client/admin/index.ts'
 import { fill } from '../history-suite.fixture.ts'
 import { ReplicatedLog } from '../index.ts'
 import { codeOf, failureOf, LogWorld } from '../log-world.fixture.ts'
-import { openStore } from '../storage/store.ts'
+import { openStore } from '../storage/open.ts'
 import { deleteLog, describeLog, findLog, operateLog, planTopicTrim, statusesOf } from './index.ts'
 
 test(

@@ -11,7 +11,7 @@ import { hasCode } from '../errors.ts'
 import { ReplicatedLog } from '../log.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import type { Store } from '../storage/store.ts'
+import type { Store } from '../storage/open.ts'
 import type { Side } from './copy.ts'
 
 export function directorySide(log: EmbeddedLog, io: LogIo): Side {

@@ -8,7 +8,7 @@ import { ReadOnlyMachine, ReplicatedLog, ReplicatedMachine } from '../index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from '../log-world.fixture.ts'
 import { Partition } from '../partition/partition.ts'
 import { sync } from '../partition/sync.ts'
-import { openStore } from '../storage/store.ts'
+import { openStore } from '../storage/open.ts'
 
 function read(world: LogWorld, settings: object = {}, client = world.client()) {
   return ReadOnlyMachine.open<object, string>(client, 'log', {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { failureOf, LogWorld } from '../log-world.fixture.ts'
-import { openStore } from './store.ts'
+import { openStore } from './open.ts'
 
 test.each([
   [{ format: 2 }, 'it has format 2'],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LogWorld } from '../log-world.fixture.ts'
 import { sync } from '../partition/sync.ts'
-import { openStore } from './store.ts'
+import { openStore } from './open.ts'
 
 const stopAt = (offset: number) => ({ offset, code: 'FAILED', message: 'a bug', atMs: 0 })
 
