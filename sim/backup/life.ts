@@ -63,7 +63,10 @@ export class Life {
     }))
     this.cluster = new Cluster(world, { nodes, disk: {} })
     for (const node of this.cluster.nodes) {
-      node.ioOf = (process) => ({ ...process.io, openStore: async () => store.handleOf(process) })
+      node.ioOf = (process) => ({
+        ...process.io,
+        openObjectStore: async () => store.handleOf(process),
+      })
     }
     const client = clientOf(scene.users.process(this.name), 6_000, this.name)
     this.user = new User(scene, client, this.cluster)

@@ -53,7 +53,7 @@ export class BackupScenario extends Scenario<Scene> {
       node.ioOf = (process) => ({
         ...process.io,
         network: this.#readings.networkOf(node, process),
-        openStore: () => Promise.resolve(this.#store.handleOf(process)),
+        openObjectStore: () => Promise.resolve(this.#store.handleOf(process)),
       })
     }
   }

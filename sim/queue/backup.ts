@@ -55,7 +55,7 @@ export class Backup {
       ...io,
       network: scene.profile.queue.restores ? this.#withLateReadings(io) : io.network,
       telemetry: { metrics: io.telemetry.metrics, log },
-      openStore: () => Promise.resolve(this.store.handle(io.clock, name)),
+      openObjectStore: () => Promise.resolve(this.store.handle(io.clock, name)),
     }
   }
 

@@ -5,7 +5,7 @@ import type { FetchText } from './fetch.ts'
 import type { JobPool, JobProgram } from './jobs.ts'
 import type { ListenOptions, Network } from './network.ts'
 import type { HttpHandler, HttpServer } from './node/network/http.ts'
-import type { OpenStore } from './object-store.ts'
+import type { OpenObjectStore } from './object-store.ts'
 import type { PlainHandler } from './plain-http.ts'
 import type { Telemetry } from './telemetry.ts'
 import type { Usage } from './usage.ts'
@@ -30,7 +30,7 @@ export interface Io {
     digest: string,
   ) => Promise<Buffer>
   /** Opens the store of a backup. Absent where a node can reach none. */
-  readonly openStore?: OpenStore
+  readonly openObjectStore?: OpenObjectStore
   /** Opens a pool for work on bytes. If absent, all such work stays on the event loop. */
   readonly openJobPool?: (program: JobProgram) => JobPool
   /** True if work may move to a worker thread, which then takes its seams from `nodeIo`. */

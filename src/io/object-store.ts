@@ -81,7 +81,7 @@ export interface S3Settings {
  * The store is probed before it takes its first content, and `put` rejects if it is unfit.
  * `onWarning` is told of a flaw that harms no backup.
  */
-export type OpenStore = (
+export type OpenObjectStore = (
   settings: StoreSettings,
   onWarning?: (message: string) => void,
 ) => Promise<ObjectStore>

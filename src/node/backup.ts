@@ -16,13 +16,13 @@ import { storeSetting } from './store-setting.ts'
 const SECRET_BYTES = 32
 
 /** Refuses settings with which no store can be opened. It sends no request. Throws ConfigError. */
-export async function checkBackup({ openStore }: Io, config: NodeConfig): Promise<void> {
+export async function checkBackup({ openObjectStore }: Io, config: NodeConfig): Promise<void> {
   const backup = config.isBroker ? backupSettingsOf(config.settings) : null
   if (backup === null) return
   const refuse = (reason: string) => new ConfigError(`Cannot use backup.url: ${reason}`)
-  if (openStore === undefined) throw refuse('this node can reach no store')
+  if (openObjectStore === undefined) throw refuse('this node can reach no store')
   try {
-    ;(await openStore(backup.store)).close()
+    ;(await openObjectStore(backup.store)).close()
   } catch (error) {
     throw error instanceof StoreError ? refuse(error.message) : error
   }

@@ -75,7 +75,7 @@ export class SimulatedNode {
   /** The lines since the last start, as `level event: message`. */
   log: string[] = []
   /** Gives the next start a store for its backup. */
-  openStore: Io['openStore']
+  openObjectStore: Io['openObjectStore']
   /** Gives the next start a pool for work on bytes. */
   openJobPool: Io['openJobPool']
   /** Gives the handler of a node that has `schema.registry.listener`. */
@@ -128,13 +128,13 @@ export class SimulatedNode {
       this.openRegistry = load
       return Promise.resolve({ host, port, close: () => Promise.resolve() })
     }
-    const { openStore, openJobPool } = this
+    const { openObjectStore, openJobPool } = this
     const seams = {
       ...io,
       telemetry,
       serveHttp,
       servePlainHttp,
-      ...(openStore && { openStore }),
+      ...(openObjectStore && { openObjectStore }),
       ...(openJobPool && { openJobPool }),
     }
     return (this.#running = await startNode(seams, [source], givenUp))

@@ -5,7 +5,7 @@ import { fill } from '../replicated/history-suite.fixture.ts'
 import { ReplicatedLog, ReplicatedMachine } from '../replicated/index.ts'
 import { LIST } from '../replicated/log-world.fixture.ts'
 import type { List } from '../replicated/log-world.fixture.ts'
-import { openStore } from '../replicated/storage/open.ts'
+import { openStorage } from '../replicated/storage/open.ts'
 import { deleteQueue } from './admin/queues.ts'
 import { inWorld } from './queue-world.fixture.ts'
 import type { QueueWorld } from './queue-world.fixture.ts'
@@ -27,7 +27,7 @@ it(
   'a log that has moved here waits for a queue from its opening until its deletion',
   { tags: 'ci' },
   inWorld(async (world) => {
-    const moved = new ReplicatedLog(await openStore(world.client(), 'shop', {}, { base: 100 }))
+    const moved = new ReplicatedLog(await openStorage(world.client(), 'shop', {}, { base: 100 }))
     await moved.saveSnapshot({ offset: 100, data: Buffer.from('{"items":[]}') })
     const shop = await openShop(world)
     for (const name of ['q', 'unused']) await (await world.open(name, { topic: 'shop' })).close()
@@ -109,7 +109,7 @@ it(
 it(
   'a log that has moved here is erased as soon as its queue has run each change, and no sooner',
   inWorld(async (world) => {
-    const moved = new ReplicatedLog(await openStore(world.client(), 'shop', {}, { base: 100 }))
+    const moved = new ReplicatedLog(await openStorage(world.client(), 'shop', {}, { base: 100 }))
     await moved.saveSnapshot({ offset: 100, data: Buffer.from('{"items":[]}') })
     const shop = await openShop(world)
     const queue = await world.open<string>('q', { topic: 'shop' })

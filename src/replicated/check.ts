@@ -5,8 +5,8 @@ import type { Fingerprint, MachineCheck, MachineDefinition } from '../machine/in
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
-import { openStore } from './storage/open.ts'
-import type { Store } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 /** Takes the settings of a machine, and ends the client. Rejects with LogError. */
 export async function checkMachine<State>(
@@ -17,7 +17,7 @@ export async function checkMachine<State>(
   try {
     const definition = defineMachine(`'${name}'`, settings)
     const applied = await abortable(settings.signal, async () =>
-      replay(await openStore(client, name, { ...settings, readOnly: true }), definition),
+      replay(await openStorage(client, name, { ...settings, readOnly: true }), definition),
     )
     const isCurrent = applied.version === definition.version
     if (!isCurrent && definition.autoUpgrade)
@@ -31,12 +31,12 @@ export async function checkMachine<State>(
   }
 }
 
-async function replay(store: Store, definition: MachineDefinition): Promise<AppliedState> {
+async function replay(storage: LogStorage, definition: MachineDefinition): Promise<AppliedState> {
   const applied = new AppliedState(definition)
-  applied.check = await store.fingerprints.checkNew(
-    (all) => new RuleCheck(definition, all, store.report),
+  applied.check = await storage.fingerprints.checkNew(
+    (all) => new RuleCheck(definition, all, storage.report),
   )
-  await replayInto(applied, store, Infinity, () => false)
+  await replayInto(applied, storage, Infinity, () => false)
   applied.check.afterReplay('trial')
   return applied
 }
@@ -45,22 +45,26 @@ async function replay(store: Store, definition: MachineDefinition): Promise<Appl
  * Call it before a snapshot, after which no opening compares its replay with the copies that have
  * closed. If one of them had another state, it stops all trimming. Rejects with LogError.
  */
-export function checkClosedCopies(store: Store, definition: MachineDefinition): Promise<void> {
-  return store.fingerprints.checkNew(async (all) => {
+export function checkClosedCopies(
+  storage: LogStorage,
+  definition: MachineDefinition,
+): Promise<void> {
+  return storage.fingerprints.checkNew(async (all) => {
     const checkable = all.filter(
-      (it) => it.fingerprint !== RUNNING && it.checksum !== null && it.offset > store.records.start,
+      (it) =>
+        it.fingerprint !== RUNNING && it.checksum !== null && it.offset > storage.records.start,
     )
     const offset =
-      checkable.length === 0 ? null : await firstDifference(store, definition, checkable)
+      checkable.length === 0 ? null : await firstDifference(storage, definition, checkable)
     if (offset === null) return
-    await store.retention.holdForDispute()
+    await storage.retention.holdForDispute()
     const message = `A copy of ${definition.path} has closed with another state at offset ${offset} than this program gives, so results that it has confirmed may be lost. Either apply is not deterministic, or its rules were edited without a new version. No copy trims the log until you call removeReader('highwater.diverged')`
-    store.report({ level: 'error', event: 'log.machine.differs', message })
+    storage.report({ level: 'error', event: 'log.machine.differs', message })
   })
 }
 
 async function firstDifference(
-  store: Store,
+  storage: LogStorage,
   definition: MachineDefinition,
   fingerprints: readonly Fingerprint[],
 ): Promise<number | null> {
@@ -69,7 +73,7 @@ async function firstDifference(
   const offsetEnd = Math.max(...offsets)
   let found: number | null = null
   try {
-    await replayInto(applied, store, Math.min(...offsets) - 1, () => {
+    await replayInto(applied, storage, Math.min(...offsets) - 1, () => {
       if (fingerprints.some((it) => differsFrom(it, applied))) found = applied.end
       return found !== null || applied.end >= offsetEnd
     })
@@ -84,18 +88,18 @@ async function firstDifference(
 /** From the newest snapshot up to `snapshotMax`, until the log ends or `isDone` holds after a record. */
 async function replayInto(
   applied: AppliedState,
-  store: Store,
+  storage: LogStorage,
   snapshotMax: number,
   isDone: () => boolean,
 ): Promise<void> {
-  const snapshot = await store.snapshots.load(snapshotMax)
+  const snapshot = await storage.snapshots.load(snapshotMax)
   if (snapshot !== null) applied.load(snapshot)
-  const reader = new Reader(store.records, {
+  const reader = new Reader(storage.records, {
     offset: applied.end,
     lastEpoch: snapshot?.lastEpoch ?? -1,
   })
   try {
-    for (const { end } = store.records; applied.end < end;) {
+    for (const { end } = storage.records; applied.end < end;) {
       for (const { header, records } of await reader.read()) {
         applied.lastEpoch = header.leaderEpoch
         for (const record of records) {
@@ -107,6 +111,6 @@ async function replayInto(
   } catch (error) {
     if (!hasCode(error, 'OUT_OF_RANGE')) throw error
     // A running copy has trimmed the log.
-    await replayInto(applied, store, snapshotMax, isDone)
+    await replayInto(applied, storage, snapshotMax, isDone)
   }
 }

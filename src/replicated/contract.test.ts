@@ -4,7 +4,7 @@ import * as embedded from '../embedded/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 
 type Settings = Pick<embedded.OpenLogOptions, keyof LogSettings & keyof embedded.OpenLogOptions>
 type Definition<S extends object, C, R> = Omit<MachineSettings<S, C, R>, keyof LogSettings | 'skip'>
@@ -51,7 +51,7 @@ function inCluster(world: LogWorld): Opener {
     machine: (it) => ReplicatedMachine.open(world.client(), 'log', { ...it, onEvent() {} }),
     async beginAt(state) {
       const log = new ReplicatedLog(
-        await openStore(world.client(), 'log', {}, { base: state.offset }),
+        await openStorage(world.client(), 'log', {}, { base: state.offset }),
       )
       await log.saveSnapshot(state)
       await log.close()

@@ -5,7 +5,7 @@ import { filesWith, MARK } from '../../test/harness/traces.ts'
 import { openLog, openStateMachine } from '../embedded/index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 
 const RULES = {
   ...LIST,
@@ -169,7 +169,7 @@ test(
   LogWorld.with(3, async (world) => {
     const machine = await openReplicated(world)
     await fill(machine)
-    await (await openStore(world.client(), 'log', {})).retention.holdForDispute()
+    await (await openStorage(world.client(), 'log', {})).retention.holdForDispute()
     expect((await failureOf(machine.erase())).message).toContain('diverged')
     await machine.removeReader('highwater.diverged')
     const id = world.leaderOf()

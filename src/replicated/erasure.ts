@@ -7,7 +7,7 @@ import type { EraseOptions } from '../machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { asLogError, closed } from './errors.ts'
 import type { DueSnapshot } from './snapshotter.ts'
-import type { Store } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 /** A copy that has not read a change by then loads a snapshot, and cannot tell that change's result. */
 const CATCH_UP_MS = 1_000
@@ -16,42 +16,42 @@ const QUEUE_READER_PREFIX = 'queue:'
 
 /** Deletes all changes and snapshots before a new snapshot, and erases them. Rejects with LogError. */
 export function eraseMachine(
-  store: Store,
+  storage: LogStorage,
   takeSnapshot: () => Promise<DueSnapshot>,
   options: EraseOptions,
 ): Promise<void> {
-  return store.retention.withRoomToErase(options, () => eraseAll(store, takeSnapshot, options))
+  return storage.retention.withRoomToErase(options, () => eraseAll(storage, takeSnapshot, options))
 }
 
 async function eraseAll(
-  store: Store,
+  storage: LogStorage,
   takeSnapshot: () => Promise<DueSnapshot>,
   options: EraseOptions,
 ): Promise<void> {
-  const { records, retention, snapshots, fingerprints } = store
-  await checkRights(store)
+  const { records, retention, snapshots, fingerprints } = storage
+  await checkRights(storage)
   let snapshot = await takeSnapshot()
   const { offset } = snapshot
-  await retention.awaitErasable(offset, options, () => advanceQueues(store))
+  await retention.awaitErasable(offset, options, () => advanceQueues(storage))
   for (let round = 1; round <= ROUNDS_MAX; round++) {
     await records.client.sleep(CATCH_UP_MS)
     if (round > 1) snapshot = await takeSnapshot()
     // Only this snapshot stays, and a reader with results cannot restart before it.
     if (snapshot.offset > offset && retention.hasResultReaders)
-      await retention.awaitErasable(snapshot.offset, options, () => advanceQueues(store))
+      await retention.awaitErasable(snapshot.offset, options, () => advanceQueues(storage))
     const { fingerprint } = snapshot
     const isReplaced = await snapshots.replaceEarlier(snapshot, async () => {
       if (fingerprint !== null) await fingerprints.write(fingerprint)
       assert(snapshot.offset >= offset, 'The verified snapshot covers all records that are erased')
       await retention.trimForErasure(offset, options)
     })
-    if (isReplaced && !(await snapshots.mayHaveStateBefore(offset))) return eraseFiles(store)
+    if (isReplaced && !(await snapshots.mayHaveStateBefore(offset))) return eraseFiles(storage)
   }
   const message = `Cannot erase '${records.topic.name}' now: other copies keep storing snapshots`
   throw new LogError('BUSY', message)
 }
 
-async function checkRights({ records: { client, topic } }: Store): Promise<void> {
+async function checkRights({ records: { client, topic } }: LogStorage): Promise<void> {
   try {
     await checkTopicRights(
       client.patient,
@@ -65,7 +65,7 @@ async function checkRights({ records: { client, topic } }: Store): Promise<void>
 }
 
 /** Removes what the log's topics have deleted from the brokers' disks. Rejects with LogError. */
-export async function eraseFiles({ records: { client, topic } }: Store): Promise<void> {
+export async function eraseFiles({ records: { client, topic } }: LogStorage): Promise<void> {
   try {
     await eraseTopics(client.patient, [topic.name, `${topic.name}.meta`])
   } catch (cause) {
@@ -79,7 +79,7 @@ export async function eraseFiles({ records: { client, topic } }: Store): Promise
 }
 
 /** A job queue stores its position only after minutes, so ask its group, if this user may. */
-async function advanceQueues({ records, retention }: Store): Promise<void> {
+async function advanceQueues({ records, retention }: LogStorage): Promise<void> {
   for (const reader of Array.from(retention.storage.table.readers.values())) {
     if (!reader.name.startsWith(QUEUE_READER_PREFIX)) continue
     const group = { group: reader.name.slice(QUEUE_READER_PREFIX.length), kind: 'share' } as const

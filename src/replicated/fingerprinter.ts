@@ -7,14 +7,14 @@ import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { checksumInSteps, RUNNING } from '../machine/index.ts'
 import type { AppliedState, SnapshotEncoder } from '../machine/index.ts'
-import type { Store } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 const DELAY_MS = 5_000
 /** Commits wait while a checksum is computed, so the next one comes so many times its duration later. */
 const REST_FACTOR = 100
 
 export class Fingerprinter {
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #applied: AppliedState
   readonly #encoder: SnapshotEncoder
   #instance: string | null = null
@@ -25,15 +25,15 @@ export class Fingerprinter {
   #restEndMs = 0
   #isStopped = false
 
-  constructor(store: Store, applied: AppliedState, encoder: SnapshotEncoder) {
-    this.#store = store
+  constructor(storage: LogStorage, applied: AppliedState, encoder: SnapshotEncoder) {
+    this.#storage = storage
     this.#applied = applied
     this.#encoder = encoder
   }
 
   /** Keeps the evidence of a difference that the replay has found. Rejects with LogError DIVERGED. */
   async afterReplay(): Promise<void> {
-    const { fingerprints, retention, report, commitRight } = this.#store
+    const { fingerprints, retention, report, commitRight } = this.#storage
     const difference = this.#applied.check?.afterReplay('opening')
     if (difference) fingerprints.keepEarlier()
     if (difference !== 'closed' || commitRight.refusal !== null) return
@@ -53,7 +53,7 @@ export class Fingerprinter {
   /** Call it after applying changes. */
   applied(): void {
     if (this.#timer !== null || this.#isStopped || this.#applied.end <= this.#coveredEnd) return
-    const { clock } = this.#store.records.client.io
+    const { clock } = this.#storage.records.client.io
     const delayMs = Math.max(DELAY_MS, this.#restEndMs - clock.monotonicMs())
     this.#timer = clock.after(delayMs, () => void this.#leaveOne())
   }
@@ -80,7 +80,7 @@ export class Fingerprinter {
   }
 
   async #write(): Promise<void> {
-    const { clock, entropy } = this.#store.records.client.io
+    const { clock, entropy } = this.#storage.records.client.io
     const { rules, state, version, end: offset, lastRecord } = this.#applied
     const startMs = clock.monotonicMs()
     const bytesCrc = rules.hasOwnDecode ? crc32c(rules.encodeState(state)) : null
@@ -88,7 +88,7 @@ export class Fingerprinter {
     const checksum = stored && (await this.#encoder.readState(checksumInSteps(stored)))
     this.#restEndMs = startMs + REST_FACTOR * (clock.monotonicMs() - startMs)
     if (checksum === null || this.#isStopped) return
-    await this.#store.fingerprints.write({
+    await this.#storage.fingerprints.write({
       fingerprint: RUNNING,
       instance: (this.#instance ??= randomUuid((size) => entropy.randomBytes(size))),
       version,

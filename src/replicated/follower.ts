@@ -3,7 +3,7 @@ import { LogError } from '../log/index.ts'
 import type { MachineStatus } from '../machine/index.ts'
 import { Reader } from './partition/reader.ts'
 import type { Batch } from './partition/reader.ts'
-import type { Store } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 /** Its calls throw LogError. */
 interface FollowerHost {
@@ -19,18 +19,18 @@ interface FollowerHost {
 }
 
 export class Follower {
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #host: FollowerHost
   #reader: Reader | null = null
 
-  constructor(store: Store, host: FollowerHost) {
-    this.#store = store
+  constructor(storage: LogStorage, host: FollowerHost) {
+    this.#storage = storage
     this.#host = host
   }
 
   /** Resolves when the machine has reached the log's known end, and goes on. Rejects with LogError. */
   start(): Promise<void> {
-    const { end } = this.#store.records
+    const { end } = this.#storage.records
     void this.#follow()
     return this.reach(end)
   }
@@ -38,7 +38,7 @@ export class Follower {
   /** Waits until the changes below `offsetEnd` are applied, as long as any arrive within the timeout. */
   async reach(offsetEnd: number, signal?: AbortSignal): Promise<void> {
     const { status, applied } = this.#host
-    const { timeoutMs, topic } = this.#store.records
+    const { timeoutMs, topic } = this.#storage.records
     status.throwIfFailed()
     while (applied.end < offsetEnd) {
       const before = applied.end
@@ -74,7 +74,7 @@ export class Follower {
   }
 
   async #applyNext(): Promise<void> {
-    const { records, writer } = this.#store
+    const { records, writer } = this.#storage
     const { end: offset, lastEpoch } = this.#host.applied
     this.#reader ??= new Reader(
       records,
@@ -86,7 +86,7 @@ export class Follower {
   }
 
   #inDoubt(cause: unknown): LogError {
-    const message = `Cannot go on with '${this.#store.records.topic.name}': ${String(cause)}`
+    const message = `Cannot go on with '${this.#storage.records.topic.name}': ${String(cause)}`
     return new LogError('FAILED', message, cause)
   }
 }

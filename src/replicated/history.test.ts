@@ -12,7 +12,7 @@ import {
 import type { Place } from './history-suite.fixture.ts'
 import { moveToCluster, moveToDirectory } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 
 function inCluster(world: LogWorld): Place {
   return {
@@ -138,7 +138,7 @@ describe('a replicated state machine', { tags: 'ci' }, () => {
     'moves back a reader whose position was restored from a later point',
     LogWorld.with(1, async (world) => {
       await fill(await world.openList(), 'a')
-      await (await openStore(world.client(), 'log', {})).retention.register('reader', () => 3)
+      await (await openStorage(world.client(), 'log', {})).retention.register('reader', () => 3)
       const list = await world.openList()
       await fill(list, 'xyz')
       expect(await lettersOf((await list.openReader('reader')).changes())).toBe('xyz')
@@ -161,7 +161,7 @@ describe('a replicated state machine', { tags: 'ci' }, () => {
       }
       expect(eventsOf(world).sort()).toEqual(['log.machine.stopped', 'log.trim.disputed'])
       expect(await lettersOf(list.changes({ from: 1 }))).toBe('bcde')
-      const { snapshots } = await openStore(world.client(), 'log', {})
+      const { snapshots } = await openStorage(world.client(), 'log', {})
       expect((await snapshots.load(1))?.offset).toBe(1)
       await list.removeReader('highwater.diverged')
       await list.snapshot()

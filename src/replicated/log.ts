@@ -28,14 +28,14 @@ import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
 import { sync } from './partition/sync.ts'
 import type { SnapshotFilter } from './storage/snapshots.ts'
-import { openStore } from './storage/open.ts'
-import type { Store, StoreSettings } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
+import type { LogStorage, StorageSettings } from './storage/open.ts'
 
 const WRITE_METHODS = ['commit', 'commitAll', 'truncateBefore', 'erase', 'saveSnapshot']
 
 export class ReplicatedLog implements Log {
   readonly name: string
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #beforeTruncation: ((offset: number) => Promise<void>) | undefined
   readonly #syncs: CoalescingTask
   readonly #tails = new Set<Reader>()
@@ -45,30 +45,30 @@ export class ReplicatedLog implements Log {
   readonly #closed = Promise.withResolvers<void>()
 
   /** @param beforeTruncation lets a state machine first store a snapshot that covers the offset */
-  constructor(store: Store, beforeTruncation?: (offset: number) => Promise<void>) {
+  constructor(storage: LogStorage, beforeTruncation?: (offset: number) => Promise<void>) {
     this.#beforeTruncation = beforeTruncation
-    this.name = store.records.topic.name
-    this.#store = store
-    this.#syncs = new CoalescingTask(() => sync(store.records))
-    if (store.records.topic.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
+    this.name = storage.records.topic.name
+    this.#storage = storage
+    this.#syncs = new CoalescingTask(() => sync(storage.records))
+    if (storage.records.topic.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
   }
 
   /** The log owns the client, which has all its seams, and ends it. Rejects with LogError. */
   static async open(
     client: ClusterClient,
     name: string,
-    settings: LogSettings & Pick<StoreSettings, 'readOnly' | 'rarelyCommits'> = {},
+    settings: LogSettings & Pick<StorageSettings, 'readOnly' | 'rarelyCommits'> = {},
   ): Promise<ReplicatedLog> {
-    const store = await openStore(client, name, settings)
-    return new ReplicatedLog(store, (offset) => protectMachine(store, offset))
+    const storage = await openStorage(client, name, settings)
+    return new ReplicatedLog(storage, (offset) => protectMachine(storage, offset))
   }
 
   get start(): number {
-    return this.#store.records.start
+    return this.#storage.records.start
   }
 
   get end(): number {
-    return this.#store.records.end
+    return this.#storage.records.end
   }
 
   /** No part of {@link Log}. */
@@ -78,7 +78,7 @@ export class ReplicatedLog implements Log {
 
   /** No part of {@link Log}. */
   get topicId(): Uuid {
-    return this.#store.records.topicId
+    return this.#storage.records.topicId
   }
 
   commit(record: RecordInput, options?: CommitOptions): Promise<number> {
@@ -87,17 +87,17 @@ export class ReplicatedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
     if (this.#closing !== null) return Promise.reject(closed(this.name))
-    this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
-    return this.#store.writer.commit(records, options)
+    this.#storage.checkOptions('commit', options, COMMIT_OPTIONS)
+    return this.#storage.writer.commit(records, options)
   }
 
   sync(options?: CallOptions): Promise<void> {
-    this.#store.checkOptions('sync', options, CALL_OPTIONS)
+    this.#storage.checkOptions('sync', options, CALL_OPTIONS)
     return this.#call(options, () => this.#syncs.request())
   }
 
   read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
-    this.#store.checkOptions('read', options, READ_OPTIONS)
+    this.#storage.checkOptions('read', options, READ_OPTIONS)
     return this.#call(options, async () => {
       const reader = this.#reader(offset, options)
       if (!(offset < this.end)) await this.sync()
@@ -110,7 +110,7 @@ export class ReplicatedLog implements Log {
     offset?: number,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#store.checkOptions('iterate', options, ITERATE_OPTIONS)
+    this.#storage.checkOptions('iterate', options, ITERATE_OPTIONS)
     await this.sync({ signal: options.signal })
     const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
     const reader = this.#reader(offset ?? this.start, options)
@@ -123,7 +123,7 @@ export class ReplicatedLog implements Log {
   }
 
   tail(offset = this.end, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
-    this.#store.checkOptions('tail', options, READ_OPTIONS)
+    this.#storage.checkOptions('tail', options, READ_OPTIONS)
     return this.#tail(offset, options)
   }
 
@@ -149,26 +149,26 @@ export class ReplicatedLog implements Log {
   }
 
   truncateBefore(offset: number, options?: CallOptions): Promise<number> {
-    this.#store.checkOptions('truncateBefore', options, CALL_OPTIONS)
+    this.#storage.checkOptions('truncateBefore', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.sync()
       this.#checkOffset(offset, -Infinity)
       if (this.#beforeTruncation) await this.#beforeTruncation(offset)
-      await this.#store.records.trim(offset)
+      await this.#storage.records.trim(offset)
       return this.start
     })
   }
 
   erase(options?: CallOptions): Promise<void> {
-    this.#store.checkOptions('erase', options, CALL_OPTIONS)
+    this.#storage.checkOptions('erase', options, CALL_OPTIONS)
     return this.#call(options, async () => {
-      await this.#store.snapshots.dropBelowStart()
-      await eraseFiles(this.#store)
+      await this.#storage.snapshots.dropBelowStart()
+      await eraseFiles(this.#storage)
     })
   }
 
   saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
-    this.#store.checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
+    this.#storage.checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     return this.#call(options, async () => {
       if (!(data instanceof Uint8Array)) {
         const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
@@ -182,16 +182,16 @@ export class ReplicatedLog implements Log {
   }
 
   loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
-    this.#store.checkOptions('loadSnapshot', options, CALL_OPTIONS)
+    this.#storage.checkOptions('loadSnapshot', options, CALL_OPTIONS)
     return this.#call(options, async () => {
-      const snapshot = await this.#store.snapshots.load()
+      const snapshot = await this.#storage.snapshots.load()
       return snapshot && { offset: snapshot.offset, data: snapshot.data }
     })
   }
 
   /** No part of {@link Log}. The snapshot is checked whole, but only what passes the filter is kept. */
   loadFilteredSnapshot(filter: SnapshotFilter): Promise<StateAt | null> {
-    return this.#call(undefined, () => this.#store.snapshots.load(Infinity, filter))
+    return this.#call(undefined, () => this.#storage.snapshots.load(Infinity, filter))
   }
 
   close(): Promise<void> {
@@ -204,14 +204,14 @@ export class ReplicatedLog implements Log {
 
   async #close(): Promise<void> {
     for (const reader of this.#tails) reader.close()
-    await Promise.all([this.#store.writer.settled(), this.#saved])
+    await Promise.all([this.#storage.writer.settled(), this.#saved])
     // Not awaited: a connection to a paused broker may take its whole timeout to open.
-    void this.#store.records.client.end()
+    void this.#storage.records.client.end()
     this.#closed.resolve()
   }
 
   async #save(offset: number, data: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
-    const { records, snapshots, commitRight } = this.#store
+    const { records, snapshots, commitRight } = this.#storage
     await commitRight.check()
     await sync(records)
     this.#checkOffset(offset)
@@ -237,7 +237,7 @@ export class ReplicatedLog implements Log {
       const message = `Cannot read: maxBytes is ${String(options.maxBytes)}, need a number`
       throw new LogError('INVALID', message)
     }
-    return new Reader(this.#store.records, { offset, lastEpoch: -1 }, options)
+    return new Reader(this.#storage.records, { offset, lastEpoch: -1 }, options)
   }
 
   #checkOffset(offset: number, offsetMin = this.start): void {
@@ -248,7 +248,7 @@ export class ReplicatedLog implements Log {
 
 /** Rejects with LogError INVALID if a state machine needs the records below `offset`. */
 async function protectMachine(
-  { records, snapshots, fingerprints }: Store,
+  { records, snapshots, fingerprints }: LogStorage,
   offset: number,
 ): Promise<void> {
   if (offset <= records.start) return

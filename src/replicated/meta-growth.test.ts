@@ -7,7 +7,7 @@ import type { ReplicatedMachine } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
 import { Snapshots } from './storage/snapshots.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 
 const VERSION_2 = { version: 2, previous: LIST }
 /** Its changes never make a snapshot due here, but 100 positions do. */
@@ -19,13 +19,13 @@ afterEach(() => void vi.restoreAllMocks())
 async function pileUp(world: LogWorld, list: ReplicatedMachine<List, string, number>) {
   await list.commit('a')
   await readTo(list, 'db', 'a')
-  const store = await openStore(world.client(), 'log', {})
-  const position = await store.retention.register('db', (stored = 0) => stored)
-  await store.retention.storage.append(
+  const storage = await openStorage(world.client(), 'log', {})
+  const position = await storage.retention.register('db', (stored = 0) => stored)
+  await storage.retention.storage.append(
     Array.from({ length: 101 }, () => ({ type: 'progress', ...position })),
   )
   await world.sleep(31_000)
-  return store
+  return storage
 }
 
 async function commitEachMinute(
@@ -89,7 +89,7 @@ for (const deadCount of [0, 1]) {
   test(
     `instances that find an upgrade without a snapshot store one, after ${deadCount} that died meanwhile`,
     LogWorld.with(1, async (world) => {
-      const { writer, uploaders } = await openStore(world.client(), 'log', {})
+      const { writer, uploaders } = await openStorage(world.client(), 'log', {})
       await writer.commit([encodeUpgrade({ version: 2, at: 0, pauseMs: 0 })])
       if (deadCount > 0) await uploaders.offer(1)
       const save = vi.spyOn(Snapshots.prototype, 'save')

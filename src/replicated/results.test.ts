@@ -19,7 +19,7 @@ import {
   RESULTS,
 } from './results-suite.fixture.ts'
 import type { Place } from './results-suite.fixture.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 import { expectRefusal } from './versions-suite.fixture.ts'
 
 const sorted = (offsets: number[]): number[] => [...new Set(offsets)].sort((a, b) => a - b)
@@ -37,7 +37,7 @@ function inCluster(world: LogWorld): Place {
         ? (ReadOnlyMachine.open(world.client(), 'log', settingsOf(world, options)) as never)
         : ReplicatedMachine.open(world.client(), 'log', settingsOf(world, options)),
     snapshotOffsets: async () =>
-      sorted(await (await openStore(world.client(), 'log', {})).snapshots.offsets()),
+      sorted(await (await openStorage(world.client(), 'log', {})).snapshots.offsets()),
   }
 }
 
@@ -175,7 +175,7 @@ describe('a replicated state machine', { tags: 'ci' }, () => {
       await readLedger(machine)
       await charge(machine, 8)
       await operateLog(world.client(), 'log', (log) => log.trim(6))
-      const { retention, snapshots } = await openStore(world.client(), 'log', {})
+      const { retention, snapshots } = await openStorage(world.client(), 'log', {})
       await retention.makeRoom()
       expect(await snapshots.mayHaveStateBefore(6)).toBe(false)
       expect(await balancesOf(machine.changes(RESULTS))).toEqual([93, 92])

@@ -38,7 +38,7 @@ export class RightsWorld extends QueueWorld {
     return (): Promise<void> => {
       const world = new RightsWorld()
       const node = world.node(1)
-      node.openStore = () => Promise.resolve(world.#store.handle(node.process.io.clock))
+      node.openObjectStore = () => Promise.resolve(world.#store.handle(node.process.io.clock))
       const backup = { 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' }
       return world.run(async () => {
         await world.start(1, hasBackup ? backup : {})

@@ -7,7 +7,7 @@ import { ReplicatedMachine } from './index.ts'
 import { codeOf, failureOf, LIST, LogWorld } from './log-world.fixture.ts'
 import type { List } from './log-world.fixture.ts'
 import type { Manifest } from './storage/format.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 import { META } from './storage/topics.ts'
 import { crc32c } from '../base/index.ts'
 
@@ -258,7 +258,7 @@ test(
   ci,
   LogWorld.with(1, async (world) => {
     const stores = await Promise.all(
-      [5, 7].map((at) => openStore(world.client(), 'log', {}, { base: at })),
+      [5, 7].map((at) => openStorage(world.client(), 'log', {}, { base: at })),
     )
     expect(new Set(stores.map(({ records }) => records.start)).size).toBe(1)
   }),

@@ -11,7 +11,7 @@ import { splitSnapshot, versionAt } from '../machine/index.ts'
 import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
 import { checkClosedCopies } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
-import type { Store } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 /** How long a copy waits for another one's snapshot. */
 const PATIENCE_MS = 10_000
@@ -30,7 +30,7 @@ export interface DueSnapshot extends Snapshot {
 }
 
 export class Snapshotter {
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #applied: AppliedState
   readonly #definition: MachineDefinition
   readonly #onDiverged: (error: LogError) => void
@@ -44,8 +44,8 @@ export class Snapshotter {
   #failure: LogError | null = null
   #isClosing = false
 
-  constructor(store: Store, applied: AppliedState, onDiverged: (error: LogError) => void) {
-    this.#store = store
+  constructor(storage: LogStorage, applied: AppliedState, onDiverged: (error: LogError) => void) {
+    this.#storage = storage
     this.#applied = applied
     this.#definition = applied.definition
     this.#onDiverged = onDiverged
@@ -92,7 +92,7 @@ export class Snapshotter {
    * one. Resolves with false if it is this copy's turn. Rejects with LogError.
    */
   async awaitOtherAfterUpgrade(): Promise<boolean> {
-    const { uploaders, records } = this.#store
+    const { uploaders, records } = this.#storage
     const offset = this.#offsetAfterUpgrade
     const waitMs = Math.min(await uploaders.offer(offset), OFFERS_AWAITED_MAX) * UPGRADE_PATIENCE_MS
     const patience = new AbortController()
@@ -104,7 +104,7 @@ export class Snapshotter {
   async findAfterUpgrade(signal: AbortSignal): Promise<boolean> {
     const applied = this.#applied
     const offset = this.#offsetAfterUpgrade
-    const found = await this.#store.snapshots.awaitFrom(offset, signal)
+    const found = await this.#storage.snapshots.awaitFrom(offset, signal)
     if (found !== null && applied.lastSnapshot.offset < offset)
       applied.lastSnapshot = { offset, sizeBytes: found.sizeBytes }
     return !applied.lacksSnapshot
@@ -128,16 +128,16 @@ export class Snapshotter {
     if (next === null) return
     const { snapshot, isOwn } = next
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
-    const { snapshots, records, commitRight } = this.#store
+    const { snapshots, records, commitRight } = this.#storage
     await commitRight.check()
     // A program that names no version does not expect a second replay while it runs.
     const { namesVersion, acceptDifference } = this.#definition
-    if (namesVersion && !acceptDifference) await checkClosedCopies(this.#store, this.#definition)
-    if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
+    if (namesVersion && !acceptDifference) await checkClosedCopies(this.#storage, this.#definition)
+    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
     if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
       // Store this first, because the program may exit as soon as it hears of the failure.
-      const held = await this.#store.retention.holdForDispute().then(
+      const held = await this.#storage.retention.holdForDispute().then(
         () => `No copy trims the log until you call removeReader('highwater.diverged')`,
         (error: Error) => `Other copies may still trim the log. ${error.message}`,
       )
@@ -147,7 +147,7 @@ export class Snapshotter {
       throw this.#failure
     }
     // Another copy's manifest may lie between the first one and ours, and trimming goes up to there.
-    if (snapshot.fingerprint !== null) await this.#store.fingerprints.write(snapshot.fingerprint)
+    if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
     await snapshots.trimTo(snapshot.offset - 1, snapshot.keepsRecords ? 'snapshots' : 'records too')
   }
 
@@ -155,7 +155,7 @@ export class Snapshotter {
   async #isLeftToOthers(snapshot: Snapshot): Promise<boolean> {
     const isNeedless = await this.#awaitOther(snapshot, 1)
     if (isNeedless !== null || this.#isClosing) return isNeedless ?? true
-    const earlierCount = await this.#store.uploaders.offer(snapshot.offset)
+    const earlierCount = await this.#storage.uploaders.offer(snapshot.offset)
     if (earlierCount === 0) return false
     const isOwnNext = (): boolean => this.#next?.isOwn === true
     if (isOwnNext()) return true
@@ -174,9 +174,9 @@ export class Snapshotter {
     const patience = (this.#patience = new AbortController())
     const waitMs =
       copyCount * (PATIENCE_MS + Math.floor(snapshot.data.length / UPLOAD_BYTES_PER_MS))
-    const timer = this.#store.records.client.io.clock.after(waitMs, () => patience.abort())
+    const timer = this.#storage.records.client.io.clock.after(waitMs, () => patience.abort())
     try {
-      const isNeedless = await this.#store.snapshots.awaitOther(snapshot, patience.signal)
+      const isNeedless = await this.#storage.snapshots.awaitOther(snapshot, patience.signal)
       return isNeedless || (patience.signal.aborted ? null : false)
     } finally {
       timer.cancel()

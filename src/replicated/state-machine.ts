@@ -55,8 +55,8 @@ import type { Batch } from './partition/reader.ts'
 import { Snapshotter } from './snapshotter.ts'
 import type { DueSnapshot } from './snapshotter.ts'
 import { StopReporter } from './stop-reporter.ts'
-import { openStore } from './storage/open.ts'
-import type { Store } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 import { upgradeLog } from './upgrader.ts'
 
 /** Closing waits no longer for its fingerprint to be stored. */
@@ -76,7 +76,7 @@ export class ReplicatedMachine<
   Stored = Change,
 > implements StateMachine<State, Change, Result, Stored> {
   readonly log: ReplicatedLog
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #applied: AppliedState
   readonly #status: MachineStatus
   readonly #follower: Follower
@@ -104,16 +104,16 @@ export class ReplicatedMachine<
   /** Set during the replay of a built-in machine with `snapshotsAfterReplay`. */
   #deferred: { isSnapshotDue: boolean } | null = null
 
-  private constructor(store: Store, definition: MachineDefinition) {
-    this.log = new ReplicatedLog(store, async (offset) => {
+  private constructor(storage: LogStorage, definition: MachineDefinition) {
+    this.log = new ReplicatedLog(storage, async (offset) => {
       if (offset <= this.#applied.lastSnapshot.offset) return
       await this.#follower.reach(offset)
       await this.snapshot()
     })
-    this.#store = store
+    this.#storage = storage
     this.#applied = new AppliedState(definition)
-    this.#status = new MachineStatus(definition.path, store.records.client.io.clock)
-    this.#follower = new Follower(store, {
+    this.#status = new MachineStatus(definition.path, storage.records.client.io.clock)
+    this.#follower = new Follower(storage, {
       status: this.#status,
       applied: this.#applied,
       loadSnapshot: () => this.#loadSnapshot(),
@@ -121,23 +121,27 @@ export class ReplicatedMachine<
       fail: (error) => this.#fail(error),
       isBusy: () => this.#encoder.isRunning,
     })
-    this.#encoder = new SnapshotEncoder(this.#applied, store.records.client.io.clock, store.report)
-    this.#snapshotter = new Snapshotter(store, this.#applied, (error) => this.#fail(error))
-    this.#metaLimit = new MetaLimit(store.manifests)
-    this.#fingerprinter = new Fingerprinter(store, this.#applied, this.#encoder)
+    this.#encoder = new SnapshotEncoder(
+      this.#applied,
+      storage.records.client.io.clock,
+      storage.report,
+    )
+    this.#snapshotter = new Snapshotter(storage, this.#applied, (error) => this.#fail(error))
+    this.#metaLimit = new MetaLimit(storage.manifests)
+    this.#fingerprinter = new Fingerprinter(storage, this.#applied, this.#encoder)
     this.#history = new History(
       {
         log: this.log,
         applied: this.#applied,
-        checkOptions: store.checkOptions,
+        checkOptions: storage.checkOptions,
         sync: () => this.sync(),
         waitFor: (offset, signal) => this.#status.until(() => this.appliedEnd > offset, signal),
       },
-      store.retention,
+      storage.retention,
     )
     this.#commits = new CommitQueue(this.#applied, {
-      clock: store.records.client.io.clock,
-      report: store.report,
+      clock: storage.records.client.io.clock,
+      report: storage.report,
       blocker: () => this.#blocker(),
       send: (commit, change) => void this.#send(commit, change),
     })
@@ -171,22 +175,22 @@ export class ReplicatedMachine<
     settings: LogSettings,
     definition: MachineDefinition,
   ): Promise<ReplicatedMachine<State, Input, Result, Change>> {
-    const store = await openStore(client, name, {
+    const storage = await openStorage(client, name, {
       ...settings,
       exclusive: false,
       mayCreate: definition.builtIn?.missingError === undefined,
       isMachine: true,
     })
-    const machine = new ReplicatedMachine<State, Input, Result, Change>(store, definition)
+    const machine = new ReplicatedMachine<State, Input, Result, Change>(storage, definition)
     try {
       await abortable(settings.signal, () =>
-        store.retention.configureAround(definition.history, async () => {
+        storage.retention.configureAround(definition.history, async () => {
           await machine.#replay()
           await machine.#becomeWriter(settings.exclusive === true)
         }),
       )
       if (machine.#stops) await machine.#stops.opened()
-      store.manifests.prefetched = []
+      storage.manifests.prefetched = []
       return machine
     } catch (error) {
       if (error instanceof LogError) void machine.#stops?.stopped(machine.appliedEnd, error)
@@ -201,8 +205,8 @@ export class ReplicatedMachine<
   }
 
   /** No part of {@link StateMachine}. */
-  get retention(): Store['retention'] {
-    return this.#store.retention
+  get retention(): LogStorage['retention'] {
+    return this.#storage.retention
   }
 
   get appliedEnd(): number {
@@ -214,7 +218,7 @@ export class ReplicatedMachine<
   }
 
   commit(change: Change, options: CommitOptions = {}): Promise<Result> {
-    this.#store.checkOptions('commit', options, COMMIT_OPTIONS)
+    this.#storage.checkOptions('commit', options, COMMIT_OPTIONS)
     const refusal = this.#status.commitRefusal()
     if (refusal !== null) return Promise.reject(refusal)
     const { signal, ifEnd } = options
@@ -231,13 +235,13 @@ export class ReplicatedMachine<
     condition: (state: Readonly<State>) => boolean,
     options: CallOptions = {},
   ): Promise<void> {
-    this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#storage.checkOptions('waitFor', options, CALL_OPTIONS)
     this.#status.checkOpen()
     await this.#status.until(() => condition(this.state), options.signal)
   }
 
   snapshot(options: CallOptions = {}): Promise<void> {
-    this.#store.checkOptions('snapshot', options, CALL_OPTIONS)
+    this.#storage.checkOptions('snapshot', options, CALL_OPTIONS)
     return abortable(options.signal, async () => {
       this.#status.checkOpen()
       await this.#snapshotForCaller()
@@ -251,18 +255,18 @@ export class ReplicatedMachine<
   }
 
   erase(options: EraseOptions = {}): Promise<void> {
-    this.#store.checkOptions('erase', options, ERASE_OPTIONS)
+    this.#storage.checkOptions('erase', options, ERASE_OPTIONS)
     const takeSnapshot = async (): Promise<DueSnapshot> => {
       await this.sync()
       const snapshot = await this.#takeSnapshot(true)
       this.#applied.definition.trySnapshot(snapshot.data)
       return snapshot
     }
-    return abortable(options.signal, () => eraseMachine(this.#store, takeSnapshot, options))
+    return abortable(options.signal, () => eraseMachine(this.#storage, takeSnapshot, options))
   }
 
   upgrade(options: UpgradeOptions = {}): Promise<void> {
-    this.#store.checkOptions('upgrade', options, UPGRADE_OPTIONS)
+    this.#storage.checkOptions('upgrade', options, UPGRADE_OPTIONS)
     return abortable(options.signal, async () => {
       this.#status.checkOpen()
       const { version } = this.#applied.definition
@@ -308,7 +312,7 @@ export class ReplicatedMachine<
     const fingerprint = isSound() ? this.#applied.check?.atClose(this.#applied) : null
     await this.#snapshotter.close()
     if (fingerprint && isSound()) {
-      const { records, fingerprints } = this.#store
+      const { records, fingerprints } = this.#storage
       await within(records.client.io.clock, FINGERPRINT_MS, fingerprints.write(fingerprint))
     }
     const reported = this.#stops?.close()
@@ -346,7 +350,7 @@ export class ReplicatedMachine<
     const takeResult = (applied: unknown) => (result = this.#commits.takeResult(commit, applied))
     const onStored = (at: number) => this.#ownChanges.set(at, { change, takeResult })
     try {
-      offset = await this.#store.writer.commit([record], { signal, ifEnd, onStored })
+      offset = await this.#storage.writer.commit([record], { signal, ifEnd, onStored })
       if (result === NOT_APPLIED) await this.#follower.reach(offset + 1, signal)
     } catch (error) {
       failure = offset >= 0 && error instanceof LogError ? ofCommit(error, true) : error
@@ -361,7 +365,8 @@ export class ReplicatedMachine<
 
   async #replay(): Promise<void> {
     const applied = this.#applied
-    const { fingerprints, report, stops, records, commitRight, manifestsEndAtOpening } = this.#store
+    const { fingerprints, report, stops, records, commitRight, manifestsEndAtOpening } =
+      this.#storage
     const { ownerReportsErrors, snapshotsAfterReplay } = applied.definition.builtIn ?? {}
     if (!ownerReportsErrors) {
       const message = commitRight.refusal
@@ -390,7 +395,7 @@ export class ReplicatedMachine<
         this.#applied.refuseHiddenUpgrade('changeFormat', 'stateFormat')
         this.#applied.tryUpgrade(version)
       }
-      await this.#store.fenceOthers()
+      await this.#storage.fenceOthers()
       await this.#follower.reach(this.log.end)
     }
     await this.#upgradeTo(version, false)
@@ -411,7 +416,7 @@ export class ReplicatedMachine<
       if (applied.version < version) {
         if (!isForced) applied.refuseHiddenUpgrade('changeFormat', 'stateFormat')
         await this.#commits.drained()
-        await upgradeLog({ store: this.#store, applied, catchUp, onStored }, version)
+        await upgradeLog({ storage: this.#storage, applied, catchUp, onStored }, version)
       }
     } catch (error) {
       // Highwater 0.3 stops at an attempt too, and can start again from a snapshot after it.
@@ -423,7 +428,7 @@ export class ReplicatedMachine<
   }
 
   async #loadSnapshot(provenEnd: number | null = null): Promise<void> {
-    const snapshot = await this.#store.snapshots.load(Infinity, undefined, provenEnd)
+    const snapshot = await this.#storage.snapshots.load(Infinity, undefined, provenEnd)
     while (this.#encoder.isRunning) await this.#encoder.ended()
     if (snapshot === null || this.#status.hasStopped) return
     this.#applied.load(snapshot)
@@ -435,7 +440,7 @@ export class ReplicatedMachine<
   async #applyAll(batches: readonly Batch[]): Promise<void> {
     for (const { header, records } of batches) {
       if (this.#status.hasStopped) return
-      this.#store.writer.sender.recognize(header)
+      this.#storage.writer.sender.recognize(header)
       for (const record of records) {
         while (this.#encoder.isRunning) {
           this.#status.wake()
@@ -499,7 +504,7 @@ export class ReplicatedMachine<
       countFailedSnapshot(this.log.name, error)
       this.#stops?.snapshotFailed(this.#applied.end, error)
       const message = `Cannot take a snapshot of '${this.log.name}', so its log grows: ${error.message}`
-      this.#store.report({
+      this.#storage.report({
         level: 'error',
         event: 'log.snapshot.failed',
         message,
@@ -553,7 +558,7 @@ export class ReplicatedMachine<
     this.#fingerprinter.stop()
     this.#follower.close()
     const report = (): void =>
-      this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
+      this.#storage.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
     // The program may exit as soon as it hears of the failure, so waiting calls reject once it is
     // stored. New calls reject at once, and the event must precede them. An opening has none.
     const stored = this.#stops?.stopped(this.#applied.end, error)

@@ -11,8 +11,8 @@ import type { LogSettings } from './api.ts'
 import { hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import { KEEP_HEADER, LogVersions } from './read-only/log-versions.ts'
-import { openStore } from './storage/open.ts'
-import type { Store } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 /**
  * How many records before the first delivered one are searched for upgrades. A state machine stores
@@ -24,7 +24,7 @@ const LOOKBACK_MAX = 100_000
 export class TopicReader {
   readonly topicId: Uuid
   readonly openedAtMs: number
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #scanTask = new CoalescingTask(() => this.#scan())
   /** The stored position at the opening. */
   readonly #first: ReaderPosition
@@ -33,11 +33,11 @@ export class TopicReader {
   readonly #versions: LogVersions
   #wantedEnd = 0
 
-  private constructor(store: Store, position: ReaderPosition) {
-    this.topicId = store.records.topicId
-    this.openedAtMs = store.records.client.nowMs()
-    this.#store = store
-    this.#versions = new LogVersions(store.records.topic.name)
+  private constructor(storage: LogStorage, position: ReaderPosition) {
+    this.topicId = storage.records.topicId
+    this.openedAtMs = storage.records.client.nowMs()
+    this.#storage = storage
+    this.#versions = new LogVersions(storage.records.topic.name)
     this.#versions.end = -1
     this.#first = position
     this.#storedOffset = position.offset
@@ -50,11 +50,11 @@ export class TopicReader {
     name: string,
     settings: LogSettings,
   ): Promise<TopicReader> {
-    const store = await openStore(client, topic, { ...settings, mustExist: true })
+    const storage = await openStorage(client, topic, { ...settings, mustExist: true })
     try {
       return new TopicReader(
-        store,
-        await store.retention.register(name, (stored, { start }) => stored ?? start),
+        storage,
+        await storage.retention.register(name, (stored, { start }) => stored ?? start),
       )
     } catch (error) {
       void client.end()
@@ -63,13 +63,13 @@ export class TopicReader {
   }
 
   static async remove(client: ClusterClient, topic: string, name: string): Promise<void> {
-    const { retention } = await openStore(client, topic, { mustExist: true })
+    const { retention } = await openStorage(client, topic, { mustExist: true })
     await retention.remove(name).finally(() => void client.end())
   }
 
   /** False for an upgrade, for a write that came too late for its version, and below the position. */
   async isUnreadChange(delivered: LogRecord): Promise<boolean> {
-    const record = { ...delivered, offset: this.#store.records.base + delivered.offset }
+    const record = { ...delivered, offset: this.#storage.records.base + delivered.offset }
     if (record.offset < this.#first.offset) return false
     this.#wantedEnd = Math.max(this.#wantedEnd, record.offset)
     if (this.#versions.end < record.offset) await this.#scanTask.request()
@@ -81,7 +81,7 @@ export class TopicReader {
 
   /** Resolves with false if the reader was removed or moved back. */
   async advance(topicOffset: number): Promise<boolean> {
-    const { records, retention } = this.#store
+    const { records, retention } = this.#storage
     const offset = records.base + topicOffset
     if (offset <= this.#storedOffset || offset > (await retention.storage.bounds()).end) return true
     const isStored = await retention.advance({ ...this.#first, offset })
@@ -90,12 +90,12 @@ export class TopicReader {
   }
 
   async close(): Promise<void> {
-    void this.#store.records.client.end()
+    void this.#storage.records.client.end()
   }
 
   /** Reads the records that went to other workers, because one may be an upgrade. */
   async #scan(): Promise<void> {
-    const { records: partition } = this.#store
+    const { records: partition } = this.#storage
     while (this.#versions.end < this.#wantedEnd) {
       if (this.#versions.end < partition.start) {
         await this.#loadSnapshot()
@@ -115,7 +115,7 @@ export class TopicReader {
   }
 
   async #loadSnapshot(): Promise<void> {
-    const { records, snapshots } = this.#store
+    const { records, snapshots } = this.#storage
     const snapshot = await snapshots.load(Infinity, KEEP_HEADER).catch((error: unknown) => {
       // A plain log may be truncated without a snapshot.
       if (hasCode(error, 'CORRUPT')) return null

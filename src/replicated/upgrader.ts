@@ -8,14 +8,14 @@
 import { LogError } from '../log/index.ts'
 import { encodeUpgrade } from '../machine/index.ts'
 import type { AppliedState } from '../machine/index.ts'
-import type { Store } from './storage/open.ts'
+import type { LogStorage } from './storage/open.ts'
 
 const ATTEMPTS_MAX = 10
 const PAUSE_MS = { min: 1000, max: 20_000 }
 const BACKOFF_MS = 20
 
 export interface UpgradeHost {
-  readonly store: Store
+  readonly storage: LogStorage
   readonly applied: AppliedState
   /** Applies all that is confirmed. */
   catchUp(): Promise<void>
@@ -25,8 +25,8 @@ export interface UpgradeHost {
 
 /** Resolves when the log has this version. Rejects with LogError. */
 export async function upgradeLog(host: UpgradeHost, version: number): Promise<void> {
-  const { store, applied, onStored } = host
-  const { client, topic } = store.records
+  const { storage, applied, onStored } = host
+  const { client, topic } = storage.records
   for (let attempt = 1; ; attempt++) {
     const startMs = client.nowMs()
     await host.catchUp()
@@ -38,7 +38,7 @@ export async function upgradeLog(host: UpgradeHost, version: number): Promise<vo
     const at = applied.end
     applied.tryUpgrade(version)
     const pauseMs = Math.min(PAUSE_MS.max, Math.ceil(PAUSE_MS.min + 4 * (client.nowMs() - startMs)))
-    const offset = await store.writer.commit([encodeUpgrade({ version, at, pauseMs })], {
+    const offset = await storage.writer.commit([encodeUpgrade({ version, at, pauseMs })], {
       onStored,
     })
     // Commits in flight arrive meanwhile. The jitter separates copies that upgrade at once.

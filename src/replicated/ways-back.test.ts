@@ -19,7 +19,7 @@ import {
   moveToDirectory,
 } from './move/move.ts'
 import { onTopics, programRights, restoreRights, RightsWorld } from './rights-world.fixture.ts'
-import { openStore } from './storage/open.ts'
+import { openStorage } from './storage/open.ts'
 import {
   expectRefusal,
   ROLLING_STORIES,
@@ -201,7 +201,7 @@ test(
     await expect(moveToDirectory(world.moveOptions('/back'))).rejects.toThrow(
       /lacks ALTER_CONFIGS on topic 'log'/,
     )
-    const { header, records } = await openStore(world.client('alice'), 'log', {})
+    const { header, records } = await openStorage(world.client('alice'), 'log', {})
     await header.change({
       state: 'left',
       id: 'move',

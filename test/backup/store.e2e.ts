@@ -11,7 +11,7 @@ import { afterAll, beforeAll, test } from 'vitest'
 
 import { storeConformance } from '../../src/io/conformance/object-store.suite.ts'
 import { nodeIo } from '../../src/io/index.ts'
-import { openStore } from '../../src/io/node/store/open-store.ts'
+import { openObjectStore } from '../../src/io/node/store/open-store.ts'
 import { MAIN } from '../harness/command.ts'
 import { byDepth } from '../harness/depth.ts'
 import { run, temporaryFolder } from '../harness/processes.ts'
@@ -29,7 +29,7 @@ afterAll(() => s3.stop())
 storeConformance('S3', () => ({ io, other: io, root: '', run: (body) => body(), close() {} }), {
   // Signatures must hold for a prefix that needs escaping.
   empty: () => s3.open(`conform (it's a+b & ü=1)/${randomUUID()}`),
-  missing: () => openStore({ ...s3.store(''), url: 's3://no-such-bucket' }),
+  missing: () => openObjectStore({ ...s3.store(''), url: 's3://no-such-bucket' }),
   // A page has 1,000 keys.
   manyObjects: byDepth(20, 20, 1003),
 })
@@ -50,7 +50,7 @@ test('store: a wrong key, a wrong secret and a missing right are named', async (
     [s3.store('keys', 'reader').s3, /the right s3:PutObject/],
   ] as const
   for (const [wrong, message] of refusals) {
-    const opened = await openStore({ url, s3: { ...right, ...wrong } })
+    const opened = await openObjectStore({ url, s3: { ...right, ...wrong } })
     await assert.rejects(opened.put('a', [Buffer.from('a')]), { code: 'DENIED', message })
     opened.close()
   }

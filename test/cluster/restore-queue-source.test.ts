@@ -116,7 +116,7 @@ class Scene extends QueueWorld {
 
   #newStore(): SimStore {
     const [store, node] = [new SimStore(this.io.clock), this.node(this.#nodeId)]
-    node.openStore = () => Promise.resolve(store.handle(node.process.io.clock))
+    node.openObjectStore = () => Promise.resolve(store.handle(node.process.io.clock))
     return store
   }
 }

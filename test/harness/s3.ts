@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
 
 import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.ts'
-import { openStore } from '../../src/io/node/store/open-store.ts'
+import { openObjectStore } from '../../src/io/node/store/open-store.ts'
 import { installFromCondaForge, required } from './install.ts'
 import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
 import { eventually } from './eventually.ts'
@@ -129,7 +129,7 @@ export class S3Server {
   }
 
   open(prefix: string, key?: KeyName): Promise<ObjectStore> {
-    return openStore(this.store(prefix, key))
+    return openObjectStore(this.store(prefix, key))
   }
 
   /** For a node that archives under `prefix`, or a command that reads from there. */

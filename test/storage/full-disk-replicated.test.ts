@@ -12,7 +12,7 @@ import {
 } from '../../src/replicated/inspect/index.ts'
 import { codeOf, LogWorld } from '../../src/replicated/log-world.fixture.ts'
 import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
-import { openStore } from '../../src/replicated/storage/open.ts'
+import { openStorage } from '../../src/replicated/storage/open.ts'
 import { RULES, SALE } from './full-disk.fixture.ts'
 
 function open(world: LogWorld, keepChangesMs?: number, timeoutMs = 8_000) {
@@ -110,7 +110,7 @@ test(
     }
     expect(await refusalAt(1)).toBeNull()
     expect(await refusalAt(2)).toContain('only the offsets before 1')
-    await (await openStore(world.client(), 'log', {})).retention.holdForDispute()
+    await (await openStorage(world.client(), 'log', {})).retention.holdForDispute()
     expect(await refusalAt(1)).toContain('different states')
     const { growth } = await describeLog(client, await findLog(client, 'log'), {
       from: 0,
@@ -127,7 +127,7 @@ test(
   LogWorld.with(1, async (world) => {
     const list = await world.openList()
     await list.openReader('forgotten')
-    const { snapshots } = await openStore(world.client(), 'log', {
+    const { snapshots } = await openStorage(world.client(), 'log', {
       onEvent: (it) => world.events.push(it),
     })
     for (const mib of [60, 70, 130, 150]) {

@@ -12,7 +12,7 @@ import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
 import { ArchiveError } from '../errors.ts'
 import type { Ancestry } from '../source.ts'
-import { backupPointOf, call, keyOf, openStore, tell } from './calls.ts'
+import { backupPointOf, call, keyOf, openBackupStore, tell } from './calls.ts'
 import type { Backup, BackupOptions, BackupPoint, BackupStatus } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
 import { loadLineage, saveLineage } from './lineage.ts'
@@ -49,7 +49,7 @@ export function startBackup(log: Log, options: BackupOptions): Promise<Backup> {
     backedUp.add(log)
     let store: ObjectStore | undefined
     try {
-      store = await openStore(options)
+      store = await openBackupStore(options)
       const lineage = await loadLineage(inside.io, log.path)
       return new RunningBackup({ log, inside, store, lineage, settings, options })
     } catch (error) {

@@ -1,7 +1,7 @@
 /** What all calls of a program share. */
 import { EMBEDDED_TOPIC } from '../../embedded/directory/index.ts'
 import type { LogEvent } from '../../embedded/index.ts'
-import { inMicrotask, nodeOpenStore, withProcessKeptAlive } from '../../io/index.ts'
+import { inMicrotask, nodeOpenObjectStore, withProcessKeptAlive } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import { parseArchiveKey } from '../format/cipher.ts'
 import type { Point } from '../point.ts'
@@ -20,10 +20,10 @@ export async function call<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-export function openStore(options: StoreOptions): Promise<ObjectStore> {
+export function openBackupStore(options: StoreOptions): Promise<ObjectStore> {
   const { url, s3 = {} } = options
   if (typeof url !== 'string') throw invalid('url', typeof url, 'text')
-  return nodeOpenStore({ url, s3 }, (message) => inMicrotask(() => warn(options, message)))
+  return nodeOpenObjectStore({ url, s3 }, (message) => inMicrotask(() => warn(options, message)))
 }
 
 export function keyOf({ encryptionKey }: StoreOptions): Buffer | undefined {

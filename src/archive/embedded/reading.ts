@@ -6,7 +6,7 @@ import type { PointSummary } from '../point.ts'
 import { findArchives, warningOfLines } from '../reading/find.ts'
 import { ArchiveReader } from '../reading/reader.ts'
 import type { Verdict } from '../reading/verify.ts'
-import { call, keyOf, openStore, warn } from './calls.ts'
+import { call, keyOf, openBackupStore, warn } from './calls.ts'
 import type { ArchiveInfo, ArchiveOptions, StoreOptions, VerifyOptions } from './contracts.ts'
 import { invalid } from './errors.ts'
 import { warnOfUnknownOptions } from './options.ts'
@@ -81,7 +81,7 @@ async function openReader(
 
 function withStore<T>(options: StoreOptions, work: (store: ObjectStore) => Promise<T>): Promise<T> {
   return call(async () => {
-    const store = await openStore(options)
+    const store = await openBackupStore(options)
     try {
       return await work(store)
     } finally {

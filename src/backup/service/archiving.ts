@@ -22,7 +22,7 @@ export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide)
     isOnLogDisk = await sharesDisk(io.disk, setup.store.url, setup.logDirs)
   }
   const failed = Promise.withResolvers<string>()
-  const opening = present(io.openStore, 'The node can open a store')(
+  const opening = present(io.openObjectStore, 'The node can open a store')(
     setup.store,
     (message) => void broker.emit({ kind: 'warning', message }),
   ).then((store) => {

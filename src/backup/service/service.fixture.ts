@@ -13,7 +13,7 @@ export const BACKUP = {
 
 export function storeFor(...nodes: [TestNode, ...TestNode[]]): SimStore {
   const store = new SimStore(nodes[0].io.clock)
-  for (const node of nodes) node.openStore = async () => store.handle(node.process.io.clock)
+  for (const node of nodes) node.openObjectStore = async () => store.handle(node.process.io.clock)
   return store
 }
 

@@ -11,7 +11,7 @@ import { storeConformance } from '../conformance/object-store.suite.ts'
 import { telemetryConformance } from '../conformance/telemetry.suite.ts'
 import { usageConformance } from '../conformance/usage.suite.ts'
 import { nodeIo } from './index.ts'
-import { openStore } from './store/open-store.ts'
+import { openObjectStore } from './store/open-store.ts'
 
 function make(): Harness {
   const root = mkdtempSync(join(tmpdir(), 'highwater-io-'))
@@ -32,6 +32,6 @@ networkConformance('Node', make)
 telemetryConformance('Node', make)
 usageConformance('Node', make)
 storeConformance('A folder', make, {
-  empty: ({ root }) => openStore({ url: pathToFileURL(root).href }),
-  missing: ({ root }) => openStore({ url: pathToFileURL(join(root, 'missing')).href }),
+  empty: ({ root }) => openObjectStore({ url: pathToFileURL(root).href }),
+  missing: ({ root }) => openObjectStore({ url: pathToFileURL(join(root, 'missing')).href }),
 })

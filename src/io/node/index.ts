@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
 import { absolutePath, workingDirectory } from '../anchored-disk.ts'
 import { LogLimiter } from '../log-limiter.ts'
-import type { OpenStore } from '../object-store.ts'
+import type { OpenObjectStore } from '../object-store.ts'
 import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
 import { readingDisk } from './disk/reading-disk.ts'
@@ -42,8 +42,8 @@ export interface NodeIoOptions {
   readonly telemetry?: NodeTelemetryOptions
 }
 
-export const nodeOpenStore: OpenStore = async (settings, onWarning) =>
-  (await import('./store/open-store.ts')).openStore(settings, onWarning)
+export const nodeOpenObjectStore: OpenObjectStore = async (settings, onWarning) =>
+  (await import('./store/open-store.ts')).openObjectStore(settings, onWarning)
 
 export const nodePbkdf2: NonNullable<Io['pbkdf2']> = (...input) => promisify(pbkdf2)(...input)
 
@@ -82,7 +82,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     telemetry,
     usage: nodeUsage,
     pbkdf2: nodePbkdf2,
-    openStore: nodeOpenStore,
+    openObjectStore: nodeOpenObjectStore,
     openJobPool: (program) =>
       new ThreadPool(program, { clock: nodeClock, usage: nodeUsage, telemetry }),
     hasThreads: true,

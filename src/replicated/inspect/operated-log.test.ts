@@ -4,15 +4,18 @@ import { createTopic, deleteTopics } from '../../client/admin/index.ts'
 import { fill } from '../history-suite.fixture.ts'
 import { ReplicatedLog } from '../index.ts'
 import { codeOf, failureOf, LogWorld } from '../log-world.fixture.ts'
-import { openStore } from '../storage/open.ts'
+import { openStorage } from '../storage/open.ts'
 import { deleteLog, describeLog, findLog, operateLog, planTopicTrim, statusesOf } from './index.ts'
 
 test(
   "a trim of a log's topic is judged by the log's offsets, and refused while the log is elsewhere",
   LogWorld.with(1, async (world) => {
     const client = world.client()
-    const store = await openStore(world.client(), 'log', {}, { base: 100 })
-    await new ReplicatedLog(store).saveSnapshot({ offset: 100, data: Buffer.from('{"items":[]}') })
+    const storage = await openStorage(world.client(), 'log', {}, { base: 100 })
+    await new ReplicatedLog(storage).saveSnapshot({
+      offset: 100,
+      data: Buffer.from('{"items":[]}'),
+    })
     const list = await world.openList({ keepChangesMs: Infinity })
     await fill(list, 'abc')
     await list.close()
@@ -27,7 +30,7 @@ test(
     const own = new TypeError('a bug of the caller')
     await expect(operateLog(client, 'log', () => Promise.reject(own))).rejects.toBe(own)
 
-    await store.header.change({ state: 'left', id: 'move', path: '/new', batchBytesMax: 1 })
+    await storage.header.change({ state: 'left', id: 'move', path: '/new', batchBytesMax: 1 })
     expect(await failureOf(operateLog(client, 'log', (log) => log.trim(102)))).toMatchObject({
       code: 'UNSUITABLE',
       message: expect.stringContaining('/new'),
@@ -51,7 +54,7 @@ test(
     expect((await failureOf(findLog(client, 'log.meta'))).message).toContain('belongs to')
 
     const owner = await findLog(client, 'log')
-    await (await openStore(world.client(), 'log', {})).retention.holdForDispute()
+    await (await openStorage(world.client(), 'log', {})).retention.holdForDispute()
     expect(await deleteLog(client, owner, () => Promise.resolve(false))).toBe(false)
     const unproven = { ...owner, isProven: false }
     expect(await codeOf(deleteLog(client, unproven, () => Promise.resolve(true)))).toBe(

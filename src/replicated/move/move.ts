@@ -19,8 +19,8 @@ import { LogError } from '../../log/index.ts'
 import type { LogIo } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { describeState } from '../storage/header.ts'
-import { openStore } from '../storage/open.ts'
-import type { Store } from '../storage/open.ts'
+import { openStorage } from '../storage/open.ts'
+import type { LogStorage } from '../storage/open.ts'
 import { copyLog } from './copy.ts'
 import type { Copied } from './copy.ts'
 import { beginAt, clusterSide, directorySide, limitBatches, stopCommits } from './sides.ts'
@@ -54,16 +54,16 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
       await writeMoveMarker(io.disk, path, mark)
     }
     const { id } = mark
-    const store = await openForArrival(client, mark, log)
-    const { move } = store.header
-    if (move?.id !== id && !store.header.hasArrived(id)) throw nameTaken(options)
+    const storage = await openForArrival(client, mark, log)
+    const { move } = storage.header
+    if (move?.id !== id && !storage.header.hasArrived(id)) throw nameTaken(options)
     if (move?.state === 'cancelled')
       throw refusal(options, 'its cancellation has begun. Repeat that')
     let copied: Copied | null = null
     if (move?.state === 'arriving') {
-      copied = await copyLog(directorySide(log, io), clusterSide(store))
+      copied = await copyLog(directorySide(log, io), clusterSide(storage))
       assert(mark.state === 'leaving', 'The directory is closed before the cluster opens its log')
-      await store.header.change({ state: 'here', id })
+      await storage.header.change({ state: 'here', id })
     }
     await writeMoveMarker(io.disk, path, { ...mark, state: 'left' })
     return copied
@@ -94,7 +94,7 @@ export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
 
 export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
   const { client, name, io, path } = options
-  const { clusterId, store } = await openExisting(options)
+  const { clusterId, storage } = await openExisting(options)
   await checkRights(options)
   await checkTopicRights(
     client,
@@ -107,7 +107,7 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     if (mark === null && (log.end > 0 || log.stats().snapshotOffset !== null)) {
       throw refusal(options, 'the directory has a log already')
     }
-    const { move } = store.header
+    const { move } = storage.header
     const hasLeft = move?.state === 'left' && move.id === mark?.id
     if (move !== null && move.state !== 'here' && !hasLeft) {
       throw refusal(options, describeState(name, move))
@@ -115,14 +115,14 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     mark ??= { state: 'arriving', id: newId(io), name, clusterId }
     await writeMoveMarker(io.disk, path, mark)
     if (!hasLeft) {
-      const { batchBytesMax } = store.records.topic
-      await store.header.change({ state: 'left', id: mark.id, path, batchBytesMax })
+      const { batchBytesMax } = storage.records.topic
+      await storage.header.change({ state: 'left', id: mark.id, path, batchBytesMax })
     }
-    await stopCommits(store)
-    await beginAt(log, store.records.start)
-    const copied = await copyLog(clusterSide(store), directorySide(log, io))
+    await stopCommits(storage)
+    await beginAt(log, storage.records.start)
+    const copied = await copyLog(clusterSide(storage), directorySide(log, io))
     assert(
-      store.header.move?.state === 'left',
+      storage.header.move?.state === 'left',
       'The cluster has closed a log before its directory opens',
     )
     await writeMoveMarker(io.disk, path, null)
@@ -133,8 +133,8 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
 /** Lets the log in the cluster open again, if the move was interrupted or its directory is gone. */
 export async function cancelMoveToDirectory(options: MoveOptions): Promise<void> {
   const { name, io, path } = options
-  const { clusterId, store } = await openExisting(options)
-  const { move } = store.header
+  const { clusterId, storage } = await openExisting(options)
+  const { move } = storage.header
   if (move?.state !== 'left') return
   if (move.path !== path) throw refusal(options, describeState(name, move))
   await checkTopicRights(
@@ -144,8 +144,8 @@ export async function cancelMoveToDirectory(options: MoveOptions): Promise<void>
     ['WRITE'],
   )
   const reopen = async (): Promise<void> => {
-    await limitBatches(store, move.batchBytesMax)
-    await store.header.change({ state: 'here', id: move.id })
+    await limitBatches(storage, move.batchBytesMax)
+    await storage.header.change({ state: 'here', id: move.id })
   }
   if (!hasEmbeddedLog(io.disk, path)) return reopen()
   return withDirectory(options, async () => {
@@ -169,15 +169,15 @@ async function lookUp({ client, name }: MoveOptions) {
 async function openExisting(options: MoveOptions) {
   const { clusterId, exists } = await lookUp(options)
   if (!exists) throw refusal(options, 'the cluster has no log of that name')
-  return { clusterId, store: await openStore(options.client, options.name, {}, { base: 0 }) }
+  return { clusterId, storage: await openStorage(options.client, options.name, {}, { base: 0 }) }
 }
 
 function openForArrival(
   client: ClusterClient,
   { name, id }: MoveMarker,
   { start }: EmbeddedLog,
-): Promise<Store> {
-  return openStore(client, name, {}, { base: start, move: { state: 'arriving', id } })
+): Promise<LogStorage> {
+  return openStorage(client, name, {}, { base: start, move: { state: 'arriving', id } })
 }
 
 /** The directory's lock keeps out programs, and other moves. */

@@ -11,7 +11,7 @@ import { hasCode } from '../errors.ts'
 import { ReplicatedLog } from '../log.ts'
 import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
-import type { Store } from '../storage/open.ts'
+import type { LogStorage } from '../storage/open.ts'
 import type { Side } from './copy.ts'
 
 export function directorySide(log: EmbeddedLog, io: LogIo): Side {
@@ -39,17 +39,17 @@ function snapshotsOf({ path }: EmbeddedLog, { disk }: LogIo): SnapshotStore {
   return snapshots
 }
 
-export function clusterSide(store: Store): Side {
+export function clusterSide(storage: LogStorage): Side {
   // Only the topic limits this writer's batches, so that a user can raise the limit for a large record.
-  const log = new ReplicatedLog({ ...store, writer: new Writer(store.records) })
+  const log = new ReplicatedLog({ ...storage, writer: new Writer(storage.records) })
   return {
     log,
-    retention: store.retention,
+    retention: storage.retention,
     // With the condition, a delayed request of an interrupted run cannot store a group again.
     append: (records, ifEnd) =>
       log.commitAll(records, { ifEnd }).catch(onApacheKafka(() => log.commitAll(records))),
     snapshotUpTo: (offsetMax) =>
-      store.snapshots.load(offsetMax).catch((error: unknown) => {
+      storage.snapshots.load(offsetMax).catch((error: unknown) => {
         if (hasCode(error, 'CORRUPT')) return null
         throw error
       }),
@@ -57,13 +57,13 @@ export function clusterSide(store: Store): Side {
 }
 
 /** Makes the leader refuse the commits of copies that still run, and waits for those that it has taken. */
-export async function stopCommits(store: Store): Promise<void> {
-  await limitBatches(store, 0)
-  await store.fenceOthers().catch(onApacheKafka(() => sync(store.records)))
+export async function stopCommits(storage: LogStorage): Promise<void> {
+  await limitBatches(storage, 0)
+  await storage.fenceOthers().catch(onApacheKafka(() => sync(storage.records)))
 }
 
 /** Resolves when the leader has the new limit. A later leader learns of it before its election. */
-export async function limitBatches({ records }: Store, bytesMax: number): Promise<void> {
+export async function limitBatches({ records }: LogStorage, bytesMax: number): Promise<void> {
   const topic = { kind: 'topic', name: records.topic.name } as const
   const change = { name: 'max.message.bytes', value: String(bytesMax) }
   await records.retry(`set ${change.name} of`, async () => {

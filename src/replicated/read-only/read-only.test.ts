@@ -8,7 +8,7 @@ import { ReadOnlyMachine, ReplicatedLog, ReplicatedMachine } from '../index.ts'
 import { codeOf, failureOf, LIST, LogWorld, valuesOf } from '../log-world.fixture.ts'
 import { Partition } from '../partition/partition.ts'
 import { sync } from '../partition/sync.ts'
-import { openStore } from '../storage/open.ts'
+import { openStorage } from '../storage/open.ts'
 
 function read(world: LogWorld, settings: object = {}, client = world.client()) {
   return ReadOnlyMachine.open<object, string>(client, 'log', {
@@ -18,7 +18,7 @@ function read(world: LogWorld, settings: object = {}, client = world.client()) {
 }
 
 async function metaEndsOf(world: LogWorld): Promise<number[]> {
-  const { client, topic } = (await openStore(world.client(), 'log', { readOnly: true })).records
+  const { client, topic } = (await openStorage(world.client(), 'log', { readOnly: true })).records
   const meta = { ...topic, name: 'log.meta', metadata: await client.topic('log.meta', true) }
   const partitions = [0, 1, 2, 3].map((index) => new Partition(client, meta, index, 1_000))
   await Promise.all(partitions.map(sync))
@@ -129,7 +129,7 @@ test(
   'a reader that is ahead of a restored log opens with readOnly once a writer has opened',
   LogWorld.with(1, async (world) => {
     await (await world.openList()).commit('a')
-    await (await openStore(world.client(), 'log', {})).retention.register('db', () => 5)
+    await (await openStorage(world.client(), 'log', {})).retention.register('db', () => 5)
     const report = await read(world)
     expect(await codeOf(report.openReader('db'))).toBe('OUT_OF_RANGE')
     await world.openList()

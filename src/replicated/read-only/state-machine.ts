@@ -26,8 +26,8 @@ import { abortable } from '../errors.ts'
 import { Follower } from '../follower.ts'
 import { ReplicatedLog } from '../log.ts'
 import type { Batch } from '../partition/reader.ts'
-import { openStore } from '../storage/open.ts'
-import type { Store } from '../storage/open.ts'
+import { openStorage } from '../storage/open.ts'
+import type { LogStorage } from '../storage/open.ts'
 import type { ReadOnlyStateMachine } from './api.ts'
 import { KEEP_HEADER, LogVersions } from './log-versions.ts'
 import type { DecodeOptions } from './log-versions.ts'
@@ -41,20 +41,20 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
   Change
 > {
   readonly log: ReplicatedLog
-  readonly #store: Store
+  readonly #storage: LogStorage
   readonly #applied: AppliedState | LogVersions
   readonly #status: MachineStatus
   readonly #follower: Follower
   readonly #history: History<Change>
   #shown: ShownState | null = null
 
-  private constructor(store: Store, applied: AppliedState | LogVersions) {
-    const log = (this.log = new ReplicatedLog(store))
-    const status = new MachineStatus(`'${log.name}'`, store.records.client.io.clock)
-    this.#store = store
+  private constructor(storage: LogStorage, applied: AppliedState | LogVersions) {
+    const log = (this.log = new ReplicatedLog(storage))
+    const status = new MachineStatus(`'${log.name}'`, storage.records.client.io.clock)
+    this.#storage = storage
     this.#applied = applied
     this.#status = status
-    this.#follower = new Follower(store, {
+    this.#follower = new Follower(storage, {
       status,
       applied,
       loadSnapshot: () => this.#loadSnapshot(),
@@ -65,11 +65,11 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
       {
         log,
         applied,
-        checkOptions: store.checkOptions,
+        checkOptions: storage.checkOptions,
         sync: () => this.sync(),
         waitFor: (offset, signal) => status.until(() => applied.end > offset, signal),
       },
-      store.retention,
+      storage.retention,
     )
     disableWriteMethods(this, ['commit', 'snapshot', 'erase', 'upgrade', 'removeReader'])
   }
@@ -105,11 +105,15 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
     settings: LogSettings,
     applied: AppliedState | LogVersions,
   ): Promise<ReadOnlyMachine<State, Change>> {
-    const store = await openStore(client, name, { ...settings, readOnly: true, isMachine: true })
-    const machine = new ReadOnlyMachine<State, Change>(store, applied)
+    const storage = await openStorage(client, name, {
+      ...settings,
+      readOnly: true,
+      isMachine: true,
+    })
+    const machine = new ReadOnlyMachine<State, Change>(storage, applied)
     try {
       await abortable(settings.signal, () => machine.#replay())
-      store.manifests.prefetched = []
+      storage.manifests.prefetched = []
       return machine
     } catch (error) {
       await machine.close()
@@ -129,8 +133,8 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
   }
 
   /** No part of {@link ReadOnlyStateMachine}. */
-  get retention(): Store['retention'] {
-    return this.#store.retention
+  get retention(): LogStorage['retention'] {
+    return this.#storage.retention
   }
 
   get appliedEnd(): number {
@@ -152,7 +156,7 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
     condition: (state: Readonly<State>) => boolean,
     options: CallOptions = {},
   ): Promise<void> {
-    this.#store.checkOptions('waitFor', options, CALL_OPTIONS)
+    this.#storage.checkOptions('waitFor', options, CALL_OPTIONS)
     this.#status.checkOpen()
     await this.#status.until(() => condition(this.state), options.signal)
   }
@@ -186,7 +190,7 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
 
   async #replay(): Promise<void> {
     const applied = this.#applied
-    const { fingerprints, report, manifestsEndAtOpening } = this.#store
+    const { fingerprints, report, manifestsEndAtOpening } = this.#storage
     if (applied instanceof AppliedState) {
       const { definition } = applied
       applied.check = await fingerprints.checkNew(
@@ -204,7 +208,7 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
 
   async #loadSnapshot(provenEnd: number | null = null): Promise<void> {
     const filter = this.#applied instanceof LogVersions ? KEEP_HEADER : undefined
-    const snapshot = await this.#store.snapshots.load(Infinity, filter, provenEnd)
+    const snapshot = await this.#storage.snapshots.load(Infinity, filter, provenEnd)
     if (snapshot === null || this.#status.hasStopped) return
     this.#applied.load(snapshot)
     this.#applied.lastEpoch = snapshot.lastEpoch
@@ -219,7 +223,7 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
 
   #fail(error: LogError): void {
     this.#status.failure = error
-    this.#store.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
+    this.#storage.report({ level: 'error', event: 'log.machine.stopped', message: error.message })
     this.#status.wake()
   }
 }

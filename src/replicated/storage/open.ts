@@ -30,7 +30,7 @@ export const TIMEOUT_MS = 30_000
 /** Another program may have created a log's topics, and be about to write its header. */
 const HEADER_WAIT = { count: 8, ms: 250 }
 
-export interface StoreSettings extends LogSettings {
+export interface StorageSettings extends LogSettings {
   /** Creates nothing, and rejects with UNSUITABLE if the topics are not those of a log. */
   readonly mustExist?: boolean
   /** False is the same, but with NOT_FOUND for a missing log. */
@@ -45,7 +45,7 @@ export interface StoreSettings extends LogSettings {
   readonly rarelyCommits?: boolean
 }
 
-export interface Store {
+export interface LogStorage {
   readonly header: StoredHeader
   readonly records: Partition
   readonly manifests: Partition
@@ -69,12 +69,12 @@ export interface Store {
  *
  * @param forMove the header of a new log. With it, a log opens even if it is not in this cluster
  */
-export async function openStore(
+export async function openStorage(
   client: ClusterClient,
   name: string,
-  settings: StoreSettings,
+  settings: StorageSettings,
   forMove?: Omit<Header, 'format'>,
-): Promise<Store> {
+): Promise<LogStorage> {
   try {
     return await abortable(settings.signal, () =>
       client.pool.pipeline(client, () => open(client, name, settings, forMove)),
@@ -88,9 +88,9 @@ export async function openStore(
 async function open(
   client: ClusterClient,
   name: string,
-  settings: StoreSettings,
+  settings: StorageSettings,
   forMove: Omit<Header, 'format'> | undefined,
-): Promise<Store> {
+): Promise<LogStorage> {
   const { timeoutMs = TIMEOUT_MS, batchBytesMax = DEFAULTS.batchBytesMax, onEvent } = settings
   const part = (meta: Topic, role: keyof typeof META): Partition =>
     new Partition(client, meta, META[role], timeoutMs)
@@ -139,12 +139,13 @@ async function open(
   void ahead.producer?.then((producer) => writer.sender.offer(producer))
   // What the program's function throws is an uncaught exception, as in any callback.
   const report = (event: LogEvent): void => inMicrotask(() => emitOrWarn(event, onEvent))
-  const { storage, retention, snapshots } = openHistory(
-    { records, manifests, chunks, header: headerPartition },
-    report,
-  )
+  const {
+    storage: history,
+    retention,
+    snapshots,
+  } = openHistory({ records, manifests, chunks, header: headerPartition }, report)
   const openReaders = async (): Promise<void> => {
-    await storage.readHeader()
+    await history.readHeader()
     headerPartition.prefetched = []
     if (retention.hasReaders && !keepsReaders) await retention.rewindToEnd()
   }
@@ -181,7 +182,7 @@ async function open(
 function prepare(
   topics: Topics,
   { manifests, chunks }: Record<'manifests' | 'chunks', Partition>,
-  { isMachine = false, readOnly, mustExist, rarelyCommits }: StoreSettings,
+  { isMachine = false, readOnly, mustExist, rarelyCommits }: StorageSettings,
 ) {
   const { client, timeoutMs } = manifests
   // It only connects, because its offsets would need the header's base.

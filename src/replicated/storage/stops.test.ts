@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { LogWorld } from '../log-world.fixture.ts'
 import { sync } from '../partition/sync.ts'
-import { openStore } from './open.ts'
+import { openStorage } from './open.ts'
 
 const stopAt = (offset: number) => ({ offset, code: 'FAILED', message: 'a bug', atMs: 0 })
 
 test(
   'a stop that many calls read at once counts once, so there is room for the next',
   LogWorld.with(1, async (world) => {
-    const open = () => openStore(world.client(), 'log', {})
+    const open = () => openStorage(world.client(), 'log', {})
     await (await open()).stops.add(stopAt(1))
     const { stops, manifests } = await open()
     await sync(manifests)

@@ -39,7 +39,7 @@ class ArchivedWorld extends RegistryWorld {
   constructor() {
     super({ 'backup.url': 's3://bucket/x', 'backup.interval.ms': '1000' })
     const node = this.node(1)
-    node.openStore = () => Promise.resolve(this.#store.handle(node.process.io.clock))
+    node.openObjectStore = () => Promise.resolve(this.#store.handle(node.process.io.clock))
     for (const machine of [node.machine, this.clientMachine]) machine.jumpWall(TWO_YEARS_MS)
   }
 

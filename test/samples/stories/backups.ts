@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 
 import { stampOf } from '../../../src/archive/format/stamps.ts'
 import { ArchiveReader } from '../../../src/archive/index.ts'
-import { nodeIo, nodeOpenStore } from '../../../src/io/index.ts'
+import { nodeIo, nodeOpenObjectStore } from '../../../src/io/index.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { pack } from '../files.ts'
 import { withNode } from '../node.ts'
@@ -75,7 +75,7 @@ function archive(scene: Scene, value: string, prepare?: (node: SampleNode) => Pr
 
 /** No command shows a stamp, and an archive whose stamp is not found is still continued. So this asks the sources. */
 async function ancestryOf(scene: Scene, id: string): Promise<object> {
-  const store = await nodeOpenStore({ url: urlOf(scene), s3: {} }, () => {})
+  const store = await nodeOpenObjectStore({ url: urlOf(scene), s3: {} }, () => {})
   const reader = await ArchiveReader.open(nodeIo(), store, { id })
   const point = await reader.findNewest(() => true)
   return { forkCause: reader.identity.forkCause, stamp: point && stampOf(point) }

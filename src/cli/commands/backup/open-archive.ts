@@ -16,7 +16,7 @@ import type { ArchiveIdentity } from '../../../archive/index.ts'
 import { partitionOfLog } from '../../../backup/index.ts'
 import { formatSize, isoTime } from '../../../base/index.ts'
 import { InputError } from '../../../base/text-files/index.ts'
-import { withProcessKeptAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
+import { withProcessKeptAlive, nodeIo, nodeOpenObjectStore } from '../../../io/index.ts'
 import type { Io, ObjectStore } from '../../../io/index.ts'
 import {
   backupKeyOf,
@@ -105,7 +105,7 @@ export async function useArchive<T>(
     )
   }
   const url = /^[a-z][a-z\d]+:/i.test(from) ? from : pathToFileURL(from).href
-  const store = await nodeOpenStore({ url, s3: s3SettingsOf(settings) })
+  const store = await nodeOpenObjectStore({ url, s3: s3SettingsOf(settings) })
   try {
     // The timers between retries do not keep the process alive.
     return await withProcessKeptAlive(async () => {

@@ -10,7 +10,7 @@ import { withProbe } from './probe.ts'
 import { s3AddressOf } from './s3-address.ts'
 import { credentialSourceOf } from './s3-credentials.ts'
 
-export async function openStore(
+export async function openObjectStore(
   settings: StoreSettings,
   onWarning: (message: string) => void = () => {},
 ): Promise<ObjectStore> {

@@ -10,7 +10,7 @@ import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { StoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
-import { openStore } from './open-store.ts'
+import { openObjectStore } from './open-store.ts'
 import { s3AddressOf } from './s3-address.ts'
 import { credentialSourceOf } from './s3-credentials.ts'
 import { S3Store } from './s3-store.ts'
@@ -324,7 +324,7 @@ describe('the settings of a store', () => {
     ['/no/scheme', {}],
   ])('refuses %s with %j, and repeats no password', async (url, settings) => {
     const s3 = { ...KEYS, endpoint: 'http://127.0.0.1:1', ...settings }
-    const failure = await failureOf(openStore({ url, s3 }))
+    const failure = await failureOf(openObjectStore({ url, s3 }))
     expect(failure).toMatch(/^INVALID Cannot open the store/)
     expect(failure).not.toContain('hunter')
   })
