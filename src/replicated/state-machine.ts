@@ -288,7 +288,15 @@ export class ReplicatedMachine<
     return this.#history.readers()
   }
 
-  removeReader(name: string) {
+  async removeReader(name: string) {
+    const { retention, commitRight } = this.#store
+    if (commitRight.refusal !== null && !retention.usedNames.has(name)) {
+      const isStored = (await this.readers()).some((it) => it.name === name)
+      if (!isStored) return false
+      await commitRight.check(
+        `Cannot remove the reader or subscriber '${name}' of '${this.log.name}': this instance has not opened it, and its user may not commit. Remove it in the program that runs it, or grant WRITE on the topic '${this.log.name}'`,
+      )
+    }
     return this.#history.removeReader(name)
   }
 

@@ -238,7 +238,8 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
   subscribers(): Promise<ReaderStatus[]>
   /**
    * Ends a subscriber. Resolves with false if there is none. Rejects with LogError BUSY if events wait
-   * for it, unless `force` gives them up.
+   * for it, unless `force` gives them up. On a cluster, a user who may not commit gets NOT_ALLOWED,
+   * unless this instance has run the subscriber.
    */
   removeSubscriber(
     name: string,

@@ -132,6 +132,7 @@ export class Subscribers {
     if (this.#isClosed) throw closed(this.#context.settings.label)
     const delivery = new Delivery(this.#context, this.#retention, start)
     this.#deliveries.set(start.name, delivery)
+    this.#retention.usedNames.add(start.name)
     return delivery
   }
 

@@ -1,6 +1,7 @@
 /**
  * The rights of each role on a job queue and on a replicated log. `acl create --role` grants them,
- * docs/reference/roles.md is generated from them, and test/security/roles.test.ts tries them.
+ * docs/reference/roles.md is generated from them, and roles.test.ts and role-limits.test.ts in
+ * test/security try them.
  */
 import { layoutOf, topicsOf } from '../../queue/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
@@ -17,6 +18,8 @@ export interface Preset {
   readonly who: string
   /** The library's functions and methods that it allows, besides opening and closing. */
   readonly calls: readonly string[]
+  /** The calls of other roles that its rights allow too, because Kafka's ACLs are coarser. */
+  readonly alsoAllows: readonly string[]
   readonly rights: readonly Rights[]
 }
 
@@ -45,6 +48,22 @@ export function queuePresets(queue: string): Presets {
     onTopics(['READ', 'WRITE', 'DELETE'], name, delayed),
     onGroups(['READ'], name, delayed),
   ]
+  const likeWorker = [
+    'add',
+    'addIfAbsent',
+    'get',
+    'schedule',
+    'runSchedule',
+    'removeSchedule',
+    'counts',
+    'jobs',
+    'schedules',
+    'isPaused',
+    'idle',
+    'cancel',
+    'pause',
+    'resume',
+  ]
   return {
     common: [
       onTopics(['DESCRIBE', 'DESCRIBE_CONFIGS'], ...topicsOf(layout)),
@@ -56,11 +75,13 @@ export function queuePresets(queue: string): Presets {
       add: {
         who: 'a program that adds or schedules jobs',
         calls: ['add', 'addIfAbsent', 'get', 'schedule', 'runSchedule', 'removeSchedule'],
+        alsoAllows: ['counts', 'schedules', 'isPaused', 'pause', 'resume'],
         rights: [onTopics(['WRITE'], name, delayed), useState],
       },
       work: {
         who: 'a worker',
         calls: ['work'],
+        alsoAllows: [...likeWorker],
         rights: [
           ...takeJobs,
           onTopics(['WRITE'], dead),
@@ -81,11 +102,26 @@ export function queuePresets(queue: string): Presets {
           'isPaused',
           'idle',
         ],
+        alsoAllows: [],
         rights: [onTopics(['READ'], ...topicsOf(layout))],
       },
       manage: {
         who: 'an operator, or a program that cancels jobs',
         calls: ['cancel', 'pause', 'resume', 'retryDeadLetters', 'deleteDeadLetters', 'upgrade'],
+        alsoAllows: [
+          'add',
+          'addIfAbsent',
+          'get',
+          'schedule',
+          'runSchedule',
+          'removeSchedule',
+          'counts',
+          'jobs',
+          'deadLetters',
+          'schedules',
+          'isPaused',
+          'idle',
+        ],
         rights: [
           onTopics(['READ', 'WRITE'], name),
           onTopics(['READ'], delayed),
@@ -97,6 +133,7 @@ export function queuePresets(queue: string): Presets {
       erase: {
         who: 'whoever [erases](../operations/erase.md#a-job-queue) finished jobs',
         calls: ['erase'],
+        alsoAllows: ['work', ...likeWorker],
         rights: [
           ...takeJobs,
           onTopics(['WRITE', 'DELETE'], dead),
@@ -107,6 +144,7 @@ export function queuePresets(queue: string): Presets {
       create: {
         who: 'whoever opens the queue first, runs `queue create`, or changes `keepHistoryMs`',
         calls: [],
+        alsoAllows: [],
         rights: [
           onTopics(['CREATE'], name, delayed, dead, history),
           onTopics(['WRITE', 'ALTER_CONFIGS'], dead),
@@ -117,6 +155,7 @@ export function queuePresets(queue: string): Presets {
       delete: {
         who: 'whoever deletes the queue',
         calls: ['deleteQueue'],
+        alsoAllows: [],
         rights: [
           onTopics(['DELETE'], ...topicsOf(layout)),
           onGroups(['DELETE'], name, delayed),
@@ -145,11 +184,13 @@ export function logPresets(name: string): Presets {
           'readers',
           'checkStateMachine',
         ],
+        alsoAllows: ['subscribers'],
         rights: [],
       },
       follow: {
         who: 'the same with named readers or subscribers, or a queue whose `topic` is the log',
         calls: ['openReader', 'subscribe'],
+        alsoAllows: ['subscribers'],
         rights: [onTopics(['WRITE'], meta)],
       },
       write: {
@@ -168,16 +209,19 @@ export function logPresets(name: string): Presets {
           'subscribers',
           'removeSubscriber',
         ],
+        alsoAllows: ['subscribe'],
         rights: [onTopics(['WRITE', 'DELETE'], name, meta)],
       },
       create: {
         who: 'whoever opens the log first, unless its topics are declared',
         calls: [],
+        alsoAllows: ['openReader', 'subscribe', 'subscribers'],
         rights: [onTopics(['CREATE'], name, meta), onTopics(['WRITE'], meta)],
       },
       delete: {
         who: 'whoever runs `log delete`',
         calls: [],
+        alsoAllows: ['truncateBefore', 'subscribers'],
         rights: [onTopics(['DELETE'], name, meta)],
       },
     },

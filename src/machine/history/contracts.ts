@@ -139,7 +139,10 @@ export interface MachineHistory<Change, Result = unknown> {
   openReader(name: string, options?: OpenReaderOptions): Promise<ChangeReader<Change>>
   /** All named readers of the log, sorted by name. */
   readers(): Promise<ReaderStatus[]>
-  /** Trimming no longer waits for this reader. Resolves with false if there is none. */
+  /**
+   * Trimming no longer waits for this reader. Resolves with false if there is none. On a cluster, a
+   * user who may not commit gets LogError NOT_ALLOWED, unless this machine has opened the reader.
+   */
   removeReader(name: string): Promise<boolean>
 }
 

@@ -60,6 +60,8 @@ export type ChoosePosition = (
 export class Retention {
   readonly storage: RetentionStorage
   readonly heldBytes: HeldBytes
+  /** The names of the readers that this program has used since it opened the log. */
+  readonly usedNames = new Set<string>()
   #roomDueMs = -Infinity
   /** True while a reader with results is choosing its snapshot, and the table lacks it. */
   #isChoosingSnapshot = false
@@ -296,9 +298,15 @@ export class Retention {
    * @param results if true, `choose` gets the start of the results. Default: as stored
    */
   register(name: string, choose: ChoosePosition, results?: boolean): Promise<ReaderPosition> {
-    return this.#inTurn(() => {
+    return this.#inTurn(async () => {
       this.#isChoosingSnapshot = results === true
-      return this.#register(name, choose, results).finally(() => (this.#isChoosingSnapshot = false))
+      try {
+        const position = await this.#register(name, choose, results)
+        this.usedNames.add(name)
+        return position
+      } finally {
+        this.#isChoosingSnapshot = false
+      }
     })
   }
 

@@ -23,15 +23,19 @@ export class CommitRight {
     return `This user lacks the rights to commit to '${this.#records.topic.name}', so it stores no snapshot. Open it with readOnly: true, or grant WRITE on that topic`
   }
 
-  /** Asks again while the right is missing. Rejects with LogError, such as NOT_ALLOWED. */
-  async check(): Promise<void> {
+  /**
+   * Asks again while the right is missing. Rejects with LogError, such as NOT_ALLOWED.
+   *
+   * @param message that of NOT_ALLOWED. Default: {@link refusal}
+   */
+  async check(message?: string): Promise<void> {
     if (!this.#isMissing) return
     const { client, topic } = this.#records
     const { topics } = await client.patient
       .metadata([topic.name], false, { withRights: true })
       .catch((error: unknown) => Promise.reject(asLogError(error, `describe '${topic.name}'`)))
     this.#isMissing = topics.some((it) => it.errorCode !== 0 || lacksWrite(it))
-    if (this.refusal !== null) throw new LogError('NOT_ALLOWED', this.refusal)
+    if (this.refusal !== null) throw new LogError('NOT_ALLOWED', message ?? this.refusal)
   }
 }
 

@@ -13,9 +13,14 @@ function renderRights(rights: readonly Rights[]): string {
 
 function renderPresets({ common, roles }: Presets): string {
   const entries = Object.entries(roles)
-  const uses = entries.map(([role, it]) => [code(role), it.who, it.calls.map(code).join(', ')])
+  const uses = entries.map(([role, it]) => [
+    code(role),
+    it.who,
+    it.calls.map(code).join(', '),
+    it.alsoAllows.map(code).join(', '),
+  ])
   const acls = entries.map(([role, it]) => [code(role), renderRights(it.rights)])
-  return `${table(['role', 'for', 'calls'], uses)}
+  return `${table(['role', 'for', 'calls', 'its ACLs also allow'], uses)}
 
 ${table(['role', 'ACLs'], [['every role', renderRights(common)], ...acls])}`
 }
@@ -42,7 +47,7 @@ For the [queue](../guides/job-queue.md) \`mails\`. Every role may open and close
 
 ${renderPresets(queuePresets('mails'))}
 
-- **No role includes another.** An operator usually gets \`watch,manage\`.
+- **Roles overlap**, because Kafka's ACLs are coarser than the calls. Give a program each role whose calls it makes, and do not rely on the last column: \`manage\` cannot add a delayed job, for example. An operator usually gets \`watch,manage\`.
 - **Roles prevent mistakes, and do not contain an attacker.** Whoever may write the shared state can also pause the queue or cancel a job. In Kafka, DELETE on a topic allows both trimming and deleting it.
 - **\`share.version\` must be 2.** Raising it needs ALTER on the cluster, which also allows changing ACLs, so \`create\` lacks it. An administrator runs \`highwater feature upgrade share.version=2\` once, or \`queue create\`.
 - **With the option \`topic\`**, every program that passes it needs DESCRIBE and DESCRIBE_CONFIGS on that topic, and a worker also READ. If it is a replicated log, give them \`follow\` on the log.
@@ -57,6 +62,7 @@ For the [log, store or state machine](../guides/replicated-log.md) \`orders\`. E
 ${renderPresets(logPresets('orders'))}
 
 - **A program with \`follow\` that forgets \`readOnly\`** gets the warning \`log.not.writable\`, and stores no snapshot or fingerprint. The library sees to that, from 0.6 on, and the brokers cannot. So give the role only to those you trust.
+- **Who may not commit removes only its own readers.** \`removeReader\` and \`removeSubscriber\` reject with \`NOT_ALLOWED\`, unless that instance has opened the reader or run the subscriber. This guards against a mistake only. With \`follow\` or \`create\`, a program can open any name and move its position, \`keepChangesMs\` and \`readerLagMax\` count for the whole log, and \`highwater log remove-reader\` removes any reader.
 - **If a queue's \`topic\` is the log**, \`erase\` waits less with DESCRIBE on that queue's group.
 - [Moving a log](../guides/replicated-log.md#moving-an-embedded-log) and [restoring a log or a queue](../operations/backup.md#restore-a-log-or-a-queue) need further rights.
 
