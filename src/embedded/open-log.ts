@@ -7,7 +7,7 @@ import type { Uuid } from '../base/index.ts'
 import { DirLock, inMicrotask } from '../io/index.ts'
 import type { Telemetry } from '../io/index.ts'
 import { LogError, LogManager } from '../log/index.ts'
-import type { LogConfig } from '../log/index.ts'
+import type { LogConfig, LogManagerOptions } from '../log/index.ts'
 import {
   configOf,
   DEFAULTS,
@@ -41,6 +41,19 @@ const PARTITION = 0
  * journal (a write-ahead file).
  */
 const POOL_BYTES = 1024 * 1024
+
+/** How an embedded log differs from a broker's log dir. */
+const ENGINE_OPTIONS = {
+  isOnlyWriter: true,
+  leaderEpochMax: 0,
+  recordsDurableEnd: true,
+  waitsForDescriptors: true,
+  isNeverProbed: true,
+  // A program on a disk that is always slow must not print warnings for that.
+  slowDiskLevel: 'info',
+  lockedReason:
+    'another process has locked it, or this one has it open already. A log has one writer: run one instance (pm2: fork mode, without -i), or open the others with readOnly: true. If several must write, use highwater/log/replicated',
+} as const satisfies Partial<LogManagerOptions>
 
 /**
  * Opens the log in the directory `path` for reading, whether or not another process is writing it.
@@ -164,7 +177,7 @@ export async function openIgnoringMoveMarker(
       dirs: [path],
       ...EMBEDDED_IDENTITY,
       format: true,
-      isEmbedded: true,
+      ...ENGINE_OPTIONS,
       lock,
       async beforeRecovery() {
         checkMachineRetention(io.disk, path, config)

@@ -35,8 +35,26 @@ export interface LogManagerOptions {
    * the snapshot covers.
    */
   readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => number | null
-  /** The log dir is an embedded log's: no broker ever writes there, and no client repeats a write. */
-  readonly isEmbedded?: boolean
+  /**
+   * No broker of Apache Kafka ever writes in these log dirs. So where a segment differs from the
+   * journal after a crash, the segment is damaged, and the replay overwrites it.
+   */
+  readonly isOnlyWriter?: boolean
+  /** No batch is ever written with a higher leader epoch, so recovery takes one for damage. */
+  readonly leaderEpochMax?: number
+  /** Keeps the durable end in the file `highwater.flushed`, where recovery finds it after a crash. */
+  readonly recordsDurableEnd?: boolean
+  /**
+   * A flush that gets no file descriptor is repeated, and its commits go on waiting. By default they
+   * fail, and the client repeats them.
+   */
+  readonly waitsForDescriptors?: boolean
+  /** Nobody probes the disk (`dirs/probe.ts`), so closing need not remove the file of a probe. */
+  readonly isNeverProbed?: boolean
+  /** The level of the event `log.dir.slow`. Default `warn`. */
+  readonly slowDiskLevel?: 'info' | 'warn'
+  /** What the error LOCKED says about its cause and the remedy. */
+  readonly lockedReason?: string
   /** Default `blocking`, which a running node must not use. */
   readonly lockChecks?: LockChecks
   /** The lock of the only log dir, not yet acquired, if the given disk already goes through it. */

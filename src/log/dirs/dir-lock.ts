@@ -9,11 +9,12 @@ import { LogError } from '../errors.ts'
 import { LOCK_FILE } from '../names.ts'
 
 /** Throws the error of an attempt to lock `path`; as LogError if it is LOCKED. */
-export function throwLockError(error: unknown, path: string, isEmbedded = false): never {
+export function throwLockError(
+  error: unknown,
+  path: string,
+  reason = 'another process has locked it',
+): never {
   if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
-  const reason = isEmbedded
-    ? `another process has locked it, or this one has it open already. A log has one writer: run one instance (pm2: fork mode, without -i), or open the others with readOnly: true. If several must write, use highwater/log/replicated`
-    : 'another process has locked it'
   throw new LogError('LOCKED', `Cannot use log dir ${path}: ${reason}`, error)
 }
 

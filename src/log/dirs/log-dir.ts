@@ -154,13 +154,13 @@ export class LogDir implements LogDirContext, LogDirStatus {
       onFailure,
     })
     this.disk = withDeviceLimits(retryingDisk, this.writer.device)
-    this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.isEmbedded)
+    this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.slowDiskLevel)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
     this.durableEndFile =
-      options.isEmbedded === true ? new DurableEndFile(this.writer.files, path) : null
-    this.commitQueue = new GroupCommitQueue(clock, this.journal, options.isEmbedded)
+      options.recordsDurableEnd === true ? new DurableEndFile(this.writer.files, path) : null
+    this.commitQueue = new GroupCommitQueue(clock, this.journal, options.waitsForDescriptors)
     this.writer.queue.beforeRun = () => this.commitQueue.runRoundIfDue()
   }
 
@@ -175,7 +175,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     try {
       await this.lock
         .acquire()
-        .catch((error: unknown) => throwLockError(error, this.path, this.#options.isEmbedded))
+        .catch((error: unknown) => throwLockError(error, this.path, this.#options.lockedReason))
       this.reserve?.open()
       if (this.#options.beforeRecovery) await this.#options.beforeRecovery()
       this.directoryId = await this.#checkOrWriteMetaProperties()
@@ -194,7 +194,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
       } else {
-        await replayJournal(disk, this.path, this.telemetry, this.#options.isEmbedded)
+        await replayJournal(disk, this.path, this.telemetry, this.#options.isOnlyWriter)
       }
       if (this.#isUnused()) await this.checkpoints.write('recoveryPoint')
       this.checkpoints.load()
@@ -324,7 +324,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
       await this.trash.removeAllNow()
-      if (this.#options.isEmbedded !== true) await removeProbeFile(this)
+      if (this.#options.isNeverProbed !== true) await removeProbeFile(this)
       await this.writer.whenQueueDrained()
       await this.checkpoints.writeAll()
       const isJournalRemoved = (await this.journal?.remove()) ?? true

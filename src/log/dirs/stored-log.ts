@@ -286,7 +286,7 @@ export class StoredLog {
       name,
       config: config ?? configOf(this.topic),
       isDataLog: this.#origin !== 'metadataLog',
-      isEmbedded: this.#options.isEmbedded,
+      leaderEpochMax: this.#options.leaderEpochMax,
       isClean: this.#needsNoRecovery,
       // Until the log has been flushed, its directory's entry in the log dir may not be durable.
       isNewDirectory: !this.#hasRecoveryPoint,
@@ -344,10 +344,10 @@ export class StoredLog {
   /** The offset that the log had reached according to the checkpoints. */
   get #checkpointedEnd(): number {
     const { checkpoints } = this.parentDir
-    // An embedded log (the library, without a cluster) may truncate below its high watermark, and
-    // updates the high watermark checkpoint only later. So only its recovery point is reliable.
-    const isEmbedded = this.#options.topicIdOf === undefined
-    if (isEmbedded) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
+    // A log that is no replica in a cluster may truncate below its high watermark, and updates the
+    // high watermark checkpoint only later. So only its recovery point is reliable.
+    const isInCluster = this.#options.topicIdOf !== undefined
+    if (!isInCluster) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
     return checkpoints.highestOffsetOf(this.name)
   }
 

@@ -32,7 +32,7 @@ export class DiskWatch {
   readonly #dir: WatchedDir
   readonly #clock: Clock
   readonly #waits: WaitTracker
-  readonly #isEmbedded: boolean
+  readonly #slowLevel: 'info' | 'warn'
   #state: DiskState = 'ok'
   #timer: Timer | null = null
   #last = { flushCount: 0, idleMs: 0, oldestSinceMs: NaN }
@@ -42,11 +42,11 @@ export class DiskWatch {
   /** Rises with each look at slow flushes, up to {@link SLOW_LOOKS}, and falls with fast ones. */
   #slowness = 0
 
-  constructor(dir: WatchedDir, waits: WaitTracker, isEmbedded = false) {
+  constructor(dir: WatchedDir, waits: WaitTracker, slowLevel: 'info' | 'warn' = 'warn') {
     this.#dir = dir
     this.#clock = withoutJumps(dir.clock)
     this.#waits = waits
-    this.#isEmbedded = isEmbedded
+    this.#slowLevel = slowLevel
     waits.onUse = () => this.#lookLater()
   }
 
@@ -110,9 +110,8 @@ export class DiskWatch {
     if (state === 'ok') telemetry.log('info', 'log.dir.recovered', `${message} again`, { dir })
     else if (state === 'hanging')
       telemetry.log('warn', 'log.dir.hanging', message, { dir, oldestWaitMs })
-    // A program on a disk that is always slow must not print warnings for that.
     else
-      telemetry.log(this.#isEmbedded ? 'info' : 'warn', 'log.dir.slow', message, {
+      telemetry.log(this.#slowLevel, 'log.dir.slow', message, {
         dir,
         oldestWaitMs,
         recentFlushMs,

@@ -66,7 +66,7 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
   /** The log dir that holds the partition: its path, disk, write queue and checkpoint files. */
   readonly env: LogDirContext
   readonly config: LogConfig
-  readonly isEmbedded?: boolean | undefined
+  readonly leaderEpochMax?: number | undefined
   /**
    * True if the directory is new, or its log dir was shut down cleanly. Even then the log may have
    * unflushed records from an earlier crash: if the directory was a stray (not assigned to this
@@ -204,7 +204,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     isContiguous: !isClean && hasValidContiguousMarker(log),
     quarantineDir,
     beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
-    isEmbedded: request.isEmbedded === true,
+    leaderEpochMax: request.leaderEpochMax ?? Infinity,
     mustRewriteBatches: !isClean,
     highWatermark,
     producerSnapshotOffset,

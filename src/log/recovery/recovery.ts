@@ -76,8 +76,8 @@ export interface RecoveryInput {
   readonly quarantineDir: QuarantineDir | null
   /** Called before any record is removed from the end. It may throw to prevent the truncation. */
   readonly beforeTruncate: (offset: number, reason: string) => void
-  /** An embedded log has only the leader epoch 0, so a higher one is a flipped bit. */
-  readonly isEmbedded: boolean
+  /** The writer never uses a higher leader epoch, so a batch with one has a flipped bit. */
+  readonly leaderEpochMax: number
   /** The checkpointed high watermark. */
   readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
@@ -472,8 +472,9 @@ class Recovery {
    * below an epoch whose start offset in the epoch checkpoint is exactly the recovery point.
    */
   #staleEpochReason({ leaderEpoch, baseOffset }: BatchHeader): string | null {
-    if (this.#input.isEmbedded && leaderEpoch > 0)
-      return `leader epoch ${leaderEpoch} at offset ${baseOffset}, where only 0 is possible`
+    const { leaderEpochMax } = this.#input
+    if (leaderEpoch > leaderEpochMax)
+      return `leader epoch ${leaderEpoch} at offset ${baseOffset}, where only ${leaderEpochMax} is possible`
     const { recoveryPoint } = this.#input
     const { epochs } = this.#log
     const epochStartsAtRecoveryPoint = epochs.epochEndOffsetAt(recoveryPoint - 1) === recoveryPoint
