@@ -34,6 +34,8 @@ export class ClusterNode {
   #isWiping = false
   /** The error with which the node last exited by itself. */
   lastProblem: Error | null = null
+  /** Called before each start, when the machine has power. */
+  beforeStart: () => void = () => {}
   /** Called after each successful start. */
   onServing: (node: RunningNode) => void = () => {}
   /** Called when the node exits by itself. */
@@ -95,6 +97,7 @@ export class ClusterNode {
   /** Starts the node, and first its machine if that has no power. */
   start(): void {
     if (!this.machine.isOn) this.machine.powerOn()
+    this.beforeStart()
     this.starts += 1
     this.#node = null
     const source = { origin: 'file' as const, properties: this.#plan.properties }

@@ -8,6 +8,7 @@
  * `flush.before.ack`, machines also lose power, writes and syncs fail, and disks fill up. In one
  * seed of seven, bits flip in flushed batches of one node, if another node has a good copy. In
  * one seed of five, disks lose records that other nodes have, and replicas move between log dirs.
+ * In some seeds, most restarts find bad index files (`../bad-indexes.ts`).
  *
  * Checks. Each record that was acknowledged with acks=all, or read by a consumer, stays in the log
  * exactly once and at its offset. Within two minutes after the last fault, all replicas are in sync
@@ -82,6 +83,8 @@ export interface ClusterProfile {
   readonly faultGapMs: readonly [number, number]
   /** The node whose disk flips bits, if any. */
   readonly rottingNode: number | null
+  /** Before most restarts, index files are removed, emptied, corrupted or replaced by older copies. */
+  readonly spoilsIndexes?: boolean
   /** Null in seeds without transactions. */
   readonly transactions: TransactionPlan | null
   /** How often a disk loses what it had stored: see `disks/losses.ts`. Default: never. */
@@ -160,6 +163,7 @@ export function drawCluster(
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
     faultGapMs,
     rottingNode,
+    spoilsIndexes: world.prng('spoiling').chance(transactions === null ? 0.15 : 0.4),
     transactions,
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Runs one seed of the cluster profile: clients work during faults, then the cluster must recover.
  */
+import { spoilIndexes } from '../bad-indexes.ts'
 import { Trace } from '../index.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
@@ -60,6 +61,18 @@ export class ClusterScenario extends Scenario<ClusterScene<ClusterProfile>> {
       profile.transactions && new TransactionWorkload(world, profile, profile.transactions)
     for (const client of [...workload.clients, ...(this.transactions?.clients ?? [])]) {
       client.onAnswered = (nodeId) => this.nemesis.answered(nodeId)
+    }
+    if (profile.spoilsIndexes === true) this.#spoilIndexesAtRestarts()
+  }
+
+  #spoilIndexesAtRestarts(): void {
+    const prng = this.world.prng('bad indexes')
+    for (const node of this.cluster.nodes) {
+      node.beforeStart = () => {
+        if (node.starts === 0 || prng.chance(0.3)) return
+        spoilIndexes(node.machine, node.logDirs, prng)
+        this.scene.count('starts with bad indexes')
+      }
     }
   }
 

@@ -78,6 +78,10 @@ export class Replica {
     })
   }
 
+  kill(): void {
+    this.#process?.kill()
+  }
+
   /** Appends as leader. The batches get their offsets. */
   append(batches: readonly Buffer[], leaderEpoch: number): void {
     for (const buffer of batches) {

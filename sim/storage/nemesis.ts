@@ -1,6 +1,6 @@
 import type { Prng } from '../../src/base/index.ts'
 import type { DiskOperation, World } from '../index.ts'
-import { spoilIndexes } from './bad-indexes.ts'
+import { spoilIndexes } from '../bad-indexes.ts'
 import type { ClusterOfOne } from './cluster-of-one.ts'
 import type { FaultKind, Profile } from './profile.ts'
 import type { Shadow } from './shadow.ts'

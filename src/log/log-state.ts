@@ -14,6 +14,7 @@ import { LogError } from './errors.ts'
 import type { FlushState } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
 import type { LogOffsets, PageCacheEnd } from './log-offsets.ts'
+import type { KnownAborts } from './producers/known-aborts.ts'
 import type { ProducerExpiryContext } from './producers/stale-producers.ts'
 import type { ProducerStateManager } from './producers/producers.ts'
 import type { ProducerSnapshots } from './producers/snapshots.ts'
@@ -88,6 +89,8 @@ export interface LogState {
    * The read cache for tailing readers. It receives each append while readers wait at the log end.
    */
   cacheForAppends: TailCache | null
+  /** Null until a transactional batch is appended or read. Get it with `KnownAborts.of`. */
+  knownAborts: KnownAborts | null
   readonly compaction: CompactionState
 }
 

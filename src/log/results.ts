@@ -69,6 +69,11 @@ export interface ReadOptions {
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean
   /**
+   * Damage will be repaired from another replica. Until then, the read is `corrupt` if damage may
+   * hide the marker of one of its transactions. Otherwise the transaction indexes decide there.
+   */
+  readonly expectsRepair?: boolean
+  /**
    * The reader is a consumer. Its large disk reads have their own concurrency limit, so that they
    * do not delay other reads.
    */
@@ -120,6 +125,7 @@ export interface ReadCorrupt {
 
 export interface AbortedTransaction {
   readonly producerId: number
+  /** For a transaction that began before the read, perhaps the offset of a later batch of it. */
   readonly firstOffset: number
 }
 

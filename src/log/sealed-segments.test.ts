@@ -56,7 +56,7 @@ describe.each([false, true])('in a log with many segments (journal: %s)', (hasJo
       flush: () => lives.commit(log, 20),
       settle: () => lives.commit(log, 1).then(() => lives.rest()),
       'fetch before an abort': async () =>
-        expect(await abortedAt(1)).toMatchObject({ abortedTransactions: aborted }),
+        expect(await abortedAt(0)).toMatchObject({ abortedTransactions: aborted }),
       'fetch after the last abort': async () =>
         expect(await abortedAt(COUNT / 2 + 1)).toMatchObject({ abortedTransactions: [] }),
       'offset for a time': async () =>

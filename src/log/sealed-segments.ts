@@ -58,8 +58,6 @@ class SealedSegments {
   snapshotFilesAtLastCleanup: unknown = null
   readonly #sealed: readonly Segment[]
   #fullySyncedCount = 0
-  /** A superset of the segments whose transaction index lists an aborted transaction. */
-  #segmentsWithAborts: readonly Segment[]
   /**
    * Entry `i` is the largest timestamp in segments 0 to `i`. It covers only the leading segments
    * whose largest timestamp is known.
@@ -67,7 +65,7 @@ class SealedSegments {
   readonly #runningMaxTimestamps: number[] = []
 
   constructor(segments: readonly Segment[]) {
-    this.#sealed = this.#segmentsWithAborts = segments.slice(0, -1)
+    this.#sealed = segments.slice(0, -1)
     this.sizeBytes = sizeOfSegments({ segments: this.#sealed })
   }
 
@@ -75,17 +73,6 @@ class SealedSegments {
   countFullySynced(): number {
     while (this.#sealed[this.#fullySyncedCount]?.isFullySynced === true) this.#fullySyncedCount += 1
     return this.#fullySyncedCount
-  }
-
-  /** The first segment that begins after `offset` and may list an aborted transaction. */
-  nextWithAborts(offset: number): Segment | null {
-    for (;;) {
-      const candidates = this.#segmentsWithAborts
-      const next = candidates[countWhile(candidates, ({ baseOffset }) => baseOffset <= offset)]
-      if (next === undefined || next.indexes.mayHaveAbortedTxns) return next ?? null
-      // Filter again: an index is known to be empty only after it was read.
-      this.#segmentsWithAborts = candidates.filter(({ indexes }) => indexes.mayHaveAbortedTxns)
-    }
   }
 
   /** The number of leading segments whose largest timestamp is known and is below `timestampMs`. */

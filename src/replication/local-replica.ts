@@ -56,6 +56,8 @@ export class LocalReplica {
   /** DeleteRecords requests that wait for the followers to move their log start. */
   readonly logStartWaiters = new FetchWaiters()
   readonly traffic: BrokerTopicMetrics
+  /** The partition has other replicas, from which damage in this one can be repaired. */
+  hasPeers = false
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   throttled = UNTHROTTLED
   /**

@@ -573,7 +573,8 @@ export class Partitions {
   #assignRole(partition: Partition, image: PartitionImage, policy: EffectiveTopicConfig): void {
     const { nodeId, telemetry } = this.#options
     const { leader, leaderEpoch } = image
-    if (image.replicas.length > 1) partition.logEndAtOpen = null
+    partition.replica.hasPeers = image.replicas.length > 1
+    if (partition.replica.hasPeers) partition.logEndAtOpen = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
     const staysAside = this.#stepAside.staysAside(partition.topic, image)

@@ -11,9 +11,10 @@ export const abortsOfOneSegment: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/segments/txn-index.ts',
-      find: 'if (txn.lastStableOffset >= offsetEnd) return true\n    }\n    return false',
-      replace: '}\n    return true',
+      file: 'src/log/read/aborts.ts',
+      find: 'return aborted?.map(',
+      replace:
+        'return aborted?.filter((txn) => segmentAt(log, txn.lastOffset) === segmentAt(log, offset)).map(',
     },
   ],
 }

@@ -25,7 +25,7 @@ import { encodeTimeEntries } from '../segments/time-index.ts'
 import { encodeAbortedTxns } from '../segments/txn-index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { CleanerIoLimits } from './reader.ts'
-import type { OpenTransactions } from './transactions.ts'
+import type { OpenTransactions } from '../producers/transactions.ts'
 
 /**
  * Fsync after this many bytes: one fsync of a whole segment would delay the flushes that producers

@@ -13,7 +13,7 @@ import type { LogState } from '../log-state.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { CompactionContext } from './plan.ts'
 import type { SegmentReader } from './reader.ts'
-import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
+import type { AbortedTransactions, OpenTransactions } from '../producers/transactions.ts'
 
 /**
  * What one compaction knows about the log. Only `retainedTransactions` changes while it copies

@@ -19,7 +19,7 @@ import type { LockMode } from '../write/log-lock.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import type { CleanerIoLimits } from './reader.ts'
 import { SwapFiles } from './swap-files.ts'
-import { OpenTransactions } from './transactions.ts'
+import { OpenTransactions } from '../producers/transactions.ts'
 
 interface RewriteOptions extends Pick<CleanerIoLimits, 'throttle'> {
   /** The new segments lack no record from the log start on. */

@@ -20,7 +20,7 @@ import { SegmentReader } from './reader.ts'
 import type { BatchChunk, CleanerIoLimits } from './reader.ts'
 import { SegmentRewrite } from './rewrite.ts'
 import { RecordFilter } from './record-filter.ts'
-import { AbortedTransactions, OpenTransactions } from './transactions.ts'
+import { AbortedTransactions, OpenTransactions } from '../producers/transactions.ts'
 
 /** Keys are inserted into the offset map in groups, each from about this many bytes of records. */
 const KEY_GROUP_BYTES = 8 * 1024

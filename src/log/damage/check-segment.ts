@@ -21,6 +21,7 @@ import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
 import { restartOnTruncation, runReadsThrottled } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { scanForDamage } from './damage-scan.ts'
@@ -54,12 +55,20 @@ export async function scrubLog(
   throttle: (sizeBytes: number) => Promise<void>,
 ): Promise<string[]> {
   const problems: string[] = []
+  const isUnchanged = captureLogVersion(log)
+  let txnCheck: TxnIndexCheck | null = null
   for (const segment of log.segments) {
+    const previous = txnCheck
+    txnCheck = null
     const isEmptyActiveSegment = segment.sizeBytes === 0 && segment === activeSegment(log)
     if (segment.isRemoved || isEmptyActiveSegment) continue
     try {
-      const reads = restartOnTruncation(log, () => scrubSegment(log, segment))
-      const indexProblems = await runReadsThrottled(reads, throttle)
+      const reads: ReadSteps<ScrubbedSegment> = restartOnTruncation(log, () =>
+        scrubSegment(log, segment, isUnchanged() ? previous : null),
+      )
+      const scrubbed = await runReadsThrottled(reads, throttle)
+      const { indexProblems } = scrubbed
+      txnCheck = scrubbed.txnCheck
       // A full flush also fsyncs the indexes, which makes the rebuilt ones durable.
       if (indexProblems.length > 0) scheduleFullFlush(log)
       for (const problem of indexProblems)
@@ -71,62 +80,102 @@ export async function scrubLog(
   return problems
 }
 
+interface ScrubbedSegment {
+  /** What was wrong with the indexes. */
+  readonly indexProblems: readonly string[]
+  /** Knows the transactions that are open at the segment's end; null unless it has seen all batches. */
+  readonly txnCheck: TxnIndexCheck | null
+}
+
+const INCOMPLETE_SCRUB: ScrubbedSegment = { indexProblems: [], txnCheck: null }
+
 /**
- * Like {@link checkAndReindex}, but also compares a non-active segment's indexes with its batches
- * and rebuilds the wrong ones.
- *
- * @returns what was wrong with the indexes
+ * Like {@link checkAndReindex}, but also compares the indexes with the batches, and rebuilds the
+ * wrong ones. Of the active segment it compares only the transaction index: recovery has checked
+ * the other two.
  */
-function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
-  if (segment === activeSegment(log)) {
-    yield* scanAndRecordDamage(log, segment, () => {})
-    return []
-  }
-  const end = segment.sizeBytes
-  const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
+function* scrubSegment(
+  log: LogState,
+  segment: Segment,
+  previous: TxnIndexCheck | null,
+): ReadSteps<ScrubbedSegment> {
+  const { indexes, baseOffset } = segment
   const inPageCache = false
-  const offsets = yield* segment.indexes.offsets.entries(inPageCache)
-  const indexCheck = new IndexVerifier(offsets, yield* segment.indexes.times.entries(inPageCache))
-  const txnCheck = TxnIndexCheck.of(
-    producersWithOpenTxnsAt(log, segment.baseOffset),
-    segment.baseOffset < (log.compaction.firstDirtyOffset ?? 0),
-  )
+  const isSealed = segment !== activeSegment(log)
+  const indexCheck = isSealed
+    ? new IndexVerifier(
+        yield* indexes.offsets.entries(inPageCache),
+        yield* indexes.times.entries(inPageCache),
+      )
+    : null
+  const end = segment.sizeBytes
+  const offsetEnd = offsetEndOfSegment(log, segment)
+  const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
+  const txnCheck = new TxnIndexCheck(producersWithOpenTxnsAt(log, baseOffset), previous)
   const isScanValid = yield* scanAndRecordDamage(log, segment, (header, position, buffer) => {
+    txnCheck.addBatch(header, buffer)
+    if (indexCheck === null) return
     builder.addBatch(header, position)
     indexCheck.addBatch(header, position)
-    txnCheck?.addBatch(header, buffer)
   })
-  if (!isScanValid) return []
-  const isUnchanged = captureLogVersion(log)
+  if (!isScanValid) return INCOMPLETE_SCRUB
   if (segment.damage.length > 0) {
-    yield* reindex(log, segment, builder, end)
-    return []
+    if (isSealed) yield* reindex(log, segment, builder, end)
+    return INCOMPLETE_SCRUB
   }
-  const isSealed = true
-  const { offsetIndex, timeIndex } = indexCheck.problems(isSealed)
-  const problems: string[] = []
-  if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
-  if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
-  // An index that may have a bit flip, but is not provably wrong, is rebuilt without a report.
-  if (problems.length > 0 || indexCheck.mayHaveBitFlip) yield* reindex(log, segment, builder, end)
-  const entries = yield* segment.indexes.txns.entries(inPageCache)
-  const txnIndexProblem = txnCheck?.findMismatch(entries) ?? null
-  if (txnIndexProblem === null || txnCheck === null) return problems
+  const indexProblems: string[] = []
+  if (indexCheck !== null) {
+    const { offsetIndex, timeIndex } = indexCheck.problems(isSealed)
+    if (offsetIndex !== null) indexProblems.push(`offset index: ${offsetIndex}`)
+    if (timeIndex !== null) indexProblems.push(`time index: ${timeIndex}`)
+    // An index that may have a bit flip, but is not provably wrong, is rebuilt without a report.
+    if (indexProblems.length > 0 || indexCheck.mayHaveBitFlip)
+      yield* reindex(log, segment, builder, end)
+  }
+  const txnProblem = yield* correctTxnIndex(log, segment, txnCheck, offsetEnd)
+  if (txnProblem !== null) indexProblems.push(`transaction index: ${txnProblem}`)
+  return { indexProblems, txnCheck }
+}
+
+/**
+ * Rewrites the transaction index if it is wrong, and returns why.
+ *
+ * @param offsetEnd where the scan of `txnCheck` has ended. The entries of later appends stay.
+ */
+function* correctTxnIndex(
+  log: LogState,
+  segment: Segment,
+  txnCheck: TxnIndexCheck,
+  offsetEnd: number,
+): ReadSteps<string | null> {
+  const isUnchanged = captureLogVersion(log)
+  const stored = yield* segment.indexes.txns.entries(false)
   // Leave the index alone if the log was closed or the segment removed during the read.
-  if (!isUnchanged([segment])) return problems
+  if (!isUnchanged([segment])) return null
+  const segmentEnd = offsetEndOfSegment(log, segment)
+  const isLater = ({ lastOffset }: AbortedTxn): boolean =>
+    offsetEnd <= lastOffset && lastOffset < segmentEnd
+  const scanned = stored.filter((txn) => !isLater(txn))
+  const problem = txnCheck.findMismatch(scanned)
+  if (problem === null) {
+    segment.indexes.releaseAbsentTxnIndex()
+    return null
+  }
   invalidateSealedSegmentCache(log)
-  segment.indexes.txns.replace(entries, txnCheck.expectedEntries(entries))
-  return [...problems, `transaction index: ${txnIndexProblem}`]
+  const expected = [...txnCheck.expectedEntries(scanned), ...stored.filter(isLater)]
+  segment.indexes.txns.replace(stored, expected)
+  return problem
 }
 
 /**
  * The producers with open transactions at the segment's base offset; null if there is no producer
- * snapshot at that offset.
+ * snapshot at that offset, or if compaction has outdated it.
  */
 function producersWithOpenTxnsAt(
   log: LogState,
   baseOffset: number,
 ): readonly ProducerEntry[] | null {
+  if (baseOffset < (log.compaction.firstDirtyOffset ?? 0)) return null
   return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, affectsTransactions)
 }
 

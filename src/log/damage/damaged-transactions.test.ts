@@ -1,7 +1,8 @@
 /** Whichever batch recovery finds damaged, the repaired log knows what an undamaged replica knows. */
 import { describe, expect, test } from 'vitest'
-import { buildEndTransactionMarker } from '../../records/index.ts'
+import { buildEndTransactionMarker, isControl, readBatchHeader } from '../../records/index.ts'
 import { inTransaction, keyed, Rig, withRig } from '../compaction/cleaned-log.fixture.ts'
+import { runReadsAsync } from '../disk/read-steps.ts'
 import { scrub } from '../maintenance.ts'
 
 const FILE = '/data/t-0/00000000000000000000.log'
@@ -38,10 +39,19 @@ async function knowledgeOf({ log }: Rig) {
   for (let offset = 0; offset < log.logEnd; offset++) {
     const one = { maxBytes: 1, minOneBatch: true, offsetEndMax: log.logEnd }
     const read = await log.read(offset, { ...one, abortedTransactions: true })
-    aborted.push(read.kind === 'batches' ? read.abortedTransactions : read.kind)
+    if (read.kind !== 'batches') aborted.push(read.kind)
+    else {
+      const header = readBatchHeader(read.buffer, 0)
+      const listed = read.abortedTransactions?.map(({ producerId }) => producerId)
+      aborted.push(!isControl(header) && listed?.includes(header.producerId))
+    }
   }
   const producers = log.activeProducers().sort((a, b) => a.producerId - b.producerId)
-  return { aborted, producers, lastStableOffset: log.lastStableOffset }
+  const indexed = []
+  for (const { indexes } of log.state.segments)
+    indexed.push(...(await runReadsAsync(indexes.txns.entries(false))))
+  const bounds = indexed.map((txn) => [txn.producerId, txn.firstOffset, txn.lastOffset])
+  return { aborted, bounds, producers, lastStableOffset: log.lastStableOffset }
 }
 
 describe.each([
@@ -117,7 +127,9 @@ describe('while one batch is repaired and another is still damaged', () => {
 
       expect(await scrub(rig.log, async () => {})).toEqual([])
       expect(rig.log.damage).toMatchObject([{ offset }])
-      const { aborted } = await knowledgeOf(rig)
+      const { aborted, bounds } = await knowledgeOf(rig)
+      const isLater = ([, , marker = 0]: number[]) => marker >= beforeCrash().length
+      expect(bounds.filter(isLater)).toEqual(wanted.bounds.filter(isLater))
       expect(aborted.slice(beforeCrash().length)).toEqual(
         wanted.aborted.slice(beforeCrash().length),
       )

@@ -95,6 +95,7 @@ export function relocate(oldState: LogState, env: LogDirContext): LogState {
     recentlyWrittenRange: null,
     readHints: null,
     cacheForAppends: null,
+    knownAborts: null,
   }
   if (!oldState.directorySync.isDurable) log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true

@@ -347,7 +347,8 @@ describe('transactions in a log', () => {
       expect(await read(3, 30)).toEqual([{ producerId: 1, firstOffset: 0 }])
       expect(await read(4, 30)).toEqual([])
       expect(await read(8, 30)).toEqual([{ producerId: 1, firstOffset: 8 }])
-      expect(await read(15, 30)).toEqual([{ producerId: 1, firstOffset: 8 }])
+      // A plain batch inside that transaction needs no list.
+      expect(await read(15, 30)).toEqual([])
       expect(await read(29, 30)).toEqual([{ producerId: 1, firstOffset: 8 }])
     }
     const plain = await log.read(0, { maxBytes: 1, offsetEndMax: 30, minOneBatch: true })

@@ -476,6 +476,11 @@ function decodeMissingRanges({ batches }: ProducerEntry): OffsetRange[] {
   }))
 }
 
+/** True for a valid abort marker. Unlike `isAbortMarker`, it throws for no content. */
+export function abortsTransaction(header: BatchHeader, buffer: Buffer): boolean {
+  return isControl(header) && readMarker(header, buffer)?.aborted === true
+}
+
 /**
  * Returns null if compaction emptied the batch, or if its record is not a valid commit or abort
  * marker.

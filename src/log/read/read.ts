@@ -15,6 +15,7 @@ import {
 import { isCorruptAt, nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
+import { findAbortedTransactions } from './aborts.ts'
 import { locateBatch } from './locate.ts'
 import type { BatchLocation } from './locate.ts'
 import {
@@ -25,10 +26,9 @@ import {
   mayHaveGapsIn,
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
+import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
 import { addReadHint } from './read-hints.ts'
-import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runReads } from '../disk/read-steps.ts'
 import type { ReadStep, ReadSteps } from '../disk/read-steps.ts'
@@ -110,10 +110,13 @@ function* readSteps(
     }
     if (result === null) return outOfRange(log)
     if (options.abortedTransactions !== true) return result
-    return {
-      ...result,
-      abortedTransactions: yield* collectAbortedTxns(log, offset, result.offsetEnd, inPageCache),
-    }
+    const abortedTransactions = yield* findAbortedTransactions(log, {
+      offset,
+      read: result,
+      expectsRepair: options.expectsRepair === true,
+      readOn: (from, maxBytes) => readToLogEnd(log, from, maxBytes, options.isConsumer === true),
+    })
+    return abortedTransactions === null ? outOfRange(log) : { ...result, abortedTransactions }
   } catch (error) {
     // The segment was deleted or truncated during the read.
     if (offset < log.offsets.logStart || offset > log.offsets.logEnd) return outOfRange(log)
@@ -122,6 +125,17 @@ function* readSteps(
     if (!isDamage) throw log.env.health.handleError(error)
     return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
   }
+}
+
+/** Reads past the caller's limits, and caches nothing. Null if the segment was removed meanwhile. */
+function readToLogEnd(
+  log: LogState,
+  offset: number,
+  maxBytes: number,
+  isConsumer: boolean,
+): ReadSteps<SegmentRead | null> {
+  const options = { maxBytes, minOneBatch: true, offsetEndMax: log.offsets.logEnd, isConsumer }
+  return readFromOneSegment(log, offset, options, isRecentlyWritten(log, offset))
 }
 
 /** True if this process wrote the records from `offset` on a short while ago. */
@@ -430,33 +444,6 @@ function measureCompleteBatches(
     offsetEnd = walker.offsetEnd
   }
   return { sizeBytes, offsetEnd, problem: null }
-}
-
-/**
- * Collects the aborted transactions that overlap `[offset, offsetEnd)`. Reads the transaction
- * indexes from the segment with `offset` on, until an entry's last stable offset reaches
- * `offsetEnd`. Skips the segments without aborted transactions.
- */
-function* collectAbortedTxns(
-  log: LogState,
-  offset: number,
-  offsetEnd: number,
-  inPageCache: boolean,
-): ReadSteps<AbortedTransaction[]> {
-  const abortedTxns: AbortedTransaction[] = []
-  let segment = offsetEnd > offset ? segmentAt(log, offset) : null
-  while (segment !== null) {
-    const { indexes, baseOffset } = segment
-    if (
-      indexes.mayHaveAbortedTxns &&
-      (yield* indexes.txns.collectAbortedTxns(offset, offsetEnd, abortedTxns, inPageCache))
-    )
-      break
-    const active = activeSegment(log)
-    if (active.baseOffset <= baseOffset) break
-    segment = sealedSegmentsOf(log).nextWithAborts(baseOffset) ?? active
-  }
-  return abortedTxns
 }
 
 function batchesResult(

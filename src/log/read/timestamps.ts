@@ -212,14 +212,15 @@ function* batchOfTimeEntry(
  * timestamp, and rebuilds it if not. A wrong entry would make lookups skip the segment and
  * retention delete it too early.
  */
-function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
+export function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
   if (segment.indexes.isTimeIndexVerified || segment.sizeBytes === 0) return
   const last = yield* segment.indexes.times.last(OFF_EVENT_LOOP)
   // The active segment keeps its largest timestamp in memory, and its index may be behind.
   const isActive = segment === log.segments.at(-1)
-  const isLastEntryCorrect =
-    last === null ? isActive : yield* isLargestTimestamp(log, segment, last, isActive)
-  if (!isLastEntryCorrect) yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
+  const isCorrect =
+    !segment.indexes.mayLackTimeEntries &&
+    (last === null ? isActive : yield* isLargestTimestamp(log, segment, last, isActive))
+  if (!isCorrect) yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
   segment.indexes.isTimeIndexVerified = true
 }
 

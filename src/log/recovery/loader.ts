@@ -161,6 +161,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     recentlyWrittenRange: null,
     readHints: null,
     cacheForAppends: null,
+    knownAborts: null,
     compaction: new CompactionState(
       env.checkpoints.offsetOf(name, 'firstDirtyOffset'),
       env.clock.wallMs() + config.deleteRetentionMs,

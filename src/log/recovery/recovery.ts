@@ -20,9 +20,10 @@
  * never the contents of a file.
  */
 import { assert } from '../../base/index.ts'
-import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
+import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { CorruptRange } from '../results.ts'
+import { canContinueIndexes } from './check-indexes.ts'
 import { scanFlushedBatches } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
 import type { QuarantineDir } from './quarantine-dir.ts'
@@ -334,19 +335,7 @@ class Recovery {
   *#truncateIndexesToRecoveryPoint(segment: Segment, end: number): ReadSteps<number> {
     const offset = Math.min(this.#input.recoveryPoint, Number.MAX_SAFE_INTEGER)
     const position = yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
-    const areIndexesAscending = yield* this.#areIndexesAscending(segment)
-    if (areIndexesAscending && position === 0) return 0
-    if (areIndexesAscending && position > 0 && position + BATCH_HEADER_SIZE <= end) {
-      const bytes = yield {
-        file: segment.log,
-        position,
-        sizeBytes: BATCH_HEADER_SIZE,
-        inPageCache: OFF_EVENT_LOOP,
-      }
-      const walker = new BatchWalker({ offsetMin: segment.baseOffset })
-      const problem = walker.peek(bytes, 0, end - position)
-      if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
-    }
+    if (yield* canContinueIndexes(segment, { offset, position, end })) return position
     this.#warnings.push(`the index of segment ${segment.baseOffset} did not match its log file`)
     segment.indexes.offsets.file.reset()
     segment.indexes.times.reset()
@@ -354,20 +343,18 @@ class Recovery {
   }
 
   /**
-   * True if the entries of the offset and time indexes strictly ascend. A power loss may leave
-   * zeros or garbage in the unflushed part of an index.
+   * Adds the replayed aborts that the segment's transaction index lacks at its end, as in a copy of
+   * a running partition's folder. The scrub finds any earlier ones.
    */
-  *#areIndexesAscending({ indexes }: Segment): ReadSteps<boolean> {
-    const { offsets: offsetIndex, times: timeIndex } = indexes
-    const offsets = yield* offsetIndex.entries(OFF_EVENT_LOOP)
-    const times = yield* timeIndex.entries(OFF_EVENT_LOOP)
-    return (
-      offsets.length === offsetIndex.file.count &&
-      times.length === timeIndex.file.count &&
-      isStrictlyAscending(offsets, ({ offset }) => offset) &&
-      isStrictlyAscending(offsets, ({ position }) => position) &&
-      isStrictlyAscending(times, ({ timestampMs }) => timestampMs) &&
-      isStrictlyAscending(times, ({ offset }) => offset)
+  *#completeTxnIndex(segment: Segment, replayed: readonly AbortedTxn[]): ReadSteps<void> {
+    if (replayed.length === 0) return
+    const { txns } = segment.indexes
+    const indexedLast = (yield* txns.entries(OFF_EVENT_LOOP)).at(-1)?.lastOffset ?? -1
+    const missing = replayed.filter(({ lastOffset }) => lastOffset > indexedLast)
+    if (missing.length === 0) return
+    for (const txn of missing) txns.add(txn)
+    this.#warnings.push(
+      `the transaction index of segment ${segment.baseOffset} lacked ${missing.length} aborted transaction(s)`,
     )
   }
 
@@ -376,10 +363,13 @@ class Recovery {
     const { recoveryPoint } = this.#input
     const reindexPosition = segment.sizeBytes
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
+    const aborts: AbortedTxn[] = []
     const flushed = yield* scanFlushedBatches(range, (header, position, buffer) => {
-      this.#applyBatch(header, buffer)
+      const aborted = this.#applyBatch(header, buffer)
+      if (aborted !== null) aborts.push(aborted)
       if (position >= reindexPosition) segment.indexBatch(header, position, this.#log.config)
     })
+    yield* this.#completeTxnIndex(segment, aborts)
     this.#reportDamage(segment, flushed.damage)
     const { position, offsetEnd } = flushed
     // If the last segment ends below the recovery point at a batch boundary, an older copy of the
@@ -566,11 +556,4 @@ class Recovery {
       this.damagedSegments.add(segment)
     }
   }
-}
-
-function isStrictlyAscending<T>(entries: readonly T[], keyOf: (entry: T) => number): boolean {
-  return entries.every((entry, index) => {
-    const previous = entries[index - 1]
-    return previous === undefined || keyOf(previous) < keyOf(entry)
-  })
 }

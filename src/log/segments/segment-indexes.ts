@@ -31,6 +31,11 @@ export class SegmentIndexes {
   isOffsetIndexVerified = false
   /** True once this process has verified the last entry of the time index. */
   isTimeIndexVerified = false
+  /**
+   * Recovery has left many batches after the last entry of the time index unread. If the index was
+   * short, entries are missing in its middle by now. So it is rebuilt before its first use.
+   */
+  mayLackTimeEntries = false
   /** The largest timestamp and the last offset of its batch; null while empty or not yet read. */
   maxTimestampSoFar: TimestampOffset | null = null
   readonly #writer: DirWriter
@@ -76,12 +81,6 @@ export class SegmentIndexes {
     return this.#txns
   }
 
-  /** False if the transaction index is known to be empty. */
-  get mayHaveAbortedTxns(): boolean {
-    if (this.#txns === null) return !this.#isTxnIndexKnownAbsent
-    return !this.#txns.file.isOpen || this.#txns.file.count > 0
-  }
-
   /**
    * The largest timestamp, or -Infinity if there is none; null until the time index has been read
    * and verified.
@@ -119,7 +118,7 @@ export class SegmentIndexes {
     this.offsets.file.reset()
     this.times.reset()
     this.txns.file.reset()
-    this.#releaseAbsentTxnIndex()
+    this.releaseAbsentTxnIndex()
   }
 
   /**
@@ -192,7 +191,7 @@ export class SegmentIndexes {
     this.offsets.file.truncateToEntries(plan.offsetCount)
     this.times.truncate(plan.times)
     this.txns.file.truncateToEntries(plan.txnCount)
-    this.#releaseAbsentTxnIndex()
+    this.releaseAbsentTxnIndex()
     this.maxTimestampSoFar = plan.times.last
     this.#lastIndexedPosition = plan.position
   }
@@ -204,6 +203,7 @@ export class SegmentIndexes {
     this.times.reset()
     for (const { timestampMs, offset } of contents.times) this.times.add(timestampMs, offset)
     this.writePending()
+    this.mayLackTimeEntries = false
     this.#lastIndexedPosition = contents.lastIndexedPosition
     this.maxTimestampSoFar = contents.times.at(-1) ?? this.maxTimestampSoFar
   }
@@ -250,12 +250,13 @@ export class SegmentIndexes {
   copyStateFrom(other: SegmentIndexes): void {
     this.isOffsetIndexVerified = other.isOffsetIndexVerified
     this.isTimeIndexVerified = other.isTimeIndexVerified
+    this.mayLackTimeEntries = other.mayLackTimeEntries
     this.maxTimestampSoFar = other.maxTimestampSoFar
     this.#lastIndexedPosition = other.#lastIndexedPosition
     this.offsets.file.copyStateFrom(other.offsets.file)
     this.times.copyStateFrom(other.times)
     this.txns.file.copyStateFrom(other.txns.file)
-    this.#releaseAbsentTxnIndex()
+    this.releaseAbsentTxnIndex()
   }
 
   close(): void {
@@ -263,7 +264,7 @@ export class SegmentIndexes {
   }
 
   /** Most segments never have an aborted transaction, so they keep no index for them in memory. */
-  #releaseAbsentTxnIndex(): void {
+  releaseAbsentTxnIndex(): void {
     if (!this.txns.file.isAbsent) return
     this.#txns = null
     this.#isTxnIndexKnownAbsent = true

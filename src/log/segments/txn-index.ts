@@ -2,7 +2,8 @@
  * `N.txnindex`: the aborted transactions whose marker lies in the segment. Entries of 34 bytes:
  * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset at the
  * time of the abort (int64 each). The file does not exist until the segment has an aborted
- * transaction (org.apache.kafka.storage.internals.log.AbortedTxn).
+ * transaction (org.apache.kafka.storage.internals.log.AbortedTxn). The log keeps it for Apache
+ * Kafka. Its own readers go by the markers, unless those are corrupt (read/aborts.ts).
  *
  * The generator methods yield file reads (disk/read-steps.ts), which may run on the event loop if
  * `inPageCache` is true.
@@ -38,7 +39,7 @@ export class TxnIndex {
 
   /**
    * Replaces the contents with `expected`. Leading entries that are already correct are not
-   * rewritten, so that a crash cannot lose them. Pending entries in memory are dropped.
+   * rewritten, so that a crash cannot lose them.
    *
    * @param stored the result of {@link entries}
    */
@@ -50,39 +51,33 @@ export class TxnIndex {
     this.file.writePending()
   }
 
-  /** The entries in the file, without those pending in memory. */
+  /** All entries, with those that are pending in memory or were added during the reads. */
   *entries(inPageCache: boolean): ReadSteps<AbortedTxn[]> {
-    return decodeAbortedTxns(yield* this.file.readAll(inPageCache))
+    const entries = decodeAbortedTxns(yield* this.file.readAll(inPageCache))
+    while (entries.length < this.file.count)
+      entries.push(parse(yield* this.file.readEntry(entries.length, inPageCache)))
+    return entries
   }
 
-  /**
-   * Adds to `abortedTxns` the transactions that overlap `[offset, offsetEnd)`. Returns true if an
-   * entry's last stable offset has reached `offsetEnd`, so that later segments need no search.
-   */
-  *collectAbortedTxns(
+  /** The entries whose marker lies between `offset` and `offsetEnd` (exclusive). */
+  *entriesBetween(
     offset: number,
     offsetEnd: number,
-    abortedTxns: { producerId: number; firstOffset: number }[],
     inPageCache: boolean,
-  ): ReadSteps<boolean> {
+  ): ReadSteps<AbortedTxn[]> {
     const first = yield* this.file.countKeysAtMost(offset - 1, lastOffsetAt, inPageCache)
+    const found: AbortedTxn[] = []
     for (let index = first; index < this.file.count; index++) {
       const txn = parse(yield* this.file.readEntry(index, inPageCache))
-      if (txn.firstOffset < offsetEnd) {
-        abortedTxns.push({ producerId: txn.producerId, firstOffset: txn.firstOffset })
-      }
-      if (txn.lastStableOffset >= offsetEnd) return true
+      if (txn.lastOffset >= offsetEnd) break
+      if (txn.lastOffset >= offset) found.push(txn)
     }
-    return false
+    return found
   }
 
   /** How many transactions have their marker below `offset`. */
   *countBelow(offset: number, inPageCache: boolean): ReadSteps<number> {
     const stored = yield* this.entries(inPageCache)
-    // Only a new or recovered segment has pending entries. Its file holds no garbage, so a binary
-    // search is safe.
-    const hasPending = this.file.count > stored.length
-    if (hasPending) return yield* this.file.countKeysAtMost(offset - 1, lastOffsetAt, inPageCache)
     // A power loss can leave zeros or garbage at the end, which would mislead a binary search.
     const last = stored.findLastIndex(
       ({ firstOffset, lastOffset }) =>

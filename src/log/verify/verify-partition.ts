@@ -5,6 +5,7 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
+import { TxnIndexCheck } from '../damage/txn-check.ts'
 import { decodeEpochCheckpoint, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import {
@@ -73,7 +74,11 @@ export async function* verifyPartition(
   const segmentExists = (offset: number): boolean =>
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
+  let previous: TxnIndexCheck | null = null
   for (const [index, baseOffset] of baseOffsets.entries()) {
+    const isCompacted = baseOffset < (offsets.firstDirtyOffset ?? 0)
+    const snapshot = snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null)
+    const txnCheck: TxnIndexCheck = new TxnIndexCheck(isCompacted ? null : snapshot, previous)
     const segment = {
       disk,
       dir,
@@ -82,10 +87,11 @@ export async function* verifyPartition(
       logEnd: offsets.isCleanShutdown ? offsets.recoveryPoint : null,
       recoveryPoint: offsets.isCleanShutdown ? Infinity : (offsets.recoveryPoint ?? 0),
       epochs: epochs ?? new LeaderEpochCache(),
-      isCompacted: baseOffset < (offsets.firstDirtyOffset ?? 0),
-      producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
+      txnCheck,
     }
     const verified = await nullIfRemoved(() => verifySegment(segment, totals))
+    const isWhole = verified?.findings.every(({ position }) => position === undefined) === true
+    previous = isWhole ? txnCheck : null
     if (verified === null) continue
     yield* verified.findings
     logEnd = Math.max(verified.offsetEnd, baseOffset)

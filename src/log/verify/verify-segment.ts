@@ -3,7 +3,7 @@ import type { Disk, DiskFile } from '../../io/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import { IndexVerifier } from '../damage/index-check.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
-import { TxnIndexCheck } from '../damage/txn-check.ts'
+import type { TxnIndexCheck } from '../damage/txn-check.ts'
 import { runReadsAsync } from '../disk/read-steps.ts'
 import type { LeaderEpochCache } from '../epochs/leader-epochs.ts'
 import {
@@ -13,7 +13,6 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../names.ts'
-import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { decodeOffsetEntries } from '../segments/offset-index.ts'
 import { decodeTimeEntries } from '../segments/time-index.ts'
 import { decodeAbortedTxns } from '../segments/txn-index.ts'
@@ -57,9 +56,8 @@ export interface SegmentToVerify {
   /** All records below this offset are known to be flushed. */
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochCache
-  readonly isCompacted: boolean
-  /** The producers with open transactions at the start of the segment; null if unknown. */
-  readonly producers: readonly ProducerEntry[] | null
+  /** Gets the segment's batches, and then judges its transaction index. */
+  readonly txnCheck: TxnIndexCheck
 }
 
 export interface VerifiedSegment {
@@ -72,7 +70,7 @@ export async function verifySegment(
   segment: SegmentToVerify,
   totals: VerifyTotals,
 ): Promise<VerifiedSegment> {
-  const { disk, dir, baseOffset, nextBaseOffset, epochs } = segment
+  const { disk, dir, baseOffset, nextBaseOffset, epochs, txnCheck } = segment
   const path = (suffix: string): string => `${dir}/${offsetFileName(baseOffset, suffix)}`
   // Read the indexes first, so that they cannot be ahead of the log while a node appends.
   const readIfExists = (suffix: string): Buffer | null =>
@@ -86,7 +84,6 @@ export async function verifySegment(
     decodeOffsetEntries(offsetIndexBytes ?? NO_BYTES, baseOffset),
     decodeTimeEntries(timeIndexBytes ?? NO_BYTES, baseOffset),
   )
-  const txnCheck = TxnIndexCheck.of(segment.producers, segment.isCompacted)
   const file = disk.open(path(LOG_SUFFIX), 'read')
   let offsetEnd = baseOffset
   let positionEnd = 0
@@ -104,7 +101,7 @@ export async function verifySegment(
     const corruptRanges = await runReadsAsync(
       scanForDamage(range, (header, position, buffer) => {
         indexCheck.addBatch(header, position)
-        txnCheck?.addBatch(header, buffer)
+        txnCheck.addBatch(header, buffer)
         offsetEnd = offsetEndOf(header)
         positionEnd = position + header.sizeBytes
         totals.batches += 1
@@ -141,9 +138,11 @@ export async function verifySegment(
       if (bytes === null && nextBaseOffset !== null) reportIndexProblem(suffix, 'it is missing')
       else if (problem !== null) reportIndexProblem(suffix, problem)
     }
-    const txnMismatch = txnCheck?.findMismatch(decodeAbortedTxns(txnIndexBytes ?? NO_BYTES)) ?? null
-    if (txnMismatch !== null && nextBaseOffset !== null)
-      reportIndexProblem(TXN_INDEX_SUFFIX, txnMismatch)
+    const txnMismatch = txnCheck.findMismatch(
+      decodeAbortedTxns(txnIndexBytes ?? NO_BYTES),
+      nextBaseOffset === null ? segment.recoveryPoint : Infinity,
+    )
+    if (txnMismatch !== null) reportIndexProblem(TXN_INDEX_SUFFIX, txnMismatch)
     return { findings, offsetEnd }
   } finally {
     file.close()

@@ -15,6 +15,7 @@ import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { activeSegment, producerExpiryContextOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { KnownAborts } from '../producers/known-aborts.ts'
 import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import { searchForEvictedProducer } from '../producers/evicted-producer-search.ts'
 import { lastSequence } from '../producers/producer-entry.ts'
@@ -393,7 +394,10 @@ function applyBatch(
         ? log.producers.apply(header, baseOffset, buffer, log.env.clock.monotonicMs())
         : log.producers.replay(header, buffer, expiryContext)
     if (aborted !== null) segment.indexes.txns.add(aborted)
-    if (isTransactional(header)) log.flushState.transactionalEnd = lastOffset + 1
+    if (isTransactional(header)) {
+      KnownAborts.of(log).onAppend(aborted)
+      log.flushState.transactionalEnd = lastOffset + 1
+    }
   }
   advanceLogEnd(log, baseOffset, lastOffset + 1)
 }

@@ -11,10 +11,11 @@ import { corruptRangeAt } from '../damage/damage.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { CorruptLogError } from '../errors.ts'
-import { mayHaveGapsIn } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { locateBatch } from '../read/locate.ts'
 import type { BatchLocation } from '../read/locate.ts'
+import { checkTimeIndex } from '../read/timestamps.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { damagedSegmentError } from './segment-copy.ts'
@@ -41,6 +42,7 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
+  if (segment !== activeSegment(log)) yield* completeTimeIndex(log, segment)
   const firstRemoved = yield* locateFirstRemovedBatch(log, segment, offset, false)
   const indexEntry = yield* indexes.offsets.floor(offset - 1, false)
   yield* indexes.times.entries(false)
@@ -60,6 +62,16 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
   const isScanOffsetEndValid = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = isScanOffsetEndValid && mayHaveGapsIn(log) ? scan.offsetEnd : firstRemoved?.baseOffset
   return Math.min(end ?? offset, offset)
+}
+
+/** Appends will continue the time index of this sealed segment, so it must lack no entry. */
+function* completeTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
+  try {
+    yield* checkTimeIndex(log, segment)
+  } catch (error) {
+    // The scan that has found the damage has also rebuilt the index.
+    if (!(error instanceof CorruptLogError)) throw error
+  }
 }
 
 /**

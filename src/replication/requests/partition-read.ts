@@ -65,6 +65,7 @@ export function readReplica(
       minOneBatch: spec.minOneBatch,
       firstBatchBytesMax: spec.firstBatchBytesMax,
       abortedTransactions: isConsumer && spec.readCommitted,
+      expectsRepair: replica.hasPeers,
       isConsumer,
       buffers: spec.buffers,
       cache: spec.cache,

@@ -162,8 +162,7 @@ const txnIndex: Target = {
     checkEntries(index.file, TXN_BYTES, input.length)
     const { count } = index.file
     for (const from of QUESTIONS) {
-      const found: { producerId: number; firstOffset: number }[] = []
-      runReadsSync(index.collectAbortedTxns(from, from + 1000, found, HOT))
+      const found = runReadsSync(index.entriesBetween(from, from + 1000, HOT))
       must(found.length <= count, `${found.length} of ${count} transactions`)
     }
     for (const question of QUESTIONS.toReversed())

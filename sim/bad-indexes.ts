@@ -1,16 +1,24 @@
-/** Deletes, truncates or corrupts index files of a stopped node. The log must not trust them. */
-import type { Prng } from '../../src/base/index.ts'
-import { DiskError } from '../../src/io/index.ts'
-import type { Disk } from '../../src/io/index.ts'
-import { KilledError } from '../index.ts'
-import type { Machine } from '../index.ts'
+/**
+ * Deletes, empties, shortens or corrupts index files of a stopped node, or puts older copies back.
+ * The log must not trust them.
+ */
+import type { Prng } from '../src/base/index.ts'
+import { DiskError } from '../src/io/index.ts'
+import type { Disk } from '../src/io/index.ts'
+import { KilledError } from './index.ts'
+import type { Machine } from './index.ts'
+
+/** The content that each index of a machine had when it was last spoiled or passed over. */
+const olderCopies = new WeakMap<Machine, Map<string, Buffer>>()
 
 export function spoilIndexes(machine: Machine, logDirs: readonly string[], prng: Prng): void {
+  const copies = olderCopies.get(machine) ?? new Map<string, Buffer>()
+  olderCopies.set(machine, copies)
   const process = machine.process('vandal')
   // The simulator lets a frozen process block on a held file.
   process.freeze()
   try {
-    spoilAll(process.io.disk, logDirs, prng)
+    spoilAll(process.io.disk, logDirs, prng, copies)
   } catch (error) {
     // This call has triggered a fault that was armed for the node.
     if (!(error instanceof DiskError || error instanceof KilledError)) throw error
@@ -18,16 +26,24 @@ export function spoilIndexes(machine: Machine, logDirs: readonly string[], prng:
   process.kill()
 }
 
-function spoilAll(disk: Disk, logDirs: readonly string[], prng: Prng): void {
+function spoilAll(
+  disk: Disk,
+  logDirs: readonly string[],
+  prng: Prng,
+  copies: Map<string, Buffer>,
+): void {
   for (const dir of logDirs) {
     for (const { name, kind } of disk.list(dir)) {
       if (kind !== 'directory' || !/-\d+$/.test(name)) continue
       const files = disk.list(`${dir}/${name}`).map((entry) => `${dir}/${name}/${entry.name}`)
       // Sort, so that the random choices do not depend on the order of the listing.
       for (const path of files.toSorted()) {
-        if (!/\.(time)?index$/.test(path) || prng.chance(0.5)) continue
+        if (!/\.(time|txn)?index$/.test(path)) continue
         const bytes = disk.readFile(path)
-        const spoilt = spoil(bytes, prng)
+        const older = copies.get(path)
+        copies.set(path, bytes)
+        if (prng.chance(0.5)) continue
+        const spoilt = older !== undefined && prng.chance(0.3) ? older : spoil(bytes, prng)
         if (spoilt === null) disk.removeFile(path)
         else disk.writeFile(path, spoilt)
       }
@@ -41,8 +57,7 @@ function spoil(bytes: Buffer, prng: Prng): Buffer | null {
     case 0:
       return null
     case 1:
-      // An older, shorter state of the index.
-      return bytes.subarray(0, prng.int(0, bytes.length))
+      return bytes.subarray(0, prng.pick([0, prng.int(0, bytes.length)]))
     case 2:
       return Buffer.alloc(bytes.length)
     default: {

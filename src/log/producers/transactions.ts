@@ -1,6 +1,6 @@
 /**
- * Tracks open and aborted transactions while the log cleaner scans batches (like Kafka's
- * CleanedTransactionMetadata). Does no I/O.
+ * Tracks open and aborted transactions during a scan of a log's batches, for the log cleaner (like
+ * Kafka's CleanedTransactionMetadata) and for read_committed. Does no I/O.
  */
 import { isAbortMarker, isControl, isTransactional } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'

@@ -1,0 +1,154 @@
+/** What read_committed costs, and what it answers after damage and compaction. */
+import { describe, expect, test } from 'vitest'
+import { consume } from '../../../sim/compaction/history.ts'
+import {
+  inTransaction,
+  keyed,
+  RETENTION_MS,
+  Rig,
+  withRig,
+} from '../compaction/cleaned-log.fixture.ts'
+import { marker } from '../logs.fixture.ts'
+import type { ReadOptions } from '../results.ts'
+
+const FIRST_LOG = '/data/t-0/00000000000000000000.log'
+const PLAIN = { cleanupCompact: false, segmentBytes: 1_000_000 }
+const abort = (producerId: number): Buffer => marker(producerId, false).buffer
+const commit = (producerId: number): Buffer => marker(producerId, true).buffer
+
+async function restart(rig: Rig, meanwhile = () => {}): Promise<void> {
+  await rig.manager.close()
+  meanwhile()
+  await rig.start()
+  rig.log.highWatermark = rig.log.logEnd
+}
+
+/** The producers that a read of one batch lists as aborted, or why it fails. */
+async function abortedAt({ log }: Rig, offset: number, options: Partial<ReadOptions> = {}) {
+  const one = { maxBytes: 1, minOneBatch: true, offsetEndMax: log.logEnd }
+  const read = await log.read(offset, { ...one, abortedTransactions: true, ...options })
+  if (read.kind !== 'batches') return read.kind
+  return read.abortedTransactions?.map(({ producerId }) => producerId)
+}
+
+/** Counts the bytes that are read from the segments from now on. */
+function countReads({ log }: Rig): { bytes: number } {
+  const count = { bytes: 0 }
+  for (const { log: file } of log.state.segments) {
+    const readAsync = file.readAsync.bind(file)
+    file.readAsync = (target, position) => {
+      count.bytes += target.length
+      return readAsync(target, position)
+    }
+  }
+  return count
+}
+
+describe('after a start', () => {
+  const filler = (): Buffer[] => Array.from({ length: 50 }, () => keyed(`k=${'v'.repeat(10_000)}`))
+
+  test(
+    'a read goes on only to the markers that it needs, and the next one does not repeat that',
+    withRig(PLAIN, async (rig) => {
+      rig.append([keyed('a=1'), inTransaction('b=1', 1), commit(1), inTransaction('c=1', 2)], 0)
+      rig.append([inTransaction('c=2', 2, 1), ...filler(), abort(2), ...filler(), ...filler()], 0)
+      await restart(rig)
+      const count = countReads(rig)
+      const bytesFor = async (offset: number, aborted: number[]): Promise<number> => {
+        count.bytes = 0
+        expect(await abortedAt(rig, offset)).toEqual(aborted)
+        return count.bytes
+      }
+      expect(await bytesFor(0, [])).toBeLessThan(10_000)
+      expect(await bytesFor(1, [])).toBeLessThan(50_000)
+      expect(await bytesFor(3, [2])).toBeGreaterThan(400_000)
+      expect(await bytesFor(4, [2])).toBeLessThan(10_000)
+    }),
+  )
+
+  test(
+    'a read of what was appended since then scans nothing',
+    withRig(PLAIN, async (rig) => {
+      rig.append([inTransaction('a=1', 1)], 0)
+      await restart(rig)
+      rig.append([inTransaction('a=2', 1, 1), ...filler(), abort(1)], 0)
+      await rig.sleep(60_000)
+      const count = countReads(rig)
+      expect(await abortedAt(rig, 1)).toEqual([1])
+      expect(count.bytes).toBeLessThan(20_000)
+    }),
+  )
+})
+
+test(
+  'readers find more aborts than the log keeps in memory, in any order',
+  withRig(PLAIN, async (rig) => {
+    const COUNT = 700
+    // The first transaction spans all others.
+    rig.append([inTransaction('a=1', 2)], 0)
+    for (let i = 0; i < COUNT; i++) rig.append([inTransaction('a=1', 1, i), abort(1)], 0)
+    rig.append([abort(2)], 0)
+    rig.log.highWatermark = rig.log.logEnd
+    expect(rig.log.state.knownAborts?.appended.offset).toBeGreaterThan(COUNT)
+    const [first, last, again] = await Promise.all(
+      [0, COUNT - 1, 1].map((offset) => abortedAt(rig, offset)),
+    )
+    expect(first).toEqual([2])
+    for (const listed of [last, again]) expect(listed).toContain(1)
+    for (let pass = 0; pass < 2; pass++) {
+      const aborted = (await consume(rig.log)).filter(({ isAborted }) => isAborted)
+      expect(aborted).toHaveLength(COUNT + 1)
+    }
+  }),
+)
+
+test(
+  'an abort whose marker compaction has removed does not hide a later transaction',
+  withRig({}, async (rig) => {
+    rig.segment(keyed('x=1'), inTransaction('a=1', 1), inTransaction('c=1', 2), abort(1), commit(2))
+    rig.segment(inTransaction('b=1', 1, 1), commit(1))
+    await rig.sleep()
+    await rig.sleep(2 * RETENTION_MS)
+    expect(await rig.text()).not.toContain('3:marker')
+    expect(await abortedAt(rig, 1, { maxBytes: 10_000 })).toEqual([])
+  }),
+)
+
+describe.each([
+  { lost: 'abort', markers: [abort, commit], aborted: [[1], []] },
+  { lost: 'commit', markers: [commit, abort], aborted: [[], [1]] },
+])('if damage hides the $lost of a transaction', ({ markers, aborted }) => {
+  const batches = (): Buffer[] =>
+    markers.flatMap((end, sequence) => [inTransaction('a=1', 1, sequence), end(1)])
+
+  async function damage(rig: Rig): Promise<void> {
+    rig.segment(...batches())
+    const position = Buffer.concat(batches().slice(0, 2)).length - 1
+    await restart(rig, () => rig.machine.volume.flipBit(FIRST_LOG, position, 0))
+  }
+
+  test(
+    'the only replica asks its index',
+    withRig(PLAIN, async (rig) => {
+      await damage(rig)
+      expect([await abortedAt(rig, 0), await abortedAt(rig, 2)]).toEqual(aborted)
+    }),
+  )
+
+  test(
+    'one of several replicas refuses its records until the repair',
+    withRig(PLAIN, async (rig) => {
+      const healthy = new Rig(rig.machine.world, 'healthy', PLAIN)
+      await healthy.start()
+      healthy.segment(...batches())
+      await damage(rig)
+      const both = async () => [
+        await abortedAt(rig, 0, { expectsRepair: true }),
+        await abortedAt(rig, 2, { expectsRepair: true }),
+      ]
+      expect(await both()).toEqual(['corrupt', aborted[1]])
+      for (const range of rig.log.damage) await rig.log.repair(range, healthy.fetch)
+      expect(await both()).toEqual(aborted)
+    }),
+  )
+})

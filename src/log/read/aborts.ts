@@ -1,0 +1,134 @@
+/**
+ * Finds the aborted transactions among the batches of a read, for read_committed. The generators
+ * here yield file reads (disk/read-steps.ts).
+ *
+ * Apache Kafka asks the transaction indexes. But nothing shows that one of those is missing, short
+ * or old, and readers would then get aborted records. So the markers decide. The log remembers
+ * those that it has appended lately. For older batches it reads on until each of their transactions
+ * has ended, and the next read continues that scan.
+ */
+import { NO_ITEMS } from '../../base/index.ts'
+import { hasTransactionalBatch } from '../../records/index.ts'
+import { corruptRangeAt } from '../damage/damage.ts'
+import type { ReadSteps } from '../disk/read-steps.ts'
+import { CorruptLogError, LogError } from '../errors.ts'
+import { segmentAt } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { KnownAborts } from '../producers/known-aborts.ts'
+import type { MarkerScan } from '../producers/known-aborts.ts'
+import type { OffsetRange } from '../producers/producers.ts'
+import type { AbortedTransaction, ReadBatches } from '../results.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+
+/** The markers mostly follow soon. So a scan begins with a small read, and doubles the size. */
+const SCAN_READ_BYTES_MIN = 32 * 1024
+const SCAN_READ_BYTES_MAX = 1024 * 1024
+
+export interface AbortSearch {
+  /** Where the read began. */
+  readonly offset: number
+  readonly read: ReadBatches
+  /** See `ReadOptions.expectsRepair`. */
+  readonly expectsRepair: boolean
+  /** Reads validated batches up to the log end. Returns null if they were deleted meanwhile. */
+  readOn(offset: number, maxBytes: number): ReadSteps<ReadBatches | null>
+}
+
+/**
+ * The aborted transactions that have a batch in the read, in the order of their markers, and perhaps
+ * others that overlap it. Null if the log start has passed the batches meanwhile.
+ */
+export function* findAbortedTransactions(
+  log: LogState,
+  search: AbortSearch,
+): ReadSteps<readonly AbortedTransaction[] | null> {
+  const { offset, read } = search
+  if (!hasTransactionalBatch(read.buffer)) return NO_ITEMS
+  const known = KnownAborts.of(log)
+  const aborted =
+    offset >= known.appended.offset
+      ? known.appended.overlapping(offset, read.offsetEnd)
+      : yield* scanForAborts(log, known, search)
+  return aborted?.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })) ?? null
+}
+
+function* scanForAborts(
+  log: LogState,
+  known: KnownAborts,
+  search: AbortSearch,
+): ReadSteps<AbortedTxn[] | null> {
+  const { offset, read } = search
+  const { offsetEnd } = read
+  const scan = known.scanAt(offset)
+  if (scan.offsetEnd < offsetEnd) scan.addBatches(read.buffer)
+  if (!(yield* scanToMarkers(log, scan, search))) return null
+  const isRepaired = scan.skipped.some((range) => damageAt(log, range.offsetEnd - 1) === null)
+  if (isRepaired) known.forget(scan)
+  // A reader further on may have trimmed the scan during this one's reads.
+  if (isRepaired || scan.offset > offset) return yield* scanForAborts(log, known, search)
+  let aborted = scan.overlapping(offset, offsetEnd)
+  scan.trimBelow(offset)
+  for (const damage of scan.skipped) {
+    if (damage.offset < offset || damage.firstOpenOffset >= offsetEnd) continue
+    if (search.expectsRepair) {
+      const message = `Cannot tell the outcome of the transactions at offset ${offset} until the damage at offset ${damage.offset} is repaired`
+      throw new LogError('UNREADABLE', message)
+    }
+    aborted = yield* completeFromIndexes(log, aborted, damage)
+  }
+  return aborted.filter(({ firstOffset }) => firstOffset < offsetEnd)
+}
+
+/**
+ * Reads on until the transactions with a batch in the read have ended, or the log does.
+ * Returns false if the batches were deleted meanwhile.
+ */
+function* scanToMarkers(log: LogState, scan: MarkerScan, search: AbortSearch): ReadSteps<boolean> {
+  let maxBytes = SCAN_READ_BYTES_MIN
+  while (!scan.hasMarkersFor(search.read.offsetEnd) && scan.offsetEnd < log.offsets.logEnd) {
+    const offset = scan.offsetEnd
+    try {
+      const next = yield* search.readOn(offset, maxBytes)
+      if (next === null || offset < log.offsets.logStart) return false
+      if (next.buffer.length === 0) break
+      scan.addBatches(next.buffer)
+    } catch (error) {
+      const damage = error instanceof CorruptLogError ? damageAt(log, offset) : null
+      if (damage === null) throw error
+      scan.skip(damage)
+    }
+    maxBytes = Math.min(2 * maxBytes, SCAN_READ_BYTES_MAX)
+  }
+  return true
+}
+
+function damageAt(log: LogState, offset: number): OffsetRange | null {
+  const segment = segmentAt(log, offset)
+  return segment === null ? null : corruptRangeAt(segment, offset)
+}
+
+/**
+ * Without another replica, only the indexes know the markers in a corrupt range. They list its
+ * aborts. A commit in it shows in that the producer's next aborted transaction begins later than the scan has assumed.
+ */
+function* completeFromIndexes(
+  log: LogState,
+  aborted: readonly AbortedTxn[],
+  damage: OffsetRange,
+): ReadSteps<AbortedTxn[]> {
+  const completed = yield* indexedAborts(log, damage.offset, damage.offsetEnd)
+  for (const txn of aborted) {
+    const { producerId, firstOffset, lastOffset } = txn
+    const spansDamage = firstOffset < damage.offset && damage.offset < lastOffset
+    const [indexed] = spansDamage ? yield* indexedAborts(log, lastOffset, lastOffset + 1) : []
+    const beginsLater = indexed?.producerId === producerId && indexed.firstOffset > damage.offset
+    completed.push(beginsLater ? indexed : txn)
+  }
+  return completed.sort((a, b) => a.lastOffset - b.lastOffset)
+}
+
+/** The index entries for the markers from `offset` to `offsetEnd`, which lie in one segment. */
+function* indexedAborts(log: LogState, offset: number, offsetEnd: number): ReadSteps<AbortedTxn[]> {
+  const txns = segmentAt(log, offset)?.indexes.txns
+  return txns === undefined ? [] : yield* txns.entriesBetween(offset, offsetEnd, false)
+}
