@@ -289,7 +289,7 @@ export class ReplicatedMachine<
   }
 
   async removeReader(name: string) {
-    const { retention, commitRight } = this.#store
+    const { retention, commitRight } = this.#storage
     if (commitRight.refusal !== null && !retention.usedNames.has(name)) {
       const isStored = (await this.readers()).some((it) => it.name === name)
       if (!isStored) return false
