@@ -59,6 +59,7 @@ import { markerNotRetried } from './86-marker-not-retried.ts'
 import { timeoutDoesNotFence } from './87-timeout-does-not-fence.ts'
 import { readBeyondStableOffset } from './88-read-beyond-stable-offset.ts'
 import { abortsOfOneSegment } from './89-aborts-of-one-segment.ts'
+import { abortsFromTheIndex } from './aborts-from-the-index.ts'
 import { snapshotLosesTransaction } from './90-snapshot-loses-transaction.ts'
 import { abortedOffsetsStayPending } from './91-aborted-offsets-stay-pending.ts'
 import { deposedCoordinatorAnswers } from './93-deposed-coordinator-answers.ts'
@@ -189,6 +190,7 @@ export const exhibits: readonly Exhibit[] = [
   timeoutDoesNotFence,
   readBeyondStableOffset,
   abortsOfOneSegment,
+  abortsFromTheIndex,
   snapshotLosesTransaction,
   abortedOffsetsStayPending,
   liveOffsetsDifferFromLog,

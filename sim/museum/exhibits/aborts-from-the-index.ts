@@ -1,0 +1,23 @@
+import type { Exhibit } from '../exhibit.ts'
+import { hasOneNode } from '../needs.ts'
+
+export const abortsFromTheIndex: Exhibit = {
+  name: 'aborts-from-the-index',
+  title: 'Readers get their aborted transactions from index files, which may be missing or old',
+  source: 'Highwater 0.6',
+  profile: 'transactions',
+  needs: (run) =>
+    hasOneNode(run) && run.spoilsIndexes === true && run.faultKinds.includes('cleanRestart'),
+  complaint: /^uncommitted read:/,
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/read/aborts.ts',
+      find: '  scan.trimBelow(offset)\n',
+      replace: `  aborted = []
+  for (const { baseOffset } of log.segments)
+    aborted.push(...(yield* indexedAborts(log, baseOffset, Infinity)).filter((txn) => txn.lastOffset >= offset))
+`,
+    },
+  ],
+}
