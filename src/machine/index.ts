@@ -64,7 +64,8 @@ export { DISPUTE, Retention } from './history/retention.ts'
 export type { RetentionStorage } from './history/retention.ts'
 export { listedResultsStart } from './history/snapshot-source.ts'
 export { RetentionTable } from './history/table.ts'
-export type { Entry, ReaderPosition } from './history/table.ts'
+export { isFurther } from './history/table.ts'
+export type { Entry, Progress, ReaderPosition } from './history/table.ts'
 export { countFailedSnapshot, instrumentCommits, measureSnapshot } from './instruments.ts'
 export type {
   AnyStateMachine,

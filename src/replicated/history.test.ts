@@ -1,6 +1,7 @@
 /** History and named readers in simulated time. `test/queue/history.e2e.ts` has real brokers. */
 import { describe, expect, test } from 'vitest'
-import { openLog, openStateMachine } from '../embedded/index.ts'
+import { openLog, openStateMachine, openStore } from '../embedded/index.ts'
+import type { StoreSettings } from '../store/index.ts'
 import {
   allOf,
   fill,
@@ -10,7 +11,7 @@ import {
   readTo,
 } from './history-suite.fixture.ts'
 import type { Place } from './history-suite.fixture.ts'
-import { moveToCluster, moveToDirectory } from './index.ts'
+import { moveToCluster, moveToDirectory, openReplicatedStore } from './index.ts'
 import { codeOf, LIST, LogWorld } from './log-world.fixture.ts'
 import { openStorage } from './storage/open.ts'
 
@@ -192,6 +193,29 @@ test(
     await fill(back, 'ef')
     expect(await lettersOf((await back.openReader('reader')).changes())).toBe('cdef')
     expect(eventsOf(world)).toEqual(['log.reader.lagging'])
+  }),
+)
+
+test(
+  "a subscriber's place within a record moves to a cluster",
+  LogWorld.with(1, async (world) => {
+    const place = onDisk(world)
+    const keys: string[] = []
+    const upTo = (count: number): StoreSettings<{ rows: number }> => ({
+      tables: ['rows'],
+      subscribers: {
+        cache({ writes }) {
+          if (keys.length === count) throw new Error('enough')
+          keys.push(...writes.map((it) => it.key))
+        },
+      },
+    })
+    const store = await openStore(place.path, { ...upTo(2), io: place.io, onEvent() {} })
+    await Promise.all(['a', 'b', 'c'].map((key) => store.transact((tx) => tx.set('rows', key, 1))))
+    await store.close()
+    await moveToCluster({ ...place, client: world.client(), name: 'log' })
+    await (await openReplicatedStore(world.client(), 'log', upTo(9))).close()
+    expect(keys).toEqual(['a', 'b', 'c'])
   }),
 )
 

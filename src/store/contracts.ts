@@ -173,8 +173,9 @@ export interface StoreSettings<Tables, Event = unknown> {
 
 export interface StoreEraseOptions extends EraseOptions {
   /**
-   * First drops all remembered answers, even if the erasure then fails. Their ids stay, and a repeat
-   * rejects with TransactionError ANSWER_ERASED. Default false.
+   * Also drops all remembered answers. Their ids stay, and a repeat rejects with TransactionError
+   * ANSWER_ERASED. It first waits `waitMs` for the subscribers, and drops nothing if one is still
+   * behind, unless `force` is set. The answers stay dropped if a later step fails. Default false.
    */
   readonly dropAnswers?: boolean | undefined
 }

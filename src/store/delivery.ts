@@ -1,6 +1,9 @@
 /**
- * The loop of one subscriber in one instance. It has its own offset. The instances share only a named
- * reader, which holds the log at the furthest of their offsets.
+ * Hands the store's transactions to one subscriber's handler, one at a time, and retries failures.
+ *
+ * Each instance that runs the subscriber reads the log at its own pace. About once a second it stores
+ * its progress in the log's named reader of the same name. That reader keeps the furthest progress of
+ * all instances: the log is not trimmed beyond it, and an instance that opens begins there.
  */
 import { retryDelayMs } from '../base/index.ts'
 import {
@@ -12,11 +15,12 @@ import {
 } from '../io/index.ts'
 import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
-import { nodeUtil } from '../machine/index.ts'
-import type { LogRecord, Retention } from '../machine/index.ts'
+import { isFurther, nodeUtil } from '../machine/index.ts'
+import type { LogRecord, Progress, Retention } from '../machine/index.ts'
 import type { Subscriber } from './contracts.ts'
 import { hasCode } from './errors.ts'
 import { offsetAfter, recordsAt, transactionsOf } from './feed.ts'
+import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
 import type { AnyTables } from './view.ts'
 
@@ -25,12 +29,13 @@ const RETRY_MS = { first: 100, max: 30_000 }
 const SLOW_MS = 60_000
 const CLOSE_WAIT_MS = 5_000
 
-export interface DeliveryStart {
+/** `offset` is the first record to read. `handledLast` may name a transaction in it to go on after. */
+export interface DeliveryStart extends Progress {
   readonly name: string
   readonly handler: Subscriber<AnyTables>
-  readonly offset: number
-  /** Only a projection has these. */
+  /** Set for a projection, which `subscribe` starts: the position that its database has reached. */
   readonly after?: string
+  /** Reads that position again, if the program has passed a function as `after`. */
   readonly readPosition?: () => Promise<string>
 }
 
@@ -41,14 +46,17 @@ export class Delivery {
   readonly #subject: string
   readonly #stop = new AbortController()
   readonly #ended: Promise<void>
-  /** All records below it are handled, and all transactions up to the position. */
+  /** The first record that is not wholly handled. */
   #offset: number
+  /** The position of the last handled transaction, or empty. None up to it is delivered again. */
   #position: string
-  #storedOffset: number
-  /** Closing sets where it stops. */
+  /** What this instance last stored in the named reader. */
+  #stored: Progress
+  /** The delivery stops when it reaches this offset. Only `close` lowers it. */
   #offsetEnd = Infinity
-  /** Set until the offset is stored. */
+  /** Runs from the first progress that is not stored, until the attempt to store it has ended. */
   #timer: Timer | null = null
+  /** The failures in a row, which lengthen the pause before the next attempt. */
   #failureCount = 0
   #isStoringFailed = false
   #closing: Promise<void> | null = null
@@ -58,9 +66,14 @@ export class Delivery {
     this.#retention = retention
     this.#start = start
     this.#subject = `The subscriber '${start.name}' of ${context.settings.label}`
-    this.#offset = this.#storedOffset = start.offset
+    this.#offset = start.offset
+    this.#stored = start
     this.#position = start.after ?? ''
     this.#ended = this.#run()
+  }
+
+  get name(): string {
+    return this.#start.name
   }
 
   get offset(): number {
@@ -71,7 +84,12 @@ export class Delivery {
     return this.#stop.signal.aborted
   }
 
-  /** It never rejects. A handler that hangs, or that calls this itself, only delays it. */
+  /**
+   * Ends the delivery, and stores its progress. It waits at most 5 s for the handler, so it ends even
+   * if that hangs or is the caller. It never rejects.
+   *
+   * @param catchesUp first delivers what the store has by now, unless the handler is failing
+   */
   close({ catchesUp = false } = {}): Promise<void> {
     return (this.#closing ??= withProcessKeptAlive(async () => {
       this.#offsetEnd = catchesUp && this.#failureCount === 0 ? this.#context.machine.appliedEnd : 0
@@ -79,14 +97,14 @@ export class Delivery {
       await within(this.#context.io.clock, CLOSE_WAIT_MS, this.#ended)
       this.#stop.abort()
       this.#timer?.cancel()
-      await this.#storeOffset()
+      await this.storeProgress()
     }))
   }
 
   async #run(): Promise<void> {
     const { io } = this.#context
     const { signal } = this.#stop
-    // A handler may use the variable that gets the store.
+    // Let `openStore` resolve first, because a handler may use the store that it returns.
     await nextTurn(io.clock)
     while (!this.isStopped) {
       try {
@@ -103,8 +121,10 @@ export class Delivery {
     const { io, report } = this.#context
     const isFirst = this.#failureCount === 0
     const delayMs = retryDelayMs(this.#failureCount++, RETRY_MS.max, RETRY_MS.first)
-    // If this fails too, the next attempt reports it.
+    // If the projection's database cannot be read either, the next attempt reports that.
     const position = (await this.#start.readPosition?.().catch(() => '')) ?? ''
+    // Another instance may have been faster: it has moved the projection on, or has let the log be
+    // trimmed. The next attempt deals with both, so only a second failure is reported.
     const isOvertaken = position > this.#position || hasCode(error, 'OUT_OF_RANGE')
     if (!(isFirst && isOvertaken)) {
       const message = `${this.#subject} has failed at offset ${this.#offset}, and tries again in ${delayMs} ms. The log grows until it succeeds or is removed: ${describe(error)}`
@@ -129,7 +149,13 @@ export class Delivery {
       const message = `${this.#subject} has been busy with one transaction for ${SLOW_MS} ms, and gets no other meanwhile. Give what it waits for a timeout`
       if (!this.isStopped) report({ level: 'warn', event: 'log.subscriber.slow', message })
     }
-    for (const transaction of transactionsOf(record, machine.state.storeId)) {
+    const transactions = [...transactionsOf(record, machine.state.storeId)]
+    // After a restore, another record may lie at this offset. Nothing of that one is left out.
+    const { offset, handledLast = '' } = this.#start
+    const resumes = record.offset === offset && handledLast > this.#position
+    if (resumes && transactions.some((it) => it.position === handledLast))
+      this.#position = handledLast
+    for (const transaction of transactions) {
       if (transaction.position <= this.#position) continue
       signal.throwIfAborted()
       const timer = io.clock.after(SLOW_MS, warn)
@@ -140,12 +166,16 @@ export class Delivery {
       }
       this.#position = transaction.position
       this.#failureCount = 0
+      this.#storeSoon()
     }
     this.#failureCount = 0
     this.#moveTo(record.offset + 1)
   }
 
-  /** After a failure: the reader may be removed, or the log trimmed beyond this instance. */
+  /**
+   * Runs before each retry. It ends the delivery if the subscriber was removed, and moves on to the
+   * log's start if the records that this instance still needs were trimmed.
+   */
   async #checkReader(): Promise<void> {
     const { log, report } = this.#context
     const reader = (await this.#retention.list()).find(({ name }) => name === this.#start.name)
@@ -165,7 +195,10 @@ export class Delivery {
     this.#moveTo(start)
   }
 
-  /** A projection leaves out nothing that its own position does not cover. */
+  /**
+   * Goes on from the position in the projection's database, which may have moved either way. A
+   * projection must miss no transaction, so this rejects with OUT_OF_RANGE if the log lacks one.
+   */
   async #findProjection(): Promise<void> {
     const { name, readPosition } = this.#start
     const position = (await readPosition?.()) ?? this.#position
@@ -173,7 +206,7 @@ export class Delivery {
     this.#stop.signal.throwIfAborted()
     if (position < this.#position) {
       await this.#retention.register(name, () => offset)
-      this.#storedOffset = offset
+      this.#stored = { offset }
     } else if (position > this.#position) this.#failureCount = 0
     this.#position = position
     this.#moveTo(offset)
@@ -182,24 +215,36 @@ export class Delivery {
   #moveTo(offset: number): void {
     this.#offset = offset
     if (offset >= this.#offsetEnd) this.#stop.abort()
-    if (this.isStopped || offset === this.#storedOffset) return
-    this.#timer ??= this.#context.io.clock.after(STORE_DELAY_MS, () => {
-      void this.#storeOffset().then(() => {
+    this.#storeSoon()
+  }
+
+  /** A projection needs no `handledLast`, because its own database has its position. */
+  get #progress(): Progress {
+    const offset = this.#offset
+    const isWithinRecord = this.#start.after === undefined && offsetOf(this.#position) === offset
+    return isWithinRecord ? { offset, handledLast: this.#position } : { offset }
+  }
+
+  #storeSoon(): void {
+    if (this.#timer !== null || this.isStopped || !isFurther(this.#progress, this.#stored)) return
+    this.#timer = this.#context.io.clock.after(STORE_DELAY_MS, () => {
+      void this.storeProgress().then(() => {
         this.#timer = null
-        this.#moveTo(this.#offset)
+        this.#storeSoon()
       })
     })
   }
 
-  async #storeOffset(): Promise<void> {
-    const offset = this.#offset
+  /** It reports the first of a series of failures, and does not reject for them. */
+  async storeProgress(): Promise<void> {
+    const progress = this.#progress
     const { name } = this.#start
-    if (offset === this.#storedOffset) return
+    if (!isFurther(progress, this.#stored)) return
     const reader = this.#retention.storage.table.readers.get(name)
     if (reader === undefined) return this.#endAsRemoved()
     try {
-      if (await this.#retention.advance({ name, id: reader.id, offset }))
-        this.#storedOffset = offset
+      if (await this.#retention.advance({ name, id: reader.id, ...progress }))
+        this.#stored = progress
       this.#isStoringFailed = false
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -218,7 +263,7 @@ export class Delivery {
   }
 }
 
-/** A handler may throw anything. */
+/** The text for an event's message. A handler may throw values that are no errors. */
 function describe(error: unknown): string {
   if (error instanceof LogError) return error.message
   return error instanceof Error ? (error.stack ?? error.message) : nodeUtil().inspect(error)

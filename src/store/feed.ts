@@ -1,4 +1,10 @@
-/** Reads a store's transactions from its log. It never reads ahead of the state. */
+/**
+ * Reads a store's transactions from its log, for the subscribers. One record holds all transactions
+ * of a batch. An offset names a record, and a position names one transaction (format.ts).
+ *
+ * Only records that this instance has applied are read, so a handler's `read` already shows the
+ * transaction that it gets.
+ */
 import { LogError } from '../log/index.ts'
 import { STORE_VERSION, versionOf } from '../machine/index.ts'
 import type { LogRecord } from '../machine/index.ts'
@@ -9,7 +15,10 @@ import type { StoreContext } from './host.ts'
 import { freeze } from './values.ts'
 import type { AnyTables } from './view.ts'
 
-/** At least one, and none behind a gap. The state must include the first. Rejects with LogError. */
+/**
+ * One or more consecutive records, beginning with the one at `offset`, which this instance must have
+ * applied. Rejects with LogError: OUT_OF_RANGE if that record was trimmed, CORRUPT if it is missing.
+ */
 export async function recordsAt(
   { log, machine, settings }: StoreContext,
   offset: number,
@@ -21,6 +30,12 @@ export async function recordsAt(
   throw new LogError('CORRUPT', `Cannot read offset ${offset} of ${settings.label}: it is missing`)
 }
 
+/** The offset after the last record that has anything for the subscribers. Throws LogError. */
+export function transactionsEnd({ machine }: StoreContext): number {
+  return offsetOf(machine.state.position) + 1
+}
+
+/** The record's transactions that have written or emitted something, as a subscriber gets them. */
 export function* transactionsOf(
   record: LogRecord,
   storeId: string,
@@ -43,7 +58,7 @@ export function* transactionsOf(
   }
 }
 
-/** Whether the log has an event from `offset` on. Rejects with LogError. */
+/** Whether any transaction from the record at `offset` on has emitted an event. Rejects with LogError. */
 export async function hasEventsFrom(context: StoreContext, offset: number): Promise<boolean> {
   const { machine, log } = context
   await machine.sync()
@@ -59,8 +74,12 @@ export async function hasEventsFrom(context: StoreContext, offset: number): Prom
 }
 
 /**
- * The offset from which the log has all transactions after `position`. Each transaction names the one
- * before it, so the position's own record may be gone. Rejects with LogError, such as OUT_OF_RANGE.
+ * Where a projection that has reached `position` goes on: the offset of the record with the next
+ * transaction, or the log's end if there is none yet.
+ *
+ * It looks for the transaction that names `position` as its `previous`. That proves that none is
+ * missing in between, even if the record of `position` itself was trimmed. Rejects with LogError,
+ * and with OUT_OF_RANGE if there is no such transaction.
  */
 export async function offsetAfter(context: StoreContext, position: string): Promise<number> {
   const { machine, log, settings } = context
@@ -78,12 +97,14 @@ export async function offsetAfter(context: StoreContext, position: string): Prom
   search: while ((next = Math.max(next, log.start)) < appliedEnd) {
     const from = next
     const records = await recordsAt(context, from).catch((error: unknown) => {
+      // The log was trimmed during the search, which goes on at its new start.
       if (hasCode(error, 'OUT_OF_RANGE') && from < log.start) return []
       throw error
     })
     for (const record of records) {
       for (const { previous } of transactionsOf(record, state.storeId)) {
         if (previous === position) return record.offset
+        // The first transaction of a later record follows another position, and so do all others.
         if (record.offset > own) break search
       }
       next += 1

@@ -127,8 +127,11 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { dropAnswers = false, ...rest } = options
     if (typeof dropAnswers !== 'boolean')
       throw invalid('erase', `dropAnswers is ${typeof dropAnswers}, need true or false`)
-    if (dropAnswers)
+    if (dropAnswers) {
+      // A handler that gets a transaction again may repeat its own requests, and needs their answers.
+      await abortable(rest.signal, () => this.#subscribers.awaitCaughtUp(rest))
       await abortable(rest.signal, () => this.#transactor.write(() => ({ dropAnswers })))
+    }
     await this.#context.machine.erase(rest)
   }
 

@@ -1,6 +1,7 @@
 /** The subscribers and projections of a store, on both logs. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { StoredTransaction } from '../embedded/index.ts'
+import { Retention } from '../machine/index.ts'
 import { add, answerOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { Tables, TestStore } from './store-world.fixture.ts'
 
@@ -208,6 +209,126 @@ onBothLogs((run) => {
       await addAll(await open({ subscribers }), 1)
       await world.sleep(500)
       expect([valuesOf(got), events()]).toEqual([[2], ['log.reader.lost', 'log.reader.lost']])
+    }),
+  )
+
+  test(
+    'drops no answer that a subscriber in the middle of a retry still needs',
+    run(async ({ open, world }) => {
+      let isDown = true
+      const answers: unknown[] = []
+      const bank = async ({ events }: Delivered) => {
+        for (const { id } of events) {
+          const answer = await answerOf(store.transact(add('booked', 1), { id, request: null }))
+          if (isDown) throw new Error('The bank is down')
+          answers.push(answer)
+        }
+      }
+      const store = await open({ subscribers: { bank } })
+      await store.transact((tx) => tx.emit('sale'), { id: 'sale', request: null })
+      await world.sleep(50)
+      const erasure = store.erase({ dropAnswers: true })
+      await world.sleep(1000)
+      isDown = false
+      await erasure
+      const repeat = store.transact(() => 1, { id: 'sale', request: null })
+      expect([answers, await answerOf(repeat)]).toEqual([[1], 'ANSWER_ERASED?'])
+    }),
+  )
+
+  test.for(['absent', 'stuck'])(
+    'keeps the answers, and gives up an erasure, for a subscriber that is %s',
+    (kind) =>
+      run(async ({ open, world }) => {
+        const subscribers = { bank: () => new Promise(() => {}) }
+        await (await open({ subscribers })).close()
+        const store = await open(kind === 'stuck' ? { subscribers } : {})
+        const pay = () => answerOf(store.transact(add('a', 1), { id: 'x', request: null }))
+        await pay()
+        expect(await answerOf(store.erase({ dropAnswers: true }))).toBe('BUSY')
+        expect(await answerOf(store.erase({ dropAnswers: true, waitMs: NaN }))).toBe('INVALID')
+        const stop = new AbortController()
+        const options = { dropAnswers: true, force: true, waitMs: 1000 }
+        const aborted = answerOf(store.erase({ ...options, signal: stop.signal }))
+        await world.sleep(500)
+        stop.abort()
+        await world.sleep(2000)
+        expect([await aborted, await pay()]).toEqual(['ABORTED', 1])
+        await store.erase(options)
+        expect(await pay()).toBe('ANSWER_ERASED?')
+        await store.transact(add('a', 1))
+        const endless = answerOf(store.erase({ dropAnswers: true, waitMs: Infinity }))
+        await store.close()
+        expect(await endless).toBe('CLOSED')
+      })(),
+  )
+
+  test(
+    'goes on in the middle of a record after a clean close',
+    run(async ({ open, world }) => {
+      const got: Delivered[] = []
+      const bank = async (it: Delivered, { signal }: { signal: AbortSignal }) => {
+        await world.sleep(700)
+        // The transaction whose handler a close has given up comes again.
+        if (!signal.aborted) got.push(it)
+      }
+      const first = await open({ subscribers: { bank } })
+      const { end } = first.log
+      await addAll(first, 20)
+      expect(first.log.end).toBe(end + 1)
+      await first.close()
+      expect(got.length).toBeLessThan(10)
+      for (let round = 0; round < 2; round++) await (await open({ subscribers: { bank } })).close()
+      expect(valuesOf(got)).toEqual(Array.from({ length: 20 }, (_, index) => index + 1))
+    }),
+  )
+
+  test(
+    'leaves out nothing if the stored position is in a record that a restore has lost',
+    run(async ({ open, world }) => {
+      const got: Delivered[] = []
+      // It stores the progress of a subscriber that has handled a part of another writer's record.
+      const advance = Reflect.get(Retention.prototype, 'advance')
+      const spy = vi.spyOn(Retention.prototype, 'advance').mockImplementation(function (
+        this: Retention,
+        it,
+      ) {
+        return advance.call(this, {
+          ...it,
+          handledLast: `${it.handledLast?.slice(0, -16)}${'f'.repeat(16)}`,
+        })
+      })
+      onTestFinished(() => spy.mockRestore())
+      const bank = (it: Delivered) =>
+        got.length < 2 ? got.push(it) : Promise.reject(new Error('no'))
+      const store = await open({ subscribers: { bank } })
+      await addAll(store, 3)
+      await world.sleep(50)
+      await store.close()
+      expect(spy).toHaveBeenCalled()
+      spy.mockRestore()
+      await (await open({ subscribers: { bank: (it) => got.push(it) } })).close()
+      expect(valuesOf(got)).toEqual([1, 2, 1, 2, 3])
+    }),
+  )
+
+  test(
+    'reports a subscriber that is a minute behind, once until it has caught up',
+    run(async ({ open, world }) => {
+      const behind = () =>
+        world.events.filter((it) => it.event === 'log.subscriber.behind').map((it) => it.message)
+      await (await open({ subscribers: { absent() {} } })).close()
+      const store = await open({ subscribers: { slow: () => world.sleep(1000), fast() {} } })
+      await world.sleep(100_000)
+      expect(behind()).toEqual([])
+      await addAll(store, 100)
+      await world.sleep(59_000)
+      expect(behind()).toEqual([])
+      await world.sleep(60_000)
+      expect(behind()).toEqual(["'absent'", "'slow'"].map((it) => expect.stringContaining(it)))
+      await addAll(store, 100)
+      await world.sleep(75_000)
+      expect(behind().slice(2)).toEqual([expect.stringContaining("'slow'")])
     }),
   )
 })

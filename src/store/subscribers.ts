@@ -1,34 +1,48 @@
-/** Registers a store's subscribers as named readers, and starts and ends their deliveries. */
+/**
+ * Starts, ends and removes a store's subscribers. Each is stored as a named reader of the log, which
+ * keeps the log from being trimmed past it, and runs as a `Delivery` in each instance that has it.
+ *
+ * A declared subscriber comes from the option `subscribers`, and goes on where its reader is. A
+ * projection comes from `subscribe`, and goes on from the position that its own database has stored.
+ */
 import { LogError } from '../log/index.ts'
 import { DISPUTE } from '../machine/index.ts'
-import type { ReaderPosition, Retention } from '../machine/index.ts'
+import type { EraseOptions, ReaderPosition, Retention } from '../machine/index.ts'
 import type { SubscribeOptions, Subscriber, Subscription } from './contracts.ts'
 import { Delivery } from './delivery.ts'
 import type { DeliveryStart } from './delivery.ts'
 import { closed, invalid } from './errors.ts'
-import { hasEventsFrom, offsetAfter } from './feed.ts'
+import { hasEventsFrom, offsetAfter, transactionsEnd } from './feed.ts'
 import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
+import { LagWatch } from './lag-watch.ts'
 import { checkSubscriber, refuseUnknown } from './settings.ts'
 import type { AnyTables } from './view.ts'
 
-/** In records. An opening warns of a subscriber that it does not run, and that is further behind. */
+/** An opening warns of an undeclared subscriber that is more than this many records behind. */
 const ABANDONED_LAG = 100_000
 
-/** Those of all instances, as far as this one knows. */
+/** The subscribers of all instances, as this one last read them from the log's storage. */
 export function storedSubscribers({ retention }: StoreContext): ReaderPosition[] {
   return [...(retention?.storage.table.readers.values() ?? [])].filter((it) => it.name !== DISPUTE)
+}
+
+/** False for Highwater's own readers: that of a dispute, and `queue:NAME` of a queue on this log. */
+function isSubscriber(readerName: string): boolean {
+  return readerName !== DISPUTE && !readerName.includes(':')
 }
 
 /** Its calls reject with LogError. */
 export class Subscribers {
   readonly #context: StoreContext
-  /** Null while it starts. */
+  /** By the subscriber's name. Null reserves the name while `subscribe` looks for its position. */
   readonly #deliveries = new Map<string, Delivery | null>()
+  readonly #lagWatch: LagWatch
   #isClosed = false
 
   constructor(context: StoreContext) {
     this.#context = context
+    this.#lagWatch = new LagWatch(context, (offset) => this.#findBehind(offset))
   }
 
   get #retention(): Retention {
@@ -40,7 +54,12 @@ export class Subscribers {
     )
   }
 
-  /** A writer knows the stored positions already, so only a new subscriber costs it a request. */
+  /**
+   * Starts the subscribers of the option `subscribers`. A new one is stored at the log's end.
+   *
+   * A writer's opening has read the stored readers, and has moved back any that lay beyond the log's
+   * end, as after a restore. A read-only opening has not, so it registers each subscriber again.
+   */
   async startDeclared(): Promise<void> {
     const { subscribers, isReadOnly } = this.#context.settings
     const known = storedSubscribers(this.#context)
@@ -53,12 +72,15 @@ export class Subscribers {
         reader = await this.#retention.register(name, (stored, { end }) =>
           Math.min(stored ?? end, end),
         )
-      starts.push({ name, handler, offset: reader.offset })
+      const { offset, handledLast } = reader
+      starts.push({ name, handler, offset, ...(handledLast !== undefined && { handledLast }) })
     }
     if (!isReadOnly) this.#warnOfOthers(known, hasNew)
+    if (!isReadOnly && known.length > 0) this.#lagWatch.start()
     for (const start of starts) this.#start(start)
   }
 
+  /** Starts a projection. */
   async subscribe(
     name: string,
     handler: Subscriber<AnyTables>,
@@ -82,7 +104,8 @@ export class Subscribers {
       throw new LogError('BUSY', `Cannot ${action}: this instance runs it already`)
     this.#deliveries.set(name, null)
     try {
-      // It holds the log first. So a projection that must begin again may take any time for that.
+      // Stop the trimming before the position is checked. If the log lacks it, the program copies all
+      // rows and subscribes again, and the log keeps the later transactions however long that takes.
       await retention.register(name, (stored = 0, { start, end }) =>
         Math.min(Math.max(stored, start), end),
       )
@@ -113,12 +136,46 @@ export class Subscribers {
     return this.#context.machine.removeReader(name)
   }
 
-  /** It never rejects. */
+  /**
+   * For an erasure: waits up to `waitMs` until the subscribers of all instances have handled the
+   * transactions so far. Unless forced, it rejects with BUSY if one has not.
+   */
+  async awaitCaughtUp(options: EraseOptions): Promise<void> {
+    const { machine, settings } = this.#context
+    await machine.sync()
+    const storeOwnProgress = async (): Promise<void> => {
+      if (this.#isClosed || options.signal?.aborted) throw closed(settings.label)
+      await Promise.all(this.#running.map((it) => it.storeProgress()))
+    }
+    const end = transactionsEnd(this.#context)
+    await this.#retention.awaitErasable(end, options, storeOwnProgress, isSubscriber)
+  }
+
+  /** Gives the subscribers up to 5 s to catch up, and ends them. It never rejects. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#lagWatch.close()
     await Promise.all(
       Array.from(this.#deliveries.values(), async (it) => it?.close({ catchesUp: true })),
     )
+  }
+
+  get #running(): Delivery[] {
+    return [...this.#deliveries.values()].filter((it): it is Delivery => it?.isStopped === false)
+  }
+
+  /** Judges a subscriber that runs here by its own progress. A writer also judges all others. */
+  async #findBehind(offset: number): Promise<string[]> {
+    const { machine, settings } = this.#context
+    const othersBehind = (): string[] =>
+      (settings.isReadOnly ? [] : storedSubscribers(this.#context))
+        .filter((it) => it.offset < offset && isSubscriber(it.name))
+        .map((it) => it.name)
+        .filter((name) => !this.#running.some((it) => it.name === name))
+    // Another instance may have stored progress since this one last read the readers.
+    if (othersBehind().length > 0) await machine.readers()
+    const ownBehind = this.#running.filter((it) => it.offset < offset).map((it) => it.name)
+    return [...othersBehind(), ...ownBehind]
   }
 
   async #hasWaitingEvents(name: string): Promise<boolean> {
@@ -133,10 +190,15 @@ export class Subscribers {
     const delivery = new Delivery(this.#context, this.#retention, start)
     this.#deliveries.set(start.name, delivery)
     this.#retention.usedNames.add(start.name)
+    this.#lagWatch.start()
     return delivery
   }
 
-  /** @param hasNew a subscriber may have been renamed, so even one waiting transaction matters */
+  /**
+   * Warns of stored subscribers that this program does not declare, if they are far behind.
+   *
+   * @param hasNew the program declares a new name, so it may have renamed one. Then it warns of all
+   */
   #warnOfOthers(known: readonly ReaderPosition[], hasNew: boolean): void {
     const { machine, settings, report } = this.#context
     for (const { name, offset } of known) {

@@ -10,7 +10,7 @@ import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { HeldBytes } from './held-bytes.ts'
 import { listedResultsStart, resultsStartOf } from './snapshot-source.ts'
 import type { SnapshotSource } from './snapshot-source.ts'
-import { RetentionTable, SETTING_NAMES } from './table.ts'
+import { isFurther, RetentionTable, SETTING_NAMES } from './table.ts'
 import type { Entry, ReaderPosition, Settings } from './table.ts'
 
 /** While a reader of this name exists, no record and no snapshot is deleted. */
@@ -228,11 +228,15 @@ export class Retention {
   /**
    * Waits until the readers have reached `offset`. Unless forced, rejects with BUSY if anything holds
    * the changes below it.
+   *
+   * @param updateReaders runs before each look at the readers, and may throw to end the wait
+   * @param isAwaited chooses the readers by their names. Default: all
    */
   async awaitErasable(
     offset: number,
     { force = false, waitMs = ERASE_WAIT_MS }: EraseOptions,
     updateReaders?: () => Promise<void>,
+    isAwaited?: (name: string) => boolean,
   ): Promise<void> {
     const { label, io } = this.storage
     if (typeof force !== 'boolean' || typeof waitMs !== 'number' || !(waitMs >= 0)) {
@@ -242,7 +246,7 @@ export class Retention {
     const deadlineMs = io.clock.monotonicMs() + waitMs
     for (;;) {
       await updateReaders?.()
-      const { lasting, readers } = await this.#withTable(() => this.#holdsBelow(offset))
+      const { lasting, readers } = await this.#withTable(() => this.#holdsBelow(offset, isAwaited))
       const isLate = io.clock.monotonicMs() >= deadlineMs
       if (!force) this.#refuseErasure(isLate ? [...lasting, ...readers] : lasting)
       if (readers.length === 0 || isLate) return
@@ -264,7 +268,10 @@ export class Retention {
     })
   }
 
-  async #holdsBelow(offset: number): Promise<{ lasting: string[]; readers: string[] }> {
+  async #holdsBelow(
+    offset: number,
+    isAwaited = (_name: string): boolean => true,
+  ): Promise<{ lasting: string[]; readers: string[] }> {
     const { storage } = this
     const { settings, readers } = storage.table
     const { start } = await storage.bounds()
@@ -275,7 +282,9 @@ export class Retention {
       const kept = timeMs <= 0 ? start : await storage.offsetAt(timeMs)
       if (kept < offset) lasting.push(`keepChangesMs keeps the changes from offset ${kept} on`)
     }
-    const behind = [...readers.values()].filter((it) => it.name !== DISPUTE && it.offset < offset)
+    const behind = [...readers.values()].filter(
+      (it) => it.name !== DISPUTE && it.offset < offset && isAwaited(it.name),
+    )
     const describe = (reader: ReaderPosition): string =>
       `the reader '${reader.name}' has not passed offsets ${reader.offset} to ${offset - 1}`
     return { lasting, readers: behind.map(describe) }
@@ -351,7 +360,7 @@ export class Retention {
     return this.#withTable(async ({ readers }) => {
       const known = readers.get(position.name)
       if (known?.id !== position.id) return false
-      if (position.offset > known.offset) {
+      if (isFurther(position, known)) {
         await this.storage.append([{ type: 'progress', ...position }])
       }
       return true
@@ -396,8 +405,10 @@ export class Retention {
     const { settings, readers } = await source.#withTable(async (table) => table)
     await this.#configure(settings)
     for (const { name } of await this.list()) if (!readers.has(name)) await this.remove(name)
-    for (const { name, offset, results = false } of readers.values())
-      await this.register(name, () => offset, results)
+    for (const { name, offset, results = false, handledLast } of readers.values()) {
+      const { id } = await this.register(name, () => offset, results)
+      if (handledLast !== undefined) await this.advance({ name, id, offset, handledLast })
+    }
   }
 
   /** Stores all positions again, so that their earlier entries can be deleted. */

@@ -18,6 +18,18 @@ export interface ReaderPosition {
   readonly passed?: { readonly start: number; readonly end: number }
   /** It gets results, so it needs a snapshot at or before `offset`. Only a `reader` entry changes this. */
   readonly results?: true
+  /**
+   * Only for a store's subscriber, which may stop between two transactions of one record: the position
+   * of the last one that it has handled in the record at `offset`. Highwater 0.6 ignores this field,
+   * and delivers that whole record again.
+   */
+  readonly handledLast?: string
+}
+
+export type Progress = Pick<ReaderPosition, 'offset' | 'handledLast'>
+
+export function isFurther(a: Progress, b: Progress): boolean {
+  return a.offset === b.offset ? (a.handledLast ?? '') > (b.handledLast ?? '') : a.offset > b.offset
 }
 
 /**
@@ -73,19 +85,20 @@ export class RetentionTable {
       if (known?.id === entry.replaces) this.readers.delete(entry.name)
       return
     }
-    const { name, id, offset, passed } = entry
+    const { name, id, offset, passed, handledLast } = entry
     if (typeof name !== 'string' || typeof id !== 'string' || !Number.isSafeInteger(offset)) return
+    const progress = { offset, ...(typeof handledLast === 'string' && { handledLast }) }
     const counts =
       entry.type === 'reader'
         ? entry.replaces === (known?.id ?? null)
-        : entry.type === 'progress' && known?.id === id && offset > known.offset
+        : entry.type === 'progress' && known?.id === id && isFurther(progress, known)
     const hasPassed = passed && Number.isSafeInteger(passed.end) && passed.end <= offset
     if (!counts) return
     // An entry that only changes `results` keeps the id, and undoes no progress.
     const { results: _, ...position }: ReaderPosition =
-      known?.id === id && known.offset >= offset
+      known?.id === id && !isFurther(progress, known)
         ? known
-        : { name, id, offset, ...(hasPassed && { passed }) }
+        : { name, id, ...progress, ...(hasPassed && { passed }) }
     const results = (entry.type === 'reader' ? entry : known)?.results === true
     this.readers.set(name, { ...position, ...(results && { results }) })
   }
