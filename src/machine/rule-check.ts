@@ -42,7 +42,7 @@ interface Difference {
 export class RuleCheck {
   /** The newest that is not a running instance's. */
   readonly stored: Fingerprint | null
-  /** Those that the replay has yet to reach. Several if copies have run side by side. */
+  /** Those that the replay has yet to reach. Several if instances have run side by side. */
   #ahead: readonly ListedFingerprint[]
   readonly #matched: ListedFingerprint[] = []
   /** Those that nobody has accepted, until the replay has ended. */
@@ -148,7 +148,7 @@ export class RuleCheck {
   }
 
   #replayDiffers(stored: Fingerprint, applied: CheckedState): void {
-    // The snapshot may be the one that another copy has stored right after the skipped change.
+    // The snapshot may be the one that another instance has stored right after the skipped change.
     const { skip, path, namesVersion, acceptDifference } = this.#definition
     const skipped = [...skip].filter((it) => it >= this.#replayStart - 1 && it < stored.offset)
     if (skipped.length > 0) {

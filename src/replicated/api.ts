@@ -68,9 +68,9 @@ export interface SaveSnapshotOptions extends EmbeddedSaveSnapshotOptions, CallOp
 export interface Log extends AsyncDisposable {
   /** As given to `openLog`, and the name of its topic. */
   readonly name: string
-  /** Offset of the first record that is there, as far as this copy knows. See {@link sync}. */
+  /** Offset of the first record that is there, as far as this instance knows. See {@link sync}. */
   readonly start: number
-  /** The offset after the last confirmed record, as far as this copy knows. See {@link sync}. */
+  /** The offset after the last confirmed record, as far as this instance knows. See {@link sync}. */
   readonly end: number
   /**
    * Stores one record, once, and resolves with its offset when the in-sync replicas have it on disk.
@@ -151,8 +151,8 @@ export interface StateMachineOptions<
 /**
  * State in memory that any number of programs share. Made by `openStateMachine`.
  *
- * Each copy applies all confirmed changes in the order of the log, as they arrive. It stops with
- * LogError FAILED if `apply` throws, with DIVERGED if its state differs from another copy's, and with
+ * Each instance applies all confirmed changes in the order of the log, as they arrive. It stops with
+ * LogError FAILED if `apply` throws, with DIVERGED if its state differs from another instance's, and with
  * OUTDATED if the log is upgraded to a version that it does not have.
  *
  * `Change` is what `commit` takes. `Stored` is what `apply` and readers get: the output of `schema`.

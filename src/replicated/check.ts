@@ -1,4 +1,4 @@
-/** Replays into a scratch state: for `checkStateMachine`, and to compare with copies that have closed. */
+/** Replays into a scratch state: for `checkStateMachine`, and to compare with instances that have closed. */
 import type { ClusterClient } from '../client/index.ts'
 import { AppliedState, defineMachine, differsFrom, RuleCheck, RUNNING } from '../machine/index.ts'
 import type { Fingerprint, MachineCheck, MachineDefinition } from '../machine/index.ts'
@@ -42,10 +42,10 @@ async function replay(storage: LogStorage, definition: MachineDefinition): Promi
 }
 
 /**
- * Call it before a snapshot, after which no opening compares its replay with the copies that have
+ * Call it before a snapshot, after which no opening compares its replay with the instances that have
  * closed. If one of them had another state, it stops all trimming. Rejects with LogError.
  */
-export function checkClosedCopies(
+export function checkClosedInstances(
   storage: LogStorage,
   definition: MachineDefinition,
 ): Promise<void> {
@@ -58,7 +58,7 @@ export function checkClosedCopies(
       checkable.length === 0 ? null : await firstDifference(storage, definition, checkable)
     if (offset === null) return
     await storage.retention.holdForDispute()
-    const message = `A copy of ${definition.path} has closed with another state at offset ${offset} than this program gives, so results that it has confirmed may be lost. Either apply is not deterministic, or its rules were edited without a new version. No copy trims the log until you call removeReader('highwater.diverged')`
+    const message = `An instance of ${definition.path} has closed with another state at offset ${offset} than this program gives, so results that it has confirmed may be lost. Either apply is not deterministic, or its rules were edited without a new version. No instance trims the log until you call removeReader('highwater.diverged')`
     storage.report({ level: 'error', event: 'log.machine.differs', message })
   })
 }
@@ -110,7 +110,7 @@ async function replayInto(
     }
   } catch (error) {
     if (!hasCode(error, 'OUT_OF_RANGE')) throw error
-    // A running copy has trimmed the log.
+    // A running instance has trimmed the log.
     await replayInto(applied, storage, snapshotMax, isDone)
   }
 }

@@ -9,7 +9,7 @@ import { asLogError, closed } from './errors.ts'
 import type { DueSnapshot } from './snapshotter.ts'
 import type { LogStorage } from './storage/open.ts'
 
-/** A copy that has not read a change by then loads a snapshot, and cannot tell that change's result. */
+/** An instance that has not read a change by then loads a snapshot, and cannot tell that change's result. */
 const CATCH_UP_MS = 1_000
 const ROUNDS_MAX = 3
 const QUEUE_READER_PREFIX = 'queue:'
@@ -47,7 +47,7 @@ async function eraseAll(
     })
     if (isReplaced && !(await snapshots.mayHaveStateBefore(offset))) return eraseFiles(storage)
   }
-  const message = `Cannot erase '${records.topic.name}' now: other copies keep storing snapshots`
+  const message = `Cannot erase '${records.topic.name}' now: other instances keep storing snapshots`
   throw new LogError('BUSY', message)
 }
 

@@ -1,11 +1,11 @@
 /**
  * Makes snapshots due when readers' positions and fingerprints have piled up among the manifests. Only
  * snapshots trim those, and each opening reads them all. It goes by the changes' timestamps, so that all
- * copies choose the same offset, and compare their states there.
+ * instances choose the same offset, and compare their states there.
  */
 import type { Partition } from './partition/partition.ts'
 
-/** Each copy learns the partition's ends within half of this, when it looks for stops. */
+/** Each instance learns the partition's ends within half of this, when it looks for stops. */
 const PERIOD_MS = 60_000
 /** So much of the interval between snapshots allows one record. A large state is rarely written. */
 const INTERVAL_BYTES_PER_RECORD = 1024

@@ -1,7 +1,7 @@
 /**
- * When a state machine takes snapshots, which copy stores them, and how copies are compared.
+ * When a state machine takes snapshots, which instance stores them, and how instances are compared.
  *
- * All copies encode their state at the same offsets. The one whose own change made the snapshot due
+ * All instances encode their state at the same offsets. The one whose own change made the snapshot due
  * stores it. The others compare their state with it, and if none comes, they agree on one
  * that stores it.
  */
@@ -9,15 +9,15 @@ import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask } from '../log/index.ts'
 import { splitSnapshot, versionAt } from '../machine/index.ts'
 import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
-import { checkClosedCopies } from './check.ts'
+import { checkClosedInstances } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { LogStorage } from './storage/open.ts'
 
-/** How long a copy waits for another one's snapshot. */
+/** How long an instance waits for another one's snapshot. */
 const PATIENCE_MS = 10_000
 /** It waits longer for a large one: this is the rate of a slow upload. */
 const UPLOAD_BYTES_PER_MS = 5_000
-/** Offers may come from copies that have died since. */
+/** Offers may come from instances that have died since. */
 const OFFERS_AWAITED_MAX = 6
 /** Commits wait for the snapshot after an upgrade, so a second upload is better than a long wait. */
 const UPGRADE_PATIENCE_MS = 1_000
@@ -38,7 +38,7 @@ export class Snapshotter {
   /** Replaced by a later one while the task is busy. */
   #next: { readonly snapshot: DueSnapshot; readonly isOwn: boolean } | null = null
   #patience: AbortController | null = null
-  /** Another copy has offered to store the snapshot for which this one waits. */
+  /** Another instance has offered to store the snapshot for which this one waits. */
   #isOffered = false
   #intervalBytes: number
   #failure: LogError | null = null
@@ -54,7 +54,7 @@ export class Snapshotter {
 
   /**
    * True if the count of applied bytes has passed a multiple of the interval. That is `snapshotBytes`,
-   * doubled until it exceeds the state, so that a large state is rarely written. Copies with
+   * doubled until it exceeds the state, so that a large state is rarely written. Instances with
    * different intervals thus still meet at the offsets of the larger one.
    */
   isDue(bytesBefore: number, bytesAfter: number): boolean {
@@ -74,7 +74,7 @@ export class Snapshotter {
   /**
    * Resolves when this snapshot or a later one is dealt with. Rejects with LogError.
    *
-   * @param isOwn this copy must store it, and not wait for another
+   * @param isOwn this instance must store it, and not wait for another
    */
   request(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     this.noteSize(snapshot.data.length)
@@ -88,8 +88,8 @@ export class Snapshotter {
   }
 
   /**
-   * For copies that find the last upgrade without a snapshot: gives those that came earlier time to store
-   * one. Resolves with false if it is this copy's turn. Rejects with LogError.
+   * For instances that find the last upgrade without a snapshot: gives those that came earlier time to store
+   * one. Resolves with false if it is this instance's turn. Rejects with LogError.
    */
   async awaitOtherAfterUpgrade(): Promise<boolean> {
     const { uploaders, records } = this.#storage
@@ -110,7 +110,7 @@ export class Snapshotter {
     return !applied.lacksSnapshot
   }
 
-  /** Finishes this copy's own snapshots. */
+  /** Finishes this instance's own snapshots. */
   close(): Promise<void> {
     this.#isClosing = true
     this.#patience?.abort()
@@ -132,26 +132,27 @@ export class Snapshotter {
     await commitRight.check()
     // A program that names no version does not expect a second replay while it runs.
     const { namesVersion, acceptDifference } = this.#definition
-    if (namesVersion && !acceptDifference) await checkClosedCopies(this.#storage, this.#definition)
+    if (namesVersion && !acceptDifference)
+      await checkClosedInstances(this.#storage, this.#definition)
     if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
     const stored = await snapshots.save(snapshot)
     if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
       // Store this first, because the program may exit as soon as it hears of the failure.
       const held = await this.#storage.retention.holdForDispute().then(
-        () => `No copy trims the log until you call removeReader('highwater.diverged')`,
-        (error: Error) => `Other copies may still trim the log. ${error.message}`,
+        () => `No instance trims the log until you call removeReader('highwater.diverged')`,
+        (error: Error) => `Other instances may still trim the log. ${error.message}`,
       )
-      const message = `This copy of '${records.topic.name}' has another state at offset ${snapshot.offset} than the copy that stored the snapshot there. Either apply is not deterministic, or the copies run different versions of it. Open it again to take over the stored state. ${held}`
+      const message = `This instance of '${records.topic.name}' has another state at offset ${snapshot.offset} than the instance that stored the snapshot there. Either apply is not deterministic, or the instances run different versions of it. Open it again to take over the stored state. ${held}`
       this.#failure = new LogError('DIVERGED', message)
       this.#onDiverged(this.#failure)
       throw this.#failure
     }
-    // Another copy's manifest may lie between the first one and ours, and trimming goes up to there.
+    // Another instance's manifest may lie between the first one and ours, and trimming goes up to there.
     if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
     await snapshots.trimTo(snapshot.offset - 1, snapshot.keepsRecords ? 'snapshots' : 'records too')
   }
 
-  /** False if this copy must store the snapshot, or compare it with one that has other bytes. */
+  /** False if this instance must store the snapshot, or compare it with one that has other bytes. */
   async #isLeftToOthers(snapshot: Snapshot): Promise<boolean> {
     const isNeedless = await this.#awaitOther(snapshot, 1)
     if (isNeedless !== null || this.#isClosing) return isNeedless ?? true
@@ -168,7 +169,7 @@ export class Snapshotter {
     }
   }
 
-  /** Gives so many copies time to store it. Resolves with whether it is needless; null if none came. */
+  /** Gives so many instances time to store it. Resolves with whether it is needless; null if none came. */
   async #awaitOther(snapshot: Snapshot, copyCount: number): Promise<boolean | null> {
     if (this.#isClosing) return true
     const patience = (this.#patience = new AbortController())

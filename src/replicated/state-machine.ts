@@ -1,8 +1,8 @@
 /**
  * Implements {@link StateMachine}, where the members are documented.
  *
- * The state changes only by what the reader returns, also for this copy's own commits. So every
- * copy applies the same changes in the same order, and only committed ones.
+ * The state changes only by what the reader returns, also for this instance's own commits. So every
+ * instance applies the same changes in the same order, and only committed ones.
  */
 import { assert } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
@@ -88,7 +88,7 @@ export class ReplicatedMachine<
   readonly #fingerprinter: Fingerprinter
   /** Null for a built-in machine with `ownerReportsErrors`. */
   #stops: StopReporter | null = null
-  /** Of all changes since the log began. The same in every copy. */
+  /** Of all changes since the log began. The same in every instance. */
   #appliedBytes = 0
   /** By offset: what this instance has committed there. */
   readonly #ownChanges = new Map<number, OwnChange>()
@@ -248,7 +248,7 @@ export class ReplicatedMachine<
     })
   }
 
-  /** No part of {@link StateMachine}. Resolves when any copy has stored one. */
+  /** No part of {@link StateMachine}. Resolves when any instance has stored one. */
   async snapshotAfterUpgrade(): Promise<void> {
     if (!this.#applied.lacksSnapshot || (await this.#snapshotter.awaitOtherAfterUpgrade())) return
     await this.#takeSnapshot(true)
@@ -349,7 +349,7 @@ export class ReplicatedMachine<
     )
     assert(
       version === this.version,
-      'A change is sent under the version that this copy has reached',
+      'A change is sent under the version that this instance has reached',
     )
     const { signal, ifEnd } = commit.options
     let result: unknown = NOT_APPLIED
@@ -367,7 +367,7 @@ export class ReplicatedMachine<
     // A failure may be that of a later change.
     if (result !== NOT_APPLIED) return this.#commits.resolve(commit, result)
     if (versionAt(this.#applied.upgrades, offset) > version) return this.#commits.resend(commit)
-    const message = `The change is stored at offset ${offset} of '${this.log.name}', but its result is unknown: this copy has passed over it`
+    const message = `The change is stored at offset ${offset} of '${this.log.name}', but its result is unknown: this instance has passed over it`
     this.#commits.reject(commit, failure ?? new LogError('OUT_OF_RANGE', message, undefined, true))
   }
 
@@ -488,7 +488,7 @@ export class ReplicatedMachine<
     }
   }
 
-  /** All copies compare their migrated states. After an attempt that does not count, they pause. */
+  /** All instances compare their migrated states. After an attempt that does not count, they pause. */
   #noteUpgrade(record: LogRecord, isOwn: boolean): void {
     const upgrade = upgradeOf(record)
     if (this.#applied.upgrades.at(-1)?.offset === record.offset) {
@@ -527,7 +527,7 @@ export class ReplicatedMachine<
     await this.#takeSnapshot(true)
   }
 
-  /** An outage may have hidden another copy's snapshot. That will do if the state is spoiled by now. */
+  /** An outage may have hidden another instance's snapshot. That will do if the state is spoiled by now. */
   async #snapshotBeforeCommit(): Promise<void> {
     try {
       await this.#snapshotForCaller()
@@ -559,7 +559,7 @@ export class ReplicatedMachine<
     return snapshot
   }
 
-  /** An idle copy has no call that could reject, so the operator is told too. */
+  /** An idle instance has no call that could reject, so the operator is told too. */
   #fail(error: LogError): void {
     if (this.#status.failure !== null) return
     this.#status.failure = error

@@ -2,7 +2,7 @@
  * Upgrades a log to which others commit.
  *
  * An upgrade counts only at the offset at which `migrate` was tried, so one that throws never binds
- * the log. If another commit takes that offset, the record that came too late asks all copies to
+ * the log. If another commit takes that offset, the record that came too late asks all instances to
  * pause their commits, and the next attempt finds the log quiet. Only progress depends on the pause.
  */
 import { LogError } from '../log/index.ts'
@@ -41,7 +41,7 @@ export async function upgradeLog(host: UpgradeHost, version: number): Promise<vo
     const offset = await storage.writer.commit([encodeUpgrade({ version, at, pauseMs })], {
       onStored,
     })
-    // Commits in flight arrive meanwhile. The jitter separates copies that upgrade at once.
+    // Commits in flight arrive meanwhile. The jitter separates instances that upgrade at once.
     if (offset !== at)
       await client.sleep(BACKOFF_MS * attempt * (1 + 2 * client.io.entropy.random()))
   }

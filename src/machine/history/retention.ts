@@ -275,7 +275,9 @@ export class Retention {
     const { storage } = this
     const { settings, readers } = storage.table
     const { start } = await storage.bounds()
-    const lasting = readers.has(DISPUTE) ? [`its copies have diverged (reader '${DISPUTE}')`] : []
+    const lasting = readers.has(DISPUTE)
+      ? [`its instances have diverged (reader '${DISPUTE}')`]
+      : []
     if (start >= offset) return { lasting, readers: [] }
     if (settings.keepChangesMs > 0) {
       const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
@@ -296,7 +298,7 @@ export class Retention {
     throw new LogError('BUSY', message)
   }
 
-  /** Stops all trimming, after two copies of a state machine have differed. */
+  /** Stops all trimming, after two instances of a state machine have differed. */
   async holdForDispute(): Promise<void> {
     await this.register(DISPUTE, (stored, { start }) => stored ?? start)
   }
@@ -464,7 +466,7 @@ export class Retention {
       }
       const lag = `The reader '${name}' of ${label} is ${offsetMax - offset} changes behind the snapshots, and readerLagMax is ${readerLagMax}`
       if (name === DISPUTE) {
-        const message = `The log ${label} is not trimmed, because its copies have diverged. When you have settled that, call removeReader('${DISPUTE}')`
+        const message = `The log ${label} is not trimmed, because its instances have diverged. When you have settled that, call removeReader('${DISPUTE}')`
         report({ level: 'warn', event: 'log.trim.disputed', message })
       } else if (offset < newStart) {
         const message = `${lag}. It loses the changes at offsets ${offset} to ${newStart - 1}`

@@ -96,7 +96,7 @@ export function openStateMachine<Change = unknown>(
 /**
  * Opens the log `name` as {@link openLog} does. Then loads its newest undamaged snapshot, applies the
  * changes after it, upgrades the log if the program has a newer version, and goes on applying the
- * changes that any copy commits.
+ * changes that any instance commits.
  *
  * Rejects with the errors of `openLog`, and with LogError CORRUPT if damage hides a part of the state,
  * FAILED if `apply` or a format throws at what is stored, OUTDATED if the log has a newer version,

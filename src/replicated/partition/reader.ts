@@ -131,7 +131,7 @@ export class Reader {
     if (own?.offset === this.offset && own.leaderEpoch === this.#position.lastEpoch) {
       assert(
         own.offset < this.#partition.end,
-        'A copy applies its own batch only once it is committed',
+        'An instance applies its own batch only once it is committed',
       )
       const batch = Buffer.from(own.batch)
       stampBatch(batch, 0, own.offset - this.#partition.base, own.leaderEpoch)

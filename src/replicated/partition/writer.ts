@@ -17,7 +17,7 @@ const SHARED_BYTES_MAX = 1024 * 1024
 /** After so many batches without a pause or another writer between them, the next is probably ours too. */
 const RUN_LENGTH_MIN = 3
 const PAUSE_MS_MAX = 5
-/** How much later a copy may see another's change, because it has waited for its own. */
+/** How much later an instance may see another's change, because it has waited for its own. */
 const OWN_BATCH_MS = 50
 
 export interface WriteOptions extends CommitOptions {
@@ -99,7 +99,7 @@ export class Writer {
   }
 
   /**
-   * While this is the only writer and never pauses, a copy can take its batches from here, which saves
+   * While this is the only writer and never pauses, an instance can take its batches from here, which saves
    * a request for each. Null if the batch at `offset` must be fetched. For one caller.
    */
   readonly ownBatchAt = async (offset: number): Promise<OwnBatch | null> => {

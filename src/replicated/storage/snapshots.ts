@@ -1,6 +1,6 @@
 /**
  * A log's snapshots in the cluster. Each is a series of chunks, and then a manifest. Any number of
- * copies may save, load and trim at once, without a lock: the README says why that is safe.
+ * instances may save, load and trim at once, without a lock: the README says why that is safe.
  */
 import { constants } from 'node:buffer'
 import { assert, crc32c, randomUuid } from '../../base/index.ts'
@@ -39,7 +39,7 @@ const KEEP_NOTHING: SnapshotFilter = () => Promise.resolve(() => Buffer.of())
 interface Listed extends Manifest {
   readonly listedAt: number
   readonly storedAtMs: number
-  /** False if it might not count for a copy that can read a damaged manifest before it. */
+  /** False if it might not count for an instance that can read a damaged manifest before it. */
   readonly isCertain: boolean
 }
 
@@ -93,7 +93,7 @@ export class Snapshots {
         listedEnd === provenEnd,
       )
       if (found !== null || (this.#records.start === 0 && listed.length === 0)) return found
-      // Another copy may have replaced them all meanwhile.
+      // Another instance may have replaced them all meanwhile.
       const { topic, start } = this.#records
       if ((await this.#list()).listed.some(({ listedAt }) => listedAt >= listedEnd)) continue
       if (start === 0) return null
@@ -163,7 +163,7 @@ export class Snapshots {
   }
 
   /**
-   * Waits until another copy has stored a snapshot at or after this one's offset, or the signal fires.
+   * Waits until another instance has stored a snapshot at or after this one's offset, or the signal fires.
    * True if this one is needless then: the other is later, or has the same checksum.
    */
   async awaitOther(snapshot: Snapshot, signal: AbortSignal): Promise<boolean> {
@@ -229,7 +229,7 @@ export class Snapshots {
 
   /**
    * Stores the snapshot twice more, and reads both back. Then calls `onVerified`, and removes all
-   * that was stored before them, but for later snapshots. Resolves with false if another copy has
+   * that was stored before them, but for later snapshots. Resolves with false if another instance has
    * interfered. Rejects with LogError.
    */
   async replaceEarlier(snapshot: Snapshot, onVerified: () => Promise<void>): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** Orders the copies that would all store one snapshot. Their offers lie among the manifests. */
+/** Orders the instances that would all store one snapshot. Their offers lie among the manifests. */
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { recordsOf } from '../partition/reader.ts'
