@@ -32,9 +32,9 @@ interface LogCallbacks {
 
 /** One call of `commit`. It is answered from inside the log, so it must neither throw nor call it. */
 export interface PendingCommit {
-  /** Of its first record, in the batch. The batch sets it. */
+  /** The index of the commit's first record in its batch. The batch sets it. */
   index: number
-  /** All its records survive a power cut. `offset` is that of the first. */
+  /** Called when all of the commit's records survive a power cut. `offset` is that of the first. */
   resolve(offset: number): void
   reject(error: unknown): void
 }

@@ -1,4 +1,4 @@
-/** Removes what an embedded log has deleted from its directory. */
+/** Erases from an embedded log's files the records and snapshots that the log has deleted. */
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 
@@ -12,7 +12,8 @@ export async function eraseFiles(
   try {
     await manager.eraser.erase([{ topic, partition, log, start, end }])
   } catch (error) {
-    // `truncateBefore` or retention has overtaken the copy of the first segment.
+    // `truncateBefore` or retention has moved the log's start while the first segment was being
+    // copied. Begin again.
     if (log.isUsable && log.logStart > start) return eraseFiles(manager, log, snapshots)
     throw error
   }

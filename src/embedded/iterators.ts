@@ -8,7 +8,7 @@ import type { ChangeWaiters, Reader } from './reader.ts'
 export interface IteratedLog {
   readonly partition: PartitionLog
   readonly changeWaiters: ChangeWaiters
-  /** It includes the buffered commits, which it writes. */
+  /** Writes the buffered commits, and returns the log's end after them. */
   end(): number
   isTruncating(): boolean
   isClosing(): boolean

@@ -94,7 +94,7 @@ export interface LogParts {
 }
 
 const DEFAULT_READ_BYTES = 1024 * 1024
-/** How much is appended between two looks at what the named readers hold back. */
+/** After so many appended bytes, the log checks again how much the named readers hold back. */
 const READER_CHECK_BYTES = 1024 * 1024
 
 export class OpenedLog implements Log {

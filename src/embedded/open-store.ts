@@ -76,7 +76,8 @@ export async function openStore(path: string, options: object): Promise<object> 
   )
   validateOpenArguments(path, ofLog, LOG_OPTIONS)
   const io = ioOf(ofLog, path)
-  // A directory that has lost its log gets the error that says so.
+  // Only a directory with no trace of a log is a missing store. One that has lost its log is
+  // opened, and gets the error about that loss.
   if (
     !settings.mayCreate &&
     !io.disk.exists(`${path}/${META_PROPERTIES}`) &&

@@ -25,7 +25,11 @@ import type {
 } from '../io/index.ts'
 import type { ProgramDisk, ProgramIo } from '../machine/index.ts'
 
-/** Our methods have themselves under this key. It is registered: each entry point has its own copy. */
+/**
+ * Each method of our own disk has a property with this key, which points to the method itself. That
+ * tells it from a program's wrapper. The symbol is global, because each entry point has its own
+ * copy of this module.
+ */
 const BUILT_IN = Symbol.for('highwater.disk.method')
 
 /** The default for the `io` option: the real file system, clock and random source of the host. */
@@ -58,7 +62,8 @@ const PROGRAMS = 2
 function originOf(target: object, key: string, name: string): number {
   const member: unknown = Reflect.get(target, key)
   if (typeof member !== 'function') return key in target ? PROGRAMS : ABSENT
-  // A Proxy around a file must bind the methods that it passes through.
+  // A Proxy around a file must bind the methods that it passes through, so a bound method of that
+  // name is ours too.
   return Reflect.get(member, BUILT_IN) === member || member.name === `bound ${name}`
     ? OURS
     : PROGRAMS

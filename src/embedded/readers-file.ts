@@ -63,7 +63,7 @@ export function retentionFile(
     },
     async trim(offset) {
       const start = await reserve.trim(partition, offset)
-      // The older of the two snapshots that stay shows the start as well.
+      // If the second newest snapshot lies at the new start, its name already confirms that start.
       if (start !== snapshots.offsets[1]) await confirmStart(partition)
     },
     olderSnapshot: async () =>

@@ -25,11 +25,14 @@ import type { LogIo } from '../machine/index.ts'
 const RESERVE_BYTES = 256 * 1024
 const DISK_FRACTION_MAX = 1 / 16
 const NEARLY_FULL_BYTES = 16 * 1024 * 1024
-/** How long released space is left to the write that has asked for it. */
+/** After a write has taken space from the reserve, appends wait this long before they refill it. */
 const REFILL_PAUSE_MS = 1_000
 
 export class Reserve {
-  /** On it, a write that finds the disk full takes from the reserve, unless it writes records. */
+  /**
+   * The log's disk. If a write finds it full, the reserve gives up space, unless the write is for
+   * records.
+   */
   readonly disk: Disk
   readonly #io: LogIo
   readonly #path: string
@@ -73,7 +76,9 @@ export class Reserve {
     }
   }
 
-  /** Infinity if unknown, or if the log is too small to matter. */
+  /**
+   * The disk's free space. Infinity if it is unknown, or if the log is too small to have a reserve.
+   */
   get freeBytes(): number {
     return this.#targetBytes === 0 ? Infinity : this.#space().freeBytes
   }
@@ -91,8 +96,9 @@ export class Reserve {
   /** Call it before each append. Throws LogError NO_SPACE. */
   admitAppend(partition: PartitionLog): void {
     if (!this.#isShort || this.#targetBytes === 0 || !partition.isUsable) return
-    // With less, this could take back what was just released for a write that is still under way.
-    // But the figure leaves out the blocks that only root may use, so it can stay at 0 for good.
+    // Refill only if plenty is free, or after a pause. Otherwise this could take back the space
+    // that was just released for a write that is still running. The pause is needed because the
+    // free space leaves out the blocks that only root may use, and so can stay at 0 for good.
     if (this.freeBytes > this.#targetBytes || this.#io.clock.monotonicMs() >= this.#refillDueMs)
       this.#refill()
     if (!this.#isShort) return
@@ -167,7 +173,10 @@ export class Reserve {
     return true
   }
 
-  /** Takes as much as fits. The bytes are random, so that no file system compresses them. */
+  /**
+   * Grows the reserve file to its full size, or as far as the disk allows. The bytes are random, so
+   * that no file system compresses them.
+   */
   #refill(): void {
     const { disk, entropy } = this.#io
     if (this.#targetBytes === 0) return
@@ -189,7 +198,10 @@ export class Reserve {
   }
 }
 
-/** Sends the writes to `drawing`, except those that only commits need. */
+/**
+ * Sends a write to `drawing`, the disk that may take space from the reserve, unless only commits
+ * need that write.
+ */
 class DrawingDisk extends ForwardingDisk {
   readonly #drawing: Disk
   readonly #onRenamed: () => void

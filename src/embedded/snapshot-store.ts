@@ -21,9 +21,14 @@ import type { OpenLogOptions, StateAt } from '../machine/index.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
-/** A second file of one snapshot, for a log that has no earlier one to fall back on. */
+/**
+ * The suffix of a snapshot's second file, for a log that has no earlier snapshot to fall back on.
+ */
 export const COPY_SUFFIX = '.copy'
-/** A snapshot that lay beyond the log's end. Nothing loads it, but it may be all that is left. */
+/**
+ * The suffix of a snapshot that was found beyond the log's end. Nothing loads it, but it is kept,
+ * because it may be all that is left of the state.
+ */
 const STRAY_SUFFIX = '.stray'
 const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_POSITION = 8
@@ -77,7 +82,7 @@ export class SnapshotStore {
     return this.#offsets
   }
 
-  /** Of all snapshots. It asks the disk, and throws DiskError. */
+  /** The size of all snapshots together. It asks the disk, and throws DiskError. */
   sizeBytes(): number {
     const sizeOf = (offset: number): number => this.#disk.stat(this.#pathOf(offset))?.sizeBytes ?? 0
     return [...this.#offsets, ...this.#copiedOffsets].reduce((sum, it) => sum + sizeOf(it), 0)

@@ -36,13 +36,17 @@ export class AppliedState implements CheckedState {
   /** The state includes exactly the records below this offset. */
   end = 0
   version = 1
-  /** All below {@link end}, and one at which the state has failed. */
+  /**
+   * The upgrades below {@link end}. If the state has failed at an upgrade, that one is listed too.
+   */
   upgrades: readonly Upgrade[] = []
-  /** The newest that is known to be stored. */
+  /** The newest snapshot that is known to be stored. */
   lastSnapshot = { offset: 0, sizeBytes: 0 }
   /** The leader epoch of the last record; -1 if unknown, as in an embedded log. */
   lastEpoch = -1
-  /** Set it before the replay. */
+  /**
+   * Compares the state with stored fingerprints. The machine sets it before the replay, if at all.
+   */
   check: RuleCheck | null = null
   /** Both are null until they are needed, because the program may have dropped version 1. */
   #rules: Rules | null = null
@@ -74,7 +78,10 @@ export class AppliedState implements CheckedState {
     return autoUpgrade ? version : Math.max(this.version, versions[0]?.version ?? 1)
   }
 
-  /** True from an upgrade until a snapshot after it is stored. So long, a replay needs `previous`. */
+  /**
+   * True from an upgrade until a snapshot after it is stored. Until then, a replay needs the rules
+   * in `previous`.
+   */
   get lacksSnapshot(): boolean {
     return versionAt(this.upgrades, this.lastSnapshot.offset) < this.version
   }

@@ -15,7 +15,10 @@ import { ReducerCheck } from './reducer-check.ts'
 import { ResultCheck } from './result-check.ts'
 import type { EncodedChange } from './rules.ts'
 
-/** From the call, or from the last answer for an earlier commit, so that a long backlog is no failure. */
+/**
+ * How long an asynchronous schema may take. The time runs from the call, or from the schema's last
+ * answer for an earlier commit if that is later, so that a long backlog is no failure.
+ */
 const SCHEMA_TIMEOUT_MS = 30_000
 
 type Encoding = EncodedChange | LogError
@@ -24,8 +27,9 @@ export interface Commit<Options> {
   readonly index: number
   readonly options: Options
   /**
-   * For the log's version at the call, and each later one, because the caller may modify its object
-   * afterwards. Null until the schemas have answered.
+   * The change, encoded for the log's version at the time of the call and for each later version.
+   * All are made at once, because the caller may modify its object afterwards. Null until the
+   * schemas have answered.
    */
   encodings: readonly Encoding[] | null
   /** When an asynchronous schema was called, and later when it has answered. Otherwise 0. */
@@ -115,7 +119,8 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   }
 
   resolve(commit: Commit<Options>, result: unknown): void {
-    // It runs right before the caller, who may edit the result.
+    // Queue the check first, so that it runs before the caller resumes and perhaps edits the
+    // result.
     if (commit.checkResult !== null) void Promise.resolve().then(commit.checkResult)
     commit.resolve(result)
     this.#onAnswered()
@@ -188,9 +193,13 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
     commit.reject(ofCommit(error, false))
   }
 
-  /** If not, {@link #sendWaiting} is called when that may have changed. */
+  /**
+   * True if a commit may be sent now. If not, {@link #sendWaiting} is called when that may have
+   * changed.
+   */
   #maySend(): boolean {
-    // Those in flight may have to be sent again, and must stay in front.
+    // After an upgrade, the commits in flight may have to be sent again, and no later one may
+    // overtake them.
     if (this.#isBlocked || (this.#sentCount > 0 && this.#sentVersion !== this.#applied.version))
       return false
     const blocker = this.#sink.blocker()

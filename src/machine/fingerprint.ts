@@ -21,19 +21,26 @@ export interface Fingerprint {
   /** A running instance's random id. It leaves `fields` empty. */
   readonly instance?: string
   readonly version: number
-  /** Those of `initial`. If the state lacks one, `apply` has removed it. */
+  /**
+   * The fields of the state that `initial` returns. If the live state lacks one, `apply` has
+   * removed it.
+   */
   readonly fields: readonly string[]
   readonly offset: number
   /** Identifies the record before `offset`: a truncated or restored log uses its offsets again. */
   readonly lastRecord: string
-  /** Of the state at `offset`; null if none was computed. */
+  /** The checksum of the state at `offset`; null if none was computed. */
   readonly checksum: number | null
   /**
-   * In place of `checksum`, where a running instance would need the program's `decode` for that: of the
-   * live state, and of its encoding. Equal states may differ in one, by a cache or by the order of keys.
+   * Replaces `checksum` if a running instance would have to call the program's `decode` to compute
+   * that. It has a checksum of the live state and a CRC of the encoded state, and either may match:
+   * equal states can differ in the first by a cache, and in the second by the order of their keys.
    */
   readonly undecoded?: { readonly checksum: number; readonly bytesCrc: number }
-  /** A Highwater that knows versions has found the log empty, so no older one is to be expected. */
+  /**
+   * True if the log was empty when a Highwater with versions (0.4 or later) opened it. Then no
+   * program on Highwater 0.3 is expected to use it.
+   */
   readonly beganWithVersions: boolean
 }
 
@@ -92,7 +99,10 @@ export function checksumOf(state: object): number | null {
   }
 }
 
-/** The same, and it yields between steps. Null too if a getter throws, which no caller could be told. */
+/**
+ * Like {@link checksumOf}, but yields between steps. It also returns null if a getter throws,
+ * because it runs in the background, where no caller could get that error.
+ */
 export function* checksumInSteps(state: object): Generator<void, number | null> {
   try {
     return yield* hashInSteps(state, 0, new Visited())

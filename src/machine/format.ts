@@ -25,7 +25,10 @@ export interface Upgrade {
   readonly offset: number
 }
 
-/** As `at`, for rules that come with Highwater: the first such upgrade to a version counts. */
+/**
+ * A value for `at` that only Highwater's own machines use. The upgrade then counts at any offset,
+ * if it is the first one to its version.
+ */
 export const ANY_OFFSET = -1
 
 export interface UpgradeRecord {

@@ -29,10 +29,11 @@ const SNAPSHOT_FAILURES: Instrument = {
 type Commit = (input: never, options?: never) => Promise<unknown>
 
 /**
- * Makes a method of what a program has opened report its calls. It is not part of the classes, so
- * that a state machine's own use of its log, and a queue's of its state machine, stay out of traces.
+ * Wraps a method of a log, machine or store that a program has opened, so that its calls are traced
+ * and measured. The classes do not do that themselves, so that a state machine's use of its log,
+ * and a queue's use of its state machine, stay out of the traces.
  *
- * @param method a log's `commit` calls its `commitAll`
+ * @param method for a log, pass `commitAll`, which its `commit` calls
  */
 export function instrumentCommits<Method extends string, T extends Record<Method, Commit>>(
   target: T,
@@ -71,7 +72,10 @@ function attributesOf(name: string): Attributes {
   return { 'highwater.log.name': name }
 }
 
-/** It returns a new promise, so that a rejection which the program ignores stays unhandled. */
+/**
+ * Measures one call. It returns a new promise, so that a rejection which the program ignores is
+ * still reported as unhandled.
+ */
 async function measure<T>(
   host: Instrumentation,
   duration: Instrument,

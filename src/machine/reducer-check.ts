@@ -4,7 +4,10 @@ import { isObject } from './encoding/copy-result.ts'
 import { checksumOf } from './fingerprint.ts'
 import type { LogEvent } from './log/options.ts'
 
-/** It looks at the first two results of an opening, and takes checksums only if they resemble the state. */
+/**
+ * Only the first two results after an opening are checked. The state's checksum is computed only if
+ * a result has the same fields as the state.
+ */
 export class ReducerCheck {
   readonly #applied: AppliedState
   readonly #report: (event: LogEvent) => void

@@ -32,7 +32,7 @@ export class ResultCheck {
     }
   }
 
-  /** It calls no getter of the program. */
+  /** Lists the result's first values, breadth first. It calls no getter of the program. */
   #valuesOf(result: object): unknown[] {
     const values: unknown[] = [result]
     try {

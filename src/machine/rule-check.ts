@@ -40,12 +40,18 @@ interface Difference {
 }
 
 export class RuleCheck {
-  /** The newest that is not a running instance's. */
+  /** The newest fingerprint that an instance has left when it closed. */
   readonly stored: Fingerprint | null
-  /** Those that the replay has yet to reach. Several if instances have run side by side. */
+  /**
+   * The fingerprints whose offset the replay has yet to reach. There are several if instances have
+   * run side by side.
+   */
   #ahead: readonly ListedFingerprint[]
   readonly #matched: ListedFingerprint[] = []
-  /** Those that nobody has accepted, until the replay has ended. */
+  /**
+   * The differences from fingerprints that the option `acceptDifference` does not cover. They are
+   * judged when the replay ends.
+   */
   readonly #differences: Difference[] = []
   /** See {@link Fingerprint}. False if unknown. */
   beganWithVersions: boolean
@@ -84,7 +90,8 @@ export class RuleCheck {
     const known = new Set([...(fields ?? []), ...(stored ?? [])])
     const gained = missingFields(state, rules.fields).filter((field) => !known.has(field))
     if (gained.length === 0) return
-    // Without a list, an inner field may as well be an entry of a table, which `apply` has deleted.
+    // If nothing lists the earlier fields, only a top-level field is surely new. A nested one may
+    // be an entry of a table that `apply` has deleted.
     const certain = (fields ?? stored) === null ? gained.filter((it) => !it.includes('.')) : gained
     if (!this.#definition.acceptDifference) this.#newFields = certain
     const found = `initial has ${quoted(gained)}, which the snapshot at offset ${end} lacks. Only the migrate of a new version can add that: acceptDifference adds no field, so apply would find undefined`
@@ -168,7 +175,10 @@ export class RuleCheck {
     else this.#differs(rules, found, true)
   }
 
-  /** A program that fails to open leaves no fingerprint, which could refuse the one before it. */
+  /**
+   * Call it when the machine has opened. Only then will it leave a fingerprint: that of a program
+   * which failed to open could lock out the program before it.
+   */
   afterOpening({ end, rules, upgrades }: CheckedState): void {
     this.#hasOpened = true
     this.beganWithVersions ||= end === 0
@@ -249,13 +259,19 @@ function isClosed(fingerprint: Fingerprint): boolean {
   return fingerprint.fingerprint !== RUNNING
 }
 
-/** True if `other` is as far in the log, and its writer has not succeeded that of `stored`. */
+/**
+ * True if `other` casts doubt on `stored`: it is at the same offset or later, and its instance ran
+ * beside that of `stored`, and did not open after it.
+ */
 function contests(other: ListedFingerprint, stored: ListedFingerprint): boolean {
   const ranBeside = (other.listed?.checkedEnd ?? 0) <= (stored.listed?.at ?? 0)
   return ranBeside && other.offset >= stored.offset
 }
 
-/** False too if the fingerprint is of another place in the log, or they cannot be compared. */
+/**
+ * True if the state differs from a fingerprint at its offset. False if they agree, if the
+ * fingerprint is of another place in the log, or if they cannot be compared.
+ */
 export function differsFrom(stored: Fingerprint, applied: CheckedState): boolean {
   if (stored.offset !== applied.end || stored.checksum === null) return false
   if (stored.lastRecord !== applied.lastRecord) return false
@@ -266,7 +282,10 @@ export function quoted(fields: readonly string[]): string {
   return `the field${fields.length > 1 ? 's' : ''} '${fields.join(`', '`)}'`
 }
 
-/** Null if that is unknown. */
+/**
+ * True if the live state or its encoding matches the fingerprint. Null if the state cannot be
+ * encoded.
+ */
 function matchesUndecoded(
   { checksum, bytesCrc }: NonNullable<Fingerprint['undecoded']>,
   { rules, state }: CheckedState,

@@ -53,8 +53,9 @@ export class Rules {
   readonly initialLoss: string | null = null
   readonly stateBytesMax: number = STATE_BYTES_MAX
   /**
-   * If false, the last state that is decoded must be the live one. Highwater 0.3 decoded no other, so
-   * the `decode` of a program without a version may keep references into its result, such as an index.
+   * True if states other than the live one may be decoded, as for a trial. Highwater 0.3 never did
+   * that, so the `decode` of a program without a version may keep references into its result, such
+   * as an index. For such a program, the last state that is decoded must be the live one.
    */
   readonly mayDecodeCopies: boolean = true
   /** True if `decode` is the program's, and so may have side effects. */

@@ -1,4 +1,7 @@
-/** A read-only program never upgrades the log. While it is ahead of it, it sees a migrated copy. */
+/**
+ * The state that a read-only program sees. Such a program never upgrades the log. So while its
+ * version is newer than the log's, it gets a migrated copy of the state.
+ */
 import type { AppliedState } from './applied-state.ts'
 
 export type ShownState = Pick<AppliedState, 'state' | 'end' | 'version'>

@@ -3,7 +3,10 @@ import type { LogEvent } from './log/options.ts'
 
 type Listener = ((event: LogEvent) => void) | undefined
 
-/** The way of every event. Without a listener, errors and warnings go to `process.emitWarning`. */
+/**
+ * Passes an event to the program's listener. Without a listener, errors and warnings go to
+ * `process.emitWarning`.
+ */
 export function emitOrWarn(event: LogEvent, listener: Listener): void {
   if (listener) listener(event)
   else if (event.level === 'warn' || event.level === 'error')

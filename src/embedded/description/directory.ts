@@ -8,7 +8,10 @@ import { OpenedReadOnlyLog } from '../read-only/log.ts'
 import { readTable } from '../readers-file.ts'
 import { snapshotOffsetOf } from '../snapshot-store.ts'
 
-/** It takes no lock and writes nothing, so the program may run. Rejects with LogError, DiskError. */
+/**
+ * Describes the embedded log in a directory. It takes no lock and writes nothing, so the program
+ * may run. Rejects with LogError, DiskError.
+ */
 export async function describeDirectory(
   io: LogIo,
   path: string,
@@ -32,7 +35,8 @@ export async function describeDirectory(
     })
     snapshots.sort((a, b) => b.offset - a.offset)
     const noted = readStop(disk, path, 'snapshotFailed')
-    // Highwater 0.4 leaves the note when it stores a snapshot.
+    // Ignore a note of a failed snapshot that is older than the newest snapshot. Highwater 0.4 does
+    // not remove it when a later snapshot succeeds.
     const snapshotFailure = noted && noted.offset >= (snapshots[0]?.offset ?? 0) ? noted : null
     const growth = growthOf({ log: path, start, table, snapshots, snapshotFailure })
     const offsets = snapshots.map(({ offset }) => offset)

@@ -17,7 +17,10 @@ interface Options {
   readonly isDryRun: boolean
 }
 
-/** Lends `work` the embedded log in this directory. Rejects with LogError, DiskError. */
+/**
+ * Opens the embedded log in this directory, passes it to `work`, and closes it. Rejects with
+ * LogError, DiskError.
+ */
 export async function operateDirectory(
   path: string,
   { io, onEvent, isDryRun }: Options,
@@ -26,7 +29,8 @@ export async function operateDirectory(
   const { disk } = io
   if (!hasEmbeddedLog(disk, path))
     throw new LogError('NOT_FOUND', `Cannot find an embedded log in ${path}`)
-  // After a recovery, a machine's missing files could no longer be put back.
+  // Open a state machine's log as one, so that missing files are refused. After a recovery they
+  // could no longer be put back.
   const how = { isMachine: isMachineDirectory(disk, path) }
   const writable = isDryRun
     ? null
@@ -57,7 +61,8 @@ export async function operateDirectory(
           .reduce((sum, name) => sum + (disk.stat(`${folder}/${name}`)?.sizeBytes ?? 0), 0)
       },
       trim(offset) {
-        // On a nearly full disk the trim rolls by itself, and survives if it cannot.
+        // Begin a new segment, so that the trim can delete the last one. On a nearly full disk the
+        // trim does that itself, and copes if it fails.
         if (offset === end && !writer().reserve.isDiskNearlyFull) writer().roll()
         return writer().truncateBefore(offset)
       },

@@ -2,9 +2,9 @@ import { checkUsable, LogError, saveEpochs } from '../../log/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 
 /**
- * Writes the log's start into the epoch checkpoint too, unless a segment's name shows it. Otherwise
- * `inspect.ts` could not tell a trim from a flipped bit, and would warn each program that ends
- * without `close()`.
+ * After a trim, records the log's new start in the epoch checkpoint too, unless a segment's name
+ * shows it. Without that second record, `inspect.ts` could not tell a trim from a flipped bit in
+ * the checkpoint of the start, and would warn each program that ends without `close()`.
  */
 export async function confirmStart({ state }: PartitionLog): Promise<void> {
   if (!state.epochFile.isStale || state.segments[0]?.baseOffset === state.offsets.logStart) return

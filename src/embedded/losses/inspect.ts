@@ -18,7 +18,10 @@ import { StoredFiles } from './stored-files.ts'
 
 export const EPOCH_FILE = `${PARTITION_DIR}/${LEADER_EPOCH_CHECKPOINT_FILE}`
 
-/** A snapshot and a replay reach `offset`, but the log had reached `offsetEnd`. */
+/**
+ * Records are lost: the best snapshot and the records after it reach only `offset`, but the log had
+ * reached `offsetEnd`.
+ */
 export interface Loss {
   readonly offset: number
   readonly offsetEnd: number
@@ -35,13 +38,16 @@ export interface Findings {
 }
 
 export interface InspectOptions {
-  /** A state machine deletes no records that its newest snapshot lacks. */
+  /**
+   * The log is a state machine's. So it has never deleted a record that its newest snapshot does
+   * not cover.
+   */
   readonly isMachine: boolean
   /** Reads all records after the snapshot. Otherwise damage below the recovery point may go unseen. */
   readonly isThorough: boolean
 }
 
-/** Changes nothing. Rejects with DiskError. */
+/** Finds lost records and wrong checkpoints, and changes nothing. Rejects with DiskError. */
 export async function inspectLog(
   disk: Disk,
   path: string,
@@ -51,7 +57,8 @@ export async function inspectLog(
   const epochs = decodeEpochCheckpoint(files.bytesOf(EPOCH_FILE)?.toString() ?? '') ?? []
   const isEpochFileWrong = epochs.some(({ epoch }) => epoch !== 0)
   const findings: Findings = { loss: null, checkpoints: new Map(), isEpochFileWrong, events: [] }
-  // The installation gives up all records.
+  // The log is installing a snapshot beyond its end, which deletes all records. So none can be
+  // missing.
   if (files.isInstallingSnapshot()) return findings
   const inspection = new Inspection(files, path, findings, options)
   const recoveryPoint = await inspection.checkRecoveryPoint()
@@ -65,7 +72,7 @@ class Inspection {
   readonly #path: string
   readonly #findings: Findings
   readonly #options: InspectOptions
-  /** Descending. */
+  /** The offsets of the snapshots, the newest first. */
   readonly #snapshots: readonly number[]
 
   constructor(files: StoredFiles, path: string, findings: Findings, options: InspectOptions) {
@@ -90,14 +97,20 @@ class Inspection {
     return isOtherRight ? this.#correct(RECOVERY_POINT_CHECKPOINT_FILE, stored, other) : stored
   }
 
-  /** @param epochStart follows the log start at each full flush, and at a clean close */
+  /**
+   * Returns the log's true start, and notes a checkpoint that gives another.
+   *
+   * @param epochStart the start in the epoch checkpoint, which is updated at each full flush and at
+   * a clean close
+   */
   async checkStart(recoveryPoint: number, epochStart: number | undefined): Promise<number> {
     const { segments, isClean } = this.#files
     const stored = this.#files.readCheckpoint(LOG_START_CHECKPOINT_FILE)
     const [first = stored] = segments
     const earlier = Math.max(first, Math.min(epochStart ?? 0, stored))
     const snapshot = this.#snapshots[0] ?? -1
-    // The replay needs the missing segments.
+    // Segments are missing that a machine's replay needs. Keep the stored start, so that `findLoss`
+    // reports them.
     if (this.#options.isMachine && first > Math.max(stored, snapshot)) return stored
     if (first > Math.max(stored, epochStart ?? 0)) {
       this.#warn(
@@ -112,7 +125,9 @@ class Inspection {
       (this.#options.isMachine && snapshot < stored && snapshot >= earlier) ||
       (stored > recoveryPoint && !(await this.#reaches(stored)))
     if (isWrong) return this.#correct(LOG_START_CHECKPOINT_FILE, stored, earlier)
-    // A trim to the oldest snapshot needs no other evidence, and a machine's state is whole in any case.
+    // Only one checkpoint shows this start. That needs no warning if the oldest snapshot lies there
+    // too. A machine's state is whole either way, so it is warned only if the start looks like a
+    // flipped bit.
     const isUnconfirmed = this.#options.isMachine ? isInDoubt : !isClean
     if (isUnconfirmed && stored !== this.#snapshots.at(-1)) {
       const message = `${this.#path} starts at offset ${stored}, which only ${LOG_START_CHECKPOINT_FILE} shows. That is right if the offsets ${earlier} to ${stored - 1} were deleted before the crash`
@@ -131,10 +146,12 @@ class Inspection {
       tailEnd === offsetEnd && (flushedEnd === start || (await this.#reaches(flushedEnd)))
     const lacksStart = (files.segments[0] ?? 0) > start
     if (isWhole && !lacksStart && !this.#options.isThorough) return null
-    // That is damage, which recovery must not cut off as a torn tail.
+    // Records below the durable end are unreadable. Raise the recovery point, so that recovery
+    // treats them as damage, and does not cut them off as a torn tail.
     if (tailEnd < durableEnd)
       this.#findings.checkpoints.set(RECOVERY_POINT_CHECKPOINT_FILE, durableEnd)
-    // Recovery goes on after a snapshot up to the recovery point, which counts only with this file.
+    // Recovery can continue the log from a snapshot that lies beyond lost records, up to the
+    // recovery point. But without `meta.properties` it ignores the recovery point.
     const snapshotMax = files.has(META_PROPERTIES)
       ? Math.max(tailEnd, durableEnd)
       : await files.soundEnd(start, offsetEnd)

@@ -55,13 +55,15 @@ export async function checkBeforeRecovery(
     await removeCleanShutdown(disk, path)
   }
   report(path, findings, options)
-  // Recovery removes the evidence, and a state machine may be the next to open this log.
+  // Record the loss in a marker file. Recovery removes all other signs of it, and a state machine
+  // that opens this log later must still be refused.
   await writeDataLossMarker(disk, path, loss?.offsetEnd ?? 0)
   for (const [name, offset] of checkpoints)
     await writeDurably(disk, path, name, encodeCheckpoint([`${EMBEDDED_TOPIC} 0 ${offset}`]))
   if (isMachine && loss !== null) await keepOffsetInLog(disk, path, loss.offset)
   if (findings.isEpochFileWrong) disk.removeFile(`${path}/${EPOCH_FILE}`)
-  // A new partition would start at 0, and not after the snapshot.
+  // The partition's folder is lost. Make an empty one, so that recovery continues the log after its
+  // snapshot. A partition that is created anew would start at offset 0.
   if (!hasEmbeddedLog(disk, path) && new ReadOnlyLogFiles(disk, path).recoveryPoint() > 0) {
     disk.makeDirectory(`${path}/${PARTITION_DIR}`)
     await disk.syncDirectory(path)
@@ -69,7 +71,10 @@ export async function checkBeforeRecovery(
   return isMachine ? loss : null
 }
 
-/** A log starts no earlier than its first segment, so an empty one stands in for those that are lost. */
+/**
+ * Keeps `offset` inside the log although its segments are lost. A log starts no earlier than its
+ * first segment, so this creates an empty one.
+ */
 async function keepOffsetInLog(disk: Disk, path: string, offset: number): Promise<void> {
   const [first = 0] =
     nullIfMissing(() => new ReadOnlyLogFiles(disk, path).segmentBaseOffsets()) ?? []
@@ -85,7 +90,10 @@ export async function finishAcceptance(partition: PartitionLog, { offset }: Loss
   await health.withErrorHandling(() => writeDataLossMarker(disk, path, 0))
 }
 
-/** For a reader, which has no lock. Rejects with LogError. */
+/**
+ * Checks the files for a log that is opened with `readOnly`, and so holds no lock. Rejects with
+ * LogError.
+ */
 export async function checkWithoutLock(
   disk: Disk,
   path: string,
@@ -104,7 +112,10 @@ export async function checkWithoutLock(
   report(path, findings, options)
 }
 
-/** Rejects with `error` of a machine's first replay, and adds the way back if that is about damage. */
+/**
+ * Rejects with the `error` of a machine's first replay. If damage has caused it, the message also
+ * says how to recover.
+ */
 export async function explainFailedReplay(
   disk: Disk,
   path: string,
@@ -115,7 +126,11 @@ export async function explainFailedReplay(
   throw error
 }
 
-/** A broker's log dir must not be repaired. It has other folders, such as that of its metadata. */
+/**
+ * Refuses a broker's log dir, before anything in it is repaired. The advice to remove
+ * `meta.properties` is given only if the directory has no folder but the embedded log's own: a
+ * broker has others, such as that of its metadata log.
+ */
 function checkIdentity(disk: Disk, path: string): void {
   try {
     const meta = readMetaProperties(disk, path)

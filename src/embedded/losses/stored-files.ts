@@ -36,7 +36,10 @@ export class StoredFiles extends ReadOnlyLogFiles {
   readonly #writes: readonly DataEntry[] = []
   readonly #needsRecords: boolean
 
-  /** @param needsRecords an empty batch, which a restore puts in the place of lost ones, is not sound */
+  /**
+   * @param needsRecords counts an empty batch as missing. A restore writes such batches in the
+   * place of lost records
+   */
   constructor(disk: Disk, path: string, needsRecords: boolean) {
     super(disk, path)
     this.#needsRecords = needsRecords
@@ -84,7 +87,8 @@ export class StoredFiles extends ReadOnlyLogFiles {
     let end = offset
     const visit = (header: BatchHeader): boolean => {
       if (this.#needsRecords && header.recordCount === 0) return true
-      // The CRC covers neither field. An embedded log has only the leader epoch 0.
+      // A batch's CRC covers neither its base offset nor its leader epoch, so check both. An
+      // embedded log has only the leader epoch 0.
       if (header.baseOffset <= end && header.leaderEpoch <= 0)
         end = Math.max(end, offsetEndOf(header))
       return end < offsetEnd
@@ -96,7 +100,8 @@ export class StoredFiles extends ReadOnlyLogFiles {
       index && decodeOffsetEntries(index, baseOffset).findLast((it) => it.offset < offset)
     const from = Math.max(entry?.position ?? 0, 0)
     await runReadsAsync(scanBatches({ ...range, from }, VERIFY, visit))
-    // The index may be wrong, or an earlier batch damaged.
+    // Nothing was found from the position that the index gave. The index may be wrong, or an
+    // earlier batch damaged, so search without it.
     if (end === offset)
       await runReadsAsync(scanForDamage({ ...range, offsetEnd, mayHaveGaps: false }, visit))
     return end

@@ -1,9 +1,12 @@
 /**
- * Where an embedded state machine keeps its {@link Fingerprint}. The state never depends on it.
+ * The files in which an embedded state machine keeps its {@link Fingerprint}. The state never
+ * depends on them.
  *
- * Watchers such as nodemon restart a program that writes a `.json` file. But Highwater 0.4 and 0.5 read
- * only `fingerprint.json`, and may refuse a snapshot without its `fields`. So that file has the part which
- * changes only with the rules. If it has more, such a release has written it last.
+ * The whole fingerprint is in the file `fingerprint`, because watchers such as nodemon restart a
+ * program that writes a `.json` file. But Highwater 0.4 and 0.5 read only `fingerprint.json`, and
+ * may refuse a snapshot without its `fields`. So that file keeps the part which changes only with
+ * the rules, and marks the directory as a machine's. If it has a whole fingerprint, one of those
+ * releases has written it, and it is the newer one.
  */
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -15,12 +18,18 @@ import { READERS_FILE } from '../directory/internals.ts'
 const FILE = 'fingerprint'
 const MARKER_FILE = 'fingerprint.json'
 
-/** False too if only Highwater 0.4 has opened it, never closed it, and kept no readers or history. */
+/**
+ * True if a state machine has used this directory. It misses a machine that only Highwater 0.4 has
+ * opened, and that never closed and kept no readers or history.
+ */
 export function isMachineDirectory(disk: Disk, path: string): boolean {
   return [MARKER_FILE, READERS_FILE].some((name) => disk.exists(`${path}/${name}`))
 }
 
-/** Call it after the opening, so that a machine which never closes is known as one. */
+/**
+ * Marks the directory as a state machine's. Call it after the opening, so that a machine which
+ * never closes is marked too.
+ */
 export async function markMachineDirectory(
   disk: Disk,
   path: string,
@@ -28,7 +37,8 @@ export async function markMachineDirectory(
 ): Promise<void> {
   try {
     if (disk.exists(`${path}/${MARKER_FILE}`)) return
-    // Whoever has removed the marker has given up the fingerprint.
+    // If somebody has removed `fingerprint.json` to discard the fingerprint, the other file must go
+    // too.
     if (disk.exists(`${path}/${FILE}`)) disk.removeFile(`${path}/${FILE}`)
     await writeDurably(disk, path, MARKER_FILE, fingerprint ? markerOf(fingerprint) : '{}')
   } catch (error) {
@@ -37,7 +47,7 @@ export async function markMachineDirectory(
   }
 }
 
-/** Null if it is missing or damaged. */
+/** The stored fingerprint; null if it is missing or damaged. */
 export function readFingerprint(disk: Disk, path: string): Fingerprint | null {
   const marker = decodeFingerprint(readOrNull(disk, `${path}/${MARKER_FILE}`))
   if (marker?.lastRecord !== '') return marker

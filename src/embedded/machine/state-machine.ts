@@ -133,7 +133,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     await this.#replay()
     this.#encoder.warnIfUntried()
     const stored = applied.check?.stored
-    // The log was truncated, and will give that offset to another state.
+    // The log was truncated below the fingerprint, and will reach its offset again with another
+    // state. So void that offset.
     if (stored && stored.offset > end)
       await writeFingerprint(this.#disk, path, { ...stored, offset: 0 })
     await this.log.retention.configureAround(applied.definition.history, () =>
@@ -160,7 +161,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   async sync(options?: CallOptions): Promise<void> {
     this.#checkOptions('sync', options, CALL_OPTIONS)
     this.#status.checkOpen()
-    // The state has all that is confirmed. But a caller's loop must let the commits go on.
+    // The only writer has applied all confirmed changes, so there is nothing to wait for. But wait
+    // one turn of the event loop, or a caller that loops on `sync` would starve the commits.
     await abortable(options?.signal, () => nextTurn(this.#clock))
   }
 
@@ -311,7 +313,8 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     try {
       await nextTurn(this.#clock)
       await this.#status.until(() => this.appliedEnd >= end || this.#storingCount === 0)
-      // No retry could succeed if they are never applied.
+      // If the log has records that this machine will never apply, no retry could succeed. Then
+      // fail with that cause, and not with CONFLICT.
       if (this.appliedEnd < end) await this.log.flush().then(() => this.#checkNext(end))
     } catch (error) {
       if (!(error instanceof LogError)) throw error

@@ -14,7 +14,11 @@ export function readStop(disk: Disk, path: string, kind: StopKind = 'stopped'): 
   return orNull(() => decodeStop(disk.readFile(`${path}/${FILES[kind]}`).toString(), kind))
 }
 
-/** @param since a note of the same error stays if it is from this offset on */
+/**
+ * Notes a failure in its file.
+ *
+ * @param since an existing note of the same error is kept if its offset is at least this
+ */
 export function writeStop(
   disk: Disk,
   path: string,

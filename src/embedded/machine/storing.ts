@@ -15,13 +15,16 @@ export class StoringChange implements PendingCommit {
   index = 0
   readonly commit: Commit<CommitOptions>
   readonly change: EncodedChange
-  /** The caller's, so that what `apply` logs or traces belongs to the request that has committed. */
+  /**
+   * The caller's async context, so that what `apply` logs or traces belongs to the request that has
+   * committed.
+   */
   readonly context: AsyncResource
-  /** -1 unless it is stored. */
+  /** The change's offset once it is stored, and otherwise -1. */
   offset = -1
-  /** Why it is not. */
+  /** The log's error, if it has refused the change. */
   error: unknown = null
-  /** Called when it has been handed back. */
+  /** Called when the machine has applied or rejected the change. */
   onEnd: (() => void) | null = null
   readonly #onAnswer: (storing: StoringChange) => void
 
@@ -68,7 +71,8 @@ export class StoringChanges {
     const context = new this.#asyncHooks.AsyncResource('HighwaterCommit', CONTEXT_OPTIONS)
     const storing = new StoringChange(commit, change, context, this.#onAnswer)
     this.#log.commitDraft(change.record, storing)
-    // The log has scheduled its flush, so this runs while the disk works.
+    // Parse the changes in a later turn. The log has scheduled its flush by then, so the parsing
+    // runs while the disk works.
     if (this.#undecoded.push(change) === 1) this.#clock.soon(this.#decode)
     return storing
   }
@@ -86,7 +90,8 @@ export class StoringChanges {
       try {
         storing.context.runInAsyncScope(this.#handBack, undefined, storing)
       } catch (error) {
-        // Such as that of the program's `onEvent`. It stays unhandled, but must not drop the others.
+        // An error such as one of the program's `onEvent`. It is reported as unhandled, but the
+        // other changes must still be handed back.
         void Promise.reject(error)
       }
       storing.context.emitDestroy()

@@ -66,7 +66,10 @@ export interface BatchesRead {
  * killed writer can leave that behind. After a power cut it may be an acknowledged commit.
  */
 interface UnfinishedWrite extends DataEntry {
-  /** By file position. They show whether the journal is still the same. */
+  /**
+   * Pages of the journal, by their position in its file. Comparing them shows whether the journal
+   * has changed.
+   */
   readonly journalPages: ReadonlyMap<number, Buffer>
 }
 
@@ -281,7 +284,8 @@ export class ReadOnlyLogFiles {
   openSegment(segment: number): DiskFile | null {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
     const open = (suffix: string) => nullIfMissing(() => this.#disk.open(path + suffix, 'read'))
-    // An erasure may rename its new segment between any two of these.
+    // An erasure replaces a segment by renaming a `.swap` file, perhaps between two of these
+    // attempts. So try the usual name a second time.
     return open('') ?? open(SWAP_SUFFIX) ?? open('')
   }
 }

@@ -41,7 +41,8 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
       checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
       sync: () => this.sync(),
       waitFor: (offset, signal) => this.#awaitRecord(offset, signal),
-      // The time index belongs to the writer.
+      // Search the records, because a reader cannot use the time index, whose newest entries only
+      // the writer has.
       async offsetAt(timeMs) {
         const { end } = applied
         for await (const it of log.iterate()) if (it.timestampMs >= timeMs) return it.offset

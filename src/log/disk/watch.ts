@@ -2,7 +2,8 @@
  * Tells the operator, or an embedded log's program, that the disk of a log dir hangs or is slow. It
  * looks once a second while the disk is in use, and decides nothing.
  *
- * It counts its looks instead of the time, so that a process that was paused blames no disk.
+ * It measures a wait by how many of these checks have seen it, and not by the clock. So a process
+ * that was paused does not report the pause as a hanging disk.
  */
 import { diskStateText, formatAgo } from '../../base/index.ts'
 import type { DiskReading, DiskState } from '../../base/index.ts'

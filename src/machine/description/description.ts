@@ -9,7 +9,10 @@ import type { Settings } from '../history/table.ts'
 import type { LogRecord } from '../log/reading.ts'
 import type { GrowthCause } from './growth.ts'
 
-/** A snapshot follows each upgrade, so one that the newest snapshot lacks is among the last records. */
+/**
+ * How many of the last records are searched for an upgrade. A snapshot follows each upgrade at
+ * once, so an upgrade that the newest snapshot does not list lies near the log's end.
+ */
 const UPGRADE_SEARCH_RECORDS = 100
 const VALUE_BYTES_MAX = 16 * 1024
 
@@ -25,9 +28,9 @@ export interface LogSummary {
 }
 
 export interface LogDescription extends LogSummary, Settings {
-  /** Of one replica, with the snapshots. Null if unknown. */
+  /** The size of one replica's records and snapshots. Null if unknown. */
   readonly sizeBytes: number | null
-  /** Of a state machine's rules: 1 if the log was never upgraded. Null if unknown. */
+  /** The version of a state machine's rules: 1 if the log was never upgraded. Null if unknown. */
   readonly version: number | null
   /** The newest first. Their data is not verified. */
   readonly snapshots: ReadonlyArray<{ offset: number; sizeBytes: number; storedAtMs: number }>
@@ -54,7 +57,10 @@ export interface ChangeRow {
 }
 
 export interface ChangesQuery {
-  /** Null: the last changes, or those up to the one at which the machine has stopped. */
+  /**
+   * The first offset to show. Null shows the last changes, or those up to the one at which the
+   * machine has stopped.
+   */
   readonly from: number | null
   readonly count: number
   /** Says in words what a change does. Null if it does not know the format. */
@@ -67,7 +73,10 @@ interface RecordSource {
   newestSnapshot(): Promise<Uint8Array | undefined>
 }
 
-/** Damage hides only the part that it affects. */
+/**
+ * Reads the log's version and the changes that the query asks for. What cannot be read is named in
+ * `unknown`, and the rest is still described.
+ */
 export async function describeRecords(
   source: RecordSource,
   { start, end, stop }: LogSummary,
@@ -125,7 +134,10 @@ function decode(value: Buffer): ChangeRow['value'] {
   return { text, encoding, sizeBytes: value.length, isCut: value.length > VALUE_BYTES_MAX }
 }
 
-/** Copies the start, because a slice would keep the whole text in memory. */
+/**
+ * Returns the start of a long text as a new string, because a slice would keep the whole text in
+ * memory.
+ */
 function cut(text: string): string {
   const bytes = Buffer.from(text)
   return bytes.length > VALUE_BYTES_MAX ? `${bytes.toString('utf8', 0, VALUE_BYTES_MAX)}...` : text

@@ -6,7 +6,7 @@ import type { RetentionTable } from '../history/table.ts'
 
 export interface GrowthCause {
   readonly kind: 'dispute' | 'snapshots' | 'reader' | 'history'
-  /** It quotes none of the program's data. */
+  /** The explanation for the operator. It quotes none of the program's data. */
   readonly text: string
   readonly advice: string
 }
@@ -40,7 +40,8 @@ export function growthOf(facts: GrowthFacts): GrowthCause[] {
       `See ${manualPage('docs/operations/troubleshooting.md', 'A snapshot fails')}`,
     )
   }
-  // A log keeps the changes after its older snapshot anyway.
+  // A log always keeps the changes after its second newest snapshot, so only earlier ones count as
+  // held back.
   const older = snapshots.find(({ offset }) => offset !== snapshots[0]?.offset)?.offset ?? start
   for (const { name, offset } of [...table.readers.values()].sort((a, b) => a.offset - b.offset)) {
     const heldCount = older - Math.max(offset, start)

@@ -4,16 +4,22 @@ import type { ReaderStatus } from '../history/contracts.ts'
 import { DISPUTE } from '../history/retention.ts'
 import { listedResultsStart } from '../history/snapshot-source.ts'
 
-/** A log without its program. Only `trim` and `removeReader` write. All reject with LogError. */
+/**
+ * A log as an operator's command opens it, without the program's rules. Only `trim` and
+ * `removeReader` write. All reject with LogError.
+ */
 export interface OperatedLog {
   readonly start: number
   readonly end: number
   readonly readers: readonly ReaderStatus[]
-  /** The offset of the newest snapshot, or of the one before it, once it was read whole. */
+  /**
+   * Reads and verifies the newest snapshot, or the one before it, and resolves with its offset.
+   * Null if there is none.
+   */
   wholeSnapshot(which: 'newest' | 'older'): Promise<number | null>
-  /** Some may be damaged, or lie outside the log. */
+  /** The offsets of all listed snapshots. Some may be damaged, or lie outside the log. */
   snapshotOffsets(): Promise<readonly number[]>
-  /** What a trim to this offset gives back on one disk. Null if unknown. */
+  /** How many bytes a trim to this offset frees on one disk. Null if unknown. */
   freedBytes(offset: number): Promise<number | null>
   trim(offset: number): Promise<unknown>
   removeReader(name: string): Promise<boolean>
@@ -25,13 +31,14 @@ export interface TrimPlan {
   readonly freedBytes: number | null
   /** The readers that lose changes, or the snapshot that their results need. */
   readonly cutReaders: readonly string[]
-  /** Null if the trim is allowed. */
+  /** Why the trim is refused; null if it is allowed. */
   readonly refusal: string | null
 }
 
 /**
- * A log keeps its older snapshot usable, in case the newest is damaged. `force` gives that up, and
- * overrides a dispute.
+ * Plans a trim, and changes nothing. By default the records after the second newest snapshot stay,
+ * in case the newest is damaged. `force` gives them up, and also trims although instances have
+ * diverged.
  *
  * @param before null: as far as allowed
  */

@@ -2,10 +2,13 @@
 import { nodeUtil } from '../node-util.ts'
 import { classOf, isRootPrototype } from './json-values.ts'
 
-/** A result with more objects may have cycles, or be too deep for the stack. */
+/**
+ * A result up to this size is copied by recursion. A larger one may have cycles, or be too deep for
+ * the stack.
+ */
 const SMALL_OBJECTS_MAX = 100
 
-/** What {@link copySmall} may still copy. */
+/** How many more objects {@link copySmall} may copy. */
 let objectsLeft = 0
 
 /**

@@ -3,7 +3,7 @@ import { nodeUtil } from '../node-util.ts'
 import { classOf, located } from './json-values.ts'
 
 const VALUES_PER_STEP = 1_000
-/** Half of what a Map can hold. The comparison ends after so many objects. */
+/** The comparison ends after so many objects, which is half of what a Map can hold. */
 const OBJECTS_MAX = 2 ** 23
 
 type Pair = readonly [key: unknown, original: unknown, copy: unknown]
@@ -35,7 +35,10 @@ export function* findLoss(state: object, decoded: object): Generator<void, strin
   return null
 }
 
-/** Of two values that are not identical. It does not look at their children. */
+/**
+ * Names what the copy has lost of a value, or returns null. The two are not identical. Their
+ * children are not compared here.
+ */
 function differenceOf(original: unknown, copy: unknown): string | null {
   // A class may give each instance its own closures.
   if (typeof original === 'function' && typeof copy === 'function') return null
@@ -79,7 +82,7 @@ function* childrenOf(original: object, copy: object): Generator<Pair, void> {
     yield [key, propertyOf(original, key), propertyOf(copy, key)]
 }
 
-/** The value, or else the getter. */
+/** The value of a property. For a getter, the function itself, which is not called. */
 function propertyOf(object: object, key: string | symbol): unknown {
   const property: { value?: unknown; get?: unknown } | undefined = Reflect.getOwnPropertyDescriptor(
     object,

@@ -22,7 +22,10 @@ const PROTOTYPES_PREFIX = '#prototypes '
 const VALUES_PER_STEP = 2_000
 /** So many characters of a string cost about as much as one value. */
 const CHARACTERS_PER_VALUE = 64
-/** `droppedOf` would triple the cost. So it sees this many values, and then a sample of the objects. */
+/**
+ * Calling `droppedOf` on each object would triple the cost of a snapshot. So it checks the first so
+ * many values, and after them only a sample of the objects.
+ */
 const INSPECTED_VALUES = 50_000
 const SAMPLE_INTERVAL = 101
 /** A Set holds at most 2^24 entries. */
@@ -30,7 +33,7 @@ const SET_SIZE_MAX = 2 ** 23
 const DECODE_CHUNK_BYTES = 64 * 1024 * 1024
 /** Comparing a value is so many times cheaper than writing it. */
 const COMPARED_STEPS = 4
-/** Follows the last child of an object or array. */
+/** In the list of visited values, marks the end of an object's or array's children. */
 const END = Symbol('end')
 
 type Container = Record<string, unknown>
@@ -147,11 +150,15 @@ export class JsonStateWriter {
       this.#noteLoss(droppedOf(value))
     }
     this.#levels.push(level)
-    // No parent writes the root, and `JSON.stringify` would leave a prototype out.
+    // The root, and an object whose prototype must be stored, are written piece by piece: the root
+    // has no parent that writes it, and `JSON.stringify` would leave the prototype out.
     if (this.#levels.length === 1 || prototypeKey !== null) this.#writeVisited()
   }
 
-  /** A change would be visible through both references before a restart, and through one after it. */
+  /**
+   * Refuses a second reference to one object. JSON would restore two objects, so after a restart a
+   * change would show through only one of the references.
+   */
   #checkUnshared(value: object): void {
     const { size } = this.#seen
     let isShared = this.#seen.add(value).size === size
@@ -233,7 +240,10 @@ function prototypeKeyOf(value: object): string | null {
   return key
 }
 
-/** Goes on with a walk, as long as it meets these values. */
+/**
+ * Continues the walk that `levels` describes. Returns true if it meets exactly these values, in
+ * this order.
+ */
 function comeNext(values: readonly unknown[], levels: Level[]): boolean {
   for (const expected of values) {
     const level = levels[levels.length - 1] as Level

@@ -37,7 +37,8 @@ function findRefused(value: unknown): { readonly kind: string; readonly path: Pa
   }
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype !== null && !isRootPrototype(prototype)) return { kind: classOf(value), path: [] }
-  // V8 runs this form without a list of the keys, and without looking them up.
+  // `for...in` with `hasOwnProperty` is the fastest loop here: V8 builds no list of the keys, and
+  // need not look them up.
   for (const key in value) {
     if (!Object.prototype.hasOwnProperty.call(value, key)) continue
     const child = (value as Record<string, unknown>)[key]

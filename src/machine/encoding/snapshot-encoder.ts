@@ -10,7 +10,10 @@ import { joinSnapshot } from '../format.ts'
 import type { LogEvent } from '../log/options.ts'
 import { withStep } from '../rules.ts'
 
-/** A few milliseconds. It is a count, so that the simulator yields too. */
+/**
+ * So many steps take a few milliseconds. The limit is a count and not a time, so that the encoder
+ * also yields in the simulator, where no time passes.
+ */
 const STEPS_PER_TURN = 5
 const COPIED_BYTES_PER_STEP = 1024 * 1024
 
@@ -62,7 +65,10 @@ export class SnapshotEncoder {
     this.#warnOnce('log.snapshot.untried', message)
   }
 
-  /** Takes other steps that read the state. It counts as running meanwhile, and may encode too. */
+  /**
+   * Runs other work that reads the state in steps, such as a checksum. Meanwhile {@link isRunning}
+   * is true, so nothing is applied. A snapshot may be encoded at the same time.
+   */
   readState<T>(steps: Iterator<void, T>): T | Promise<T> {
     assert(this.#reading === null, 'One reader at a time holds the state still')
     const last = takeTurn(steps)

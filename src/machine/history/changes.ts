@@ -36,7 +36,10 @@ export interface ChangeSource extends ReplaySource {
   offsetAt(timeMs: number): Promise<number>
 }
 
-/** They have a result only with the option `results`, which the public overloads express. */
+/**
+ * An iteration over changes. They have a `result` only with the option `results`, as the public
+ * overloads say.
+ */
 export type Changes<Change, Result> = AsyncGenerator<
   ChangeWithResult<Change, Result>,
   void,
@@ -45,11 +48,17 @@ export type Changes<Change, Result> = AsyncGenerator<
 
 export class ChangeFeed<Change, Result = unknown> {
   readonly source: ChangeSource
-  /** One for each iteration that is waiting for the source. */
+  /**
+   * Has a controller for each iteration that is waiting for the source, so that `close` can end the
+   * wait.
+   */
   readonly #waits = new Set<AbortController>()
   #isClosed = false
   readonly #keepsReplay: boolean
-  /** That of the last iteration. A named reader that polls goes on with it. */
+  /**
+   * The replay that the last iteration has left. A named reader that polls continues it, and need
+   * not load a snapshot each time.
+   */
   #idleReplay: Replay | null = null
 
   constructor(source: ChangeSource, { keepsReplay = false } = {}) {
@@ -99,7 +108,9 @@ export class ChangeFeed<Change, Result = unknown> {
           next += 1
           const found = applied.changeOf(record)
           const outcome = replay && { result: replay.apply(record) }
-          // Compare first: a reader that has acknowledged this change would restart at that snapshot.
+          // If a snapshot follows this change, compare the replay with it before the change is
+          // handed out. A reader that acknowledges the change would restart from that snapshot, and
+          // never notice a difference.
           if (replay?.isAtSnapshot) await this.#call(signal, follow, async () => replay?.compare())
           if (found === null) onPassed?.(offset)
           else
@@ -141,7 +152,10 @@ export class ChangeFeed<Change, Result = unknown> {
     return idle ?? new Replay(source, source.applied as AppliedState, (at) => this.#recordsAt(at))
   }
 
-  /** Snapshots list the upgrades, so this is known of a deleted record too. */
+  /**
+   * True if the record at this offset is an upgrade. That is known even after it was deleted,
+   * because snapshots list the upgrades.
+   */
   isUpgrade(offset: number): boolean {
     return this.source.applied.upgrades.some((upgrade) => upgrade.offset === offset)
   }
@@ -184,7 +198,7 @@ export class ChangeFeed<Change, Result = unknown> {
     if (signal?.aborted) throw new LogError('ABORTED', 'The call was aborted', signal.reason)
   }
 
-  /** At least one, and none behind a gap. */
+  /** Reads at least one record from `offset` on, and stops before a gap in the offsets. */
   async #recordsAt(offset: number): Promise<LogRecord[]> {
     const { log, label } = this.source
     const records = await log.read(offset).catch((error: unknown) => {
@@ -228,7 +242,8 @@ export class ChangeFeed<Change, Result = unknown> {
 function obstacleToReplay(applied: ChangeSource['applied']): string | null {
   if (!(applied instanceof AppliedState))
     return `it was opened without initial and apply. Pass the writer's rules`
-  // An index that `decode` keeps would point into the replay's state, and new changes would be lost there.
+  // A replay decodes a second state. If `decode` keeps an index beside the state, that index would
+  // then point into the second one, and `apply` would put new changes there.
   return applied.definition.mayDecodeCopies
     ? null
     : 'they need a second state from your stateFormat. Make sure that its decode only returns the state, and keeps no index beside it. Then write version: 1'

@@ -3,9 +3,15 @@ import { formatSize } from '../../base/index.ts'
 import type { LogEvent } from '../log/options.ts'
 import type { RetentionTable } from './table.ts'
 
-/** A segment of the default size. */
+/**
+ * The first warning comes when a reader holds back this much, which is one segment of the default
+ * size.
+ */
 const WARN_BYTES = 64 * 1024 * 1024
-/** A job queue, whose reader has a colon in its name, stores its position only after minutes. */
+/**
+ * The same for a job queue that reads the log (its reader has a colon in its name). It stores its
+ * position only every few minutes, so it always lags more.
+ */
 const QUEUE_WARN_BYTES = 1024 * 1024 * 1024
 
 interface Storage {
@@ -33,13 +39,17 @@ export class HeldBytes {
     this.#storage = storage
   }
 
-  /** Warns at each doubling, and when a reader first holds more than is free. */
+  /**
+   * Warns each time the bytes that a reader holds back have doubled, and when they first exceed the
+   * disk's free space.
+   */
   check({ start, snapshotOffset, recordBytes, freeBytes }: LogUsage): void {
     const { label, table } = this.#storage
     const before = this.#warned
     this.#warned = new Map()
     for (const { name, id, offset } of table.readers.values()) {
-      // A dispute has an event of its own.
+      // The reader that stops all trimming after instances have diverged is reported by its own
+      // event.
       if (name.startsWith('highwater.')) continue
       const heldBytes = Math.round((snapshotOffset - Math.max(start, offset)) * recordBytes)
       const isTight = heldBytes > freeBytes

@@ -20,7 +20,10 @@ const OPEN_READER_OPTIONS: OptionNames<OpenReaderOptions> = {
   after: true,
   results: true,
 }
-/** The names that Highwater itself uses begin with `highwater.` or have a colon. */
+/**
+ * The names that a program may give a reader. Highwater's own begin with `highwater.` or have a
+ * colon.
+ */
 export const READER_NAME = /^(?!highwater\.)[\w.-]{1,200}$/
 
 export class History<Change, Result = unknown> implements MachineHistory<Change, Result> {
@@ -124,7 +127,9 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
       const hint = offset === from ? '. To begin at a time, pass a Date' : ''
       if (offset > end)
         throw notInLog(`it wants offset ${offset}, and the log ends at ${end}${hint}`)
-      // Only a trimmed change may be missing. Any other was lost, and a new one has its offset by now.
+      // The timestamp proves that the log still has the change that the caller saw last. That
+      // change may be missing only if it was trimmed. Otherwise it was lost, and a new change has
+      // taken its offset.
       if (foundMs !== after?.timestampMs && (foundMs !== undefined || offset > start))
         throw notInLog(`the log has another change at offset ${offset - 1}`)
       const needed = this.#firstNeeded(name, offset, start)
@@ -136,7 +141,10 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
     return this.#retention.register(name, choose, results)
   }
 
-  /** Passes over the deleted records from `offset` on, as far as they are known to be no changes. */
+  /**
+   * The first offset from `offset` on that the reader really needs. Deleted records are skipped if
+   * they are known to be no changes, such as upgrades.
+   */
   #firstNeeded(name: string, offset: number, start: number): number {
     if (offset >= start) return offset
     const passed = this.#retention.storage.table.readers.get(name)?.passed
@@ -156,7 +164,10 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
   }
 }
 
-/** `after` usually is a row of a database. */
+/**
+ * Returns a warning if the option `after` looks like a mistake, or null. Programs usually read it
+ * from a database, where a missing row or a column's spelling easily goes wrong.
+ */
 function doubtOf(options: OpenReaderOptions): string | null {
   const { from, after } = options
   if ('after' in options && after === undefined && from === undefined)

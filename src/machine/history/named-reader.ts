@@ -21,7 +21,7 @@ export class NamedReader<Change, Result> implements ChangeReader<Change> {
   #yieldedEnd: number
   #passed: ReaderPosition['passed']
   #timer: Timer | null = null
-  /** A series of failures is reported once. */
+  /** True while storing the position keeps failing, so that only the first failure is reported. */
   #isFailing = false
   /** Set when trimming no longer waits for this position. */
   #failure: LogError | null = null
@@ -85,7 +85,10 @@ export class NamedReader<Change, Result> implements ChangeReader<Change> {
     return this.close()
   }
 
-  /** For a failure to store the position that no caller gets. No part of {@link ChangeReader}. */
+  /**
+   * Reports a failure to store the position that no caller is waiting for. No part of
+   * {@link ChangeReader}.
+   */
   reportFailure(error: unknown): void {
     if (!(error instanceof LogError)) throw error
     if (this.#isFailing) return

@@ -44,7 +44,7 @@ export class Replay {
     return this.#applied?.end ?? -1
   }
 
-  /** If so, call {@link compare} next. */
+  /** True if a snapshot was stored at {@link end}. Then call {@link compare} next. */
   get isAtSnapshot(): boolean {
     return this.#ahead.has(this.end)
   }

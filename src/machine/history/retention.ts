@@ -56,7 +56,10 @@ export type ChoosePosition = (
   bounds: { start: number; end: number },
 ) => number
 
-/** Its calls run one at a time, and reject with LogError. */
+/**
+ * Keeps a log's named readers, and trims the log. Its calls run one at a time, and reject with
+ * LogError.
+ */
 export class Retention {
   readonly storage: RetentionStorage
   readonly heldBytes: HeldBytes
@@ -74,12 +77,12 @@ export class Retention {
     this.heldBytes = new HeldBytes(storage)
   }
 
-  /** As far as this program knows. */
+  /** True if the log has named readers, as far as this instance knows. */
   get hasReaders(): boolean {
     return this.storage.table.readers.size > 0
   }
 
-  /** Likewise. */
+  /** True if one of those readers gets results. */
   get hasResultReaders(): boolean {
     return (
       this.#isChoosingSnapshot || [...this.storage.table.readers.values()].some((it) => it.results)
@@ -105,8 +108,9 @@ export class Retention {
   }
 
   /**
-   * Stores a program's options. Higher values count before `open` can trim. Lower ones count only
-   * if it succeeds, so that a program which is refused causes no deletion.
+   * Runs `open`, and stores the program's `keepChangesMs` and `readerLagMax` around it. A higher
+   * value is stored first, because `open` may trim. A lower one is stored only if `open` succeeds,
+   * so that a program which is refused causes no deletion.
    */
   async configureAround(options: HistoryOptions, open: () => Promise<void>): Promise<void> {
     await this.#configure(options, { onlyHigher: true })
@@ -160,8 +164,9 @@ export class Retention {
       const timeMs = Math.floor(storage.io.clock.wallMs() - settings.keepChangesMs)
       offset = timeMs <= 0 ? 0 : Math.min(offset, await storage.offsetAt(timeMs))
     }
-    // The lag counts up to the snapshot, which is older than the positions. The log's end may be
-    // much newer, if this program was paused.
+    // A reader's lag is measured up to the snapshot, which was chosen before the positions were
+    // read. The log's end would be unfair: it may have moved far since then, if this instance was
+    // paused.
     for (const reader of readers.values()) {
       const isAwaited = offsetMax - reader.offset <= settings.readerLagMax
       if (isAwaited) offset = Math.min(offset, reader.offset)
@@ -200,11 +205,15 @@ export class Retention {
       const offsetMax = await storage.olderSnapshot()
       if (offsetMax > start) await this.#trim(await readTable(), offsetMax)
     }
-    // Also without a trim: an operator may have trimmed, or a program that has crashed since.
+    // Free old snapshots even if nothing was trimmed here: an operator may have trimmed, or an
+    // instance that crashed before it freed them.
     if (!storage.table.readers.has(DISPUTE)) await storage.freeSnapshots()
   }
 
-  /** Stores an entry that may give up changes. If the disk has no room for it, they go first. */
+  /**
+   * Stores a reader's removal or a lower setting. If the disk has no room for that entry, the
+   * changes that it releases are deleted first.
+   */
   async #giveUp(entry: Entry): Promise<void> {
     const { storage } = this
     await storage.withRoom(
@@ -214,7 +223,10 @@ export class Retention {
     if (storage.isDiskNearlyFull()) await this.#makeRoom().catch(ignoreLogError)
   }
 
-  /** An erasure stores snapshots. If the disk has no room for them, the oldest changes go first. */
+  /**
+   * Runs an erasure, which must store snapshots. If the disk has no room for them, the changes
+   * before the second newest snapshot are deleted first.
+   */
   withRoomToErase(options: EraseOptions, erase: () => Promise<void>): Promise<void> {
     return this.storage.withRoom(erase, async () => {
       const offset = await this.storage.olderSnapshot()
@@ -329,7 +341,8 @@ export class Retention {
     const { storage } = this
     // Each repetition means that another program has changed the reader meanwhile.
     for (;;) {
-      // The start is older than the position, and the end newer, so both hold a sound reader.
+      // Read the log's start before the reader's position, and its end afterwards. All three only
+      // grow, so a valid position then lies between the two.
       let { start } = await storage.bounds()
       if (results) start = await resultsStartOf(storage.snapshots, start)
       await storage.refresh()
@@ -338,7 +351,7 @@ export class Retention {
       const offset = choose(known?.offset, { start, end })
       if (known !== undefined && offset >= known.offset) {
         if (results !== undefined && results !== (known.results ?? false)) {
-          // With the same id, the instances that have it open go on.
+          // Keep the reader's id, so that the instances which have it open can go on.
           await storage.append([
             { ...this.#readerEntry(name, offset, known, results), id: known.id },
           ])

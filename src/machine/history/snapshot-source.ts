@@ -19,7 +19,10 @@ export async function resultsStartOf(snapshots: SnapshotSource, start: number): 
   return (await snapshots.read(start, Infinity))?.offset ?? Infinity
 }
 
-/** The same for tools, which take every snapshot for whole. */
+/**
+ * Like {@link resultsStartOf}, for commands. It reads no snapshot, and assumes that none is
+ * damaged.
+ */
 export function listedResultsStart(offsets: readonly number[], start: number): number {
   return start === 0 ? 0 : Math.min(...offsets.filter((offset) => offset >= start))
 }

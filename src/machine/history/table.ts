@@ -12,8 +12,9 @@ export interface ReaderPosition {
   readonly id: string
   readonly offset: number
   /**
-   * The last records that it has passed over, because they are no changes. A projection knows only
-   * its last change, so it asks for them again, perhaps after they were deleted.
+   * The last range of records that the reader has skipped, because they are no changes. A program
+   * that stores its own position knows only its last change, and so asks for these records again,
+   * perhaps after they were deleted.
    */
   readonly passed?: { readonly start: number; readonly end: number }
   /** It gets results, so it needs a snapshot at or before `offset`. Only a `reader` entry changes this. */
@@ -53,7 +54,7 @@ export class RetentionTable {
     for (const entry of entries) this.apply(entry)
   }
 
-  /** The fewest entries that give this table. */
+  /** The shortest list of entries from which this table can be rebuilt. */
   get entries(): Entry[] {
     const readers = Array.from(this.readers.values(), (reader): Entry => ({
       type: 'reader',

@@ -5,7 +5,7 @@ import { LogError } from '../../log/index.ts'
 import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 
-/** The global is a getter, which each commit would call. */
+/** The global `Buffer` is a getter, which each commit would otherwise call. */
 const NodeBuffer = Buffer
 
 /** Bytes of a record: text is stored as UTF-8. */

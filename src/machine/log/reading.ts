@@ -92,7 +92,8 @@ export async function readChunk(
     nextOffset = Math.min(offsetEndOf(header), offsetEnd)
     if (decodedBytes > EXPANSION_MAX * maxBytes) break
   }
-  // A caller that asked again would never end.
+  // The read has made no progress. Report damage, because a caller that asked again would loop
+  // forever.
   if (nextOffset === offset && offset < Math.min(offsetEnd, options.offsetEndMax, log.logEnd))
     return findDamagedRange(log, offset, -1, 'no segment has them')
   return { kind: 'records', records, offsetEnd: nextOffset }
