@@ -50,7 +50,7 @@ const ENGINE_OPTIONS = {
   waitsForDescriptors: true,
   isNeverProbed: true,
   // A program on a disk that is always slow must not print warnings for that.
-  slowDiskLevel: 'info',
+  expectsSlowDisk: true,
   lockedReason:
     'another process has locked it, or this one has it open already. A log has one writer: run one instance (pm2: fork mode, without -i), or open the others with readOnly: true. If several must write, use highwater/log/replicated',
 } as const satisfies Partial<LogManagerOptions>

@@ -51,8 +51,8 @@ export interface LogManagerOptions {
   readonly waitsForDescriptors?: boolean
   /** Nobody probes the disk (`dirs/probe.ts`), so closing need not remove the file of a probe. */
   readonly isNeverProbed?: boolean
-  /** The level of the event `log.dir.slow`. Default `warn`. */
-  readonly slowDiskLevel?: 'info' | 'warn'
+  /** The event `log.dir.slow` has the level `info`, and not `warn`. */
+  readonly expectsSlowDisk?: boolean
   /** What the error LOCKED says about its cause and the remedy. */
   readonly lockedReason?: string
   /** Default `blocking`, which a running node must not use. */

@@ -154,7 +154,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       onFailure,
     })
     this.disk = withDeviceLimits(retryingDisk, this.writer.device)
-    this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.slowDiskLevel)
+    this.#diskWatch = new DiskWatch(this, this.writer.device.waits, options.expectsSlowDisk)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null

@@ -33,7 +33,7 @@ export class DiskWatch {
   readonly #dir: WatchedDir
   readonly #clock: Clock
   readonly #waits: WaitTracker
-  readonly #slowLevel: 'info' | 'warn'
+  readonly #expectsSlowDisk: boolean
   #state: DiskState = 'ok'
   #timer: Timer | null = null
   #last = { flushCount: 0, idleMs: 0, oldestSinceMs: NaN }
@@ -43,11 +43,11 @@ export class DiskWatch {
   /** Rises with each look at slow flushes, up to {@link SLOW_LOOKS}, and falls with fast ones. */
   #slowness = 0
 
-  constructor(dir: WatchedDir, waits: WaitTracker, slowLevel: 'info' | 'warn' = 'warn') {
+  constructor(dir: WatchedDir, waits: WaitTracker, expectsSlowDisk = false) {
     this.#dir = dir
     this.#clock = withoutJumps(dir.clock)
     this.#waits = waits
-    this.#slowLevel = slowLevel
+    this.#expectsSlowDisk = expectsSlowDisk
     waits.onUse = () => this.#lookLater()
   }
 
@@ -112,7 +112,7 @@ export class DiskWatch {
     else if (state === 'hanging')
       telemetry.log('warn', 'log.dir.hanging', message, { dir, oldestWaitMs })
     else
-      telemetry.log(this.#slowLevel, 'log.dir.slow', message, {
+      telemetry.log(this.#expectsSlowDisk ? 'info' : 'warn', 'log.dir.slow', message, {
         dir,
         oldestWaitMs,
         recentFlushMs,
