@@ -75,11 +75,18 @@ export type {
 export type { DamagedRange, LogRecord } from '../machine/index.ts'
 export type {
   AnyStore,
+  CountOptions,
   EmittedEvent,
   Frozen,
   ListOptions,
+  MessageOf,
+  Outbox,
+  OutboxMessage,
+  OutboxName,
+  OutboxOptions,
   ReadableStore,
   Row,
+  RowKey,
   RowWrite,
   StoredTransaction,
   StoreEraseOptions,
@@ -92,6 +99,7 @@ export type {
   TableReader,
   Transaction,
   TransactOptions,
+  WaitingMessage,
 } from '../store/index.ts'
 export { TransactionError } from '../store/index.ts'
 export type { TransactionErrorCode } from '../store/index.ts'

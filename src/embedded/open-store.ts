@@ -92,6 +92,7 @@ export async function openStore(path: string, options: object): Promise<object> 
   const store = await OpenedStore.open({
     settings,
     io,
+    isShared: false,
     timeoutMs: Infinity,
     onEvent: ofLog.onEvent,
     open,

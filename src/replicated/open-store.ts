@@ -45,7 +45,7 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
     return { machine, log: machine.log, retention: machine.retention }
   }
   const store: object = await OpenedStore.open(
-    { settings, io: client.io, timeoutMs, onEvent, open },
+    { settings, io: client.io, isShared: true, timeoutMs, onEvent, open },
     signal,
   )
   return store as Store<Tables, Event> & { readonly log: ReplicatedLog }

@@ -3,19 +3,14 @@ import { answerBytes } from './answers.ts'
 import { TransactionError } from './errors.ts'
 import { ERASED_ANSWER, joinAnswer, splitAnswer } from './format.ts'
 import type { Effects } from './format.ts'
-import type { Settings } from './settings.ts'
+import type { StoreContext } from './host.ts'
 import type { StoreState } from './state.ts'
 import { Run } from './transaction.ts'
-import type { RunContext, Work } from './transaction.ts'
+import type { Request, RunContext } from './transaction.ts'
 import { valueOf } from './values.ts'
 
 /** A full store takes a deletion, although its id and its answer need this much more than it frees. */
 const DELETION_GROWTH_BYTES_MAX = 1024
-
-export interface Request {
-  readonly work: Work
-  readonly hashes: { readonly id: string; readonly request: string } | null
-}
 
 export interface Outcome {
   /**
@@ -33,26 +28,29 @@ export interface Outcome {
 
 export class Batch implements RunContext {
   readonly state: StoreState
-  readonly tables: ReadonlySet<string>
+  readonly settings: RunContext['settings']
+  readonly io: RunContext['io']
   readonly pending: RunContext['pending'] = new Map()
-  /** Of the state on which it was decided. */
+  readonly addedRowCounts = new Map<string, number>()
+  /** The revision and the position of the state on which it was decided. */
   readonly revision: number
   readonly position: string
   readonly transactions: Effects[] = []
   sizeBytes = 0
   hasRefusedEmit = false
-  readonly #settings: Settings
+  hasSetOption = false
   readonly #hasSubscribers: boolean
   readonly #answers = new Map<string, string>()
   #growthBytes = 0
 
-  /** Make all its decisions in the same turn. */
-  constructor(state: StoreState, settings: Settings, hasSubscribers: boolean) {
+  /** Call {@link decide} only in this turn of the event loop, because the state may change afterwards. */
+  constructor({ machine, settings, io }: StoreContext, hasSubscribers: boolean) {
+    const { state } = machine
     this.state = state
-    this.tables = settings.tables
+    this.settings = settings
+    this.io = io
     this.revision = state.revision
     this.position = state.position
-    this.#settings = settings
     this.#hasSubscribers = hasSubscribers
   }
 
@@ -61,8 +59,13 @@ export class Batch implements RunContext {
     return this.#hasSubscribers
   }
 
-  /** @param veto the error for a transaction that would store something */
-  decide({ work, hashes }: Request, veto: Error | null): Outcome {
+  onSetOption(): void {
+    this.hasSetOption = true
+  }
+
+  /** @param veto if given, a transaction that would store something fails with it */
+  decide(request: Request, veto: Error | null): Outcome {
+    const { hashes } = request
     if (hashes !== null) {
       const stored = this.state.answers.get(hashes.id)
       const answer = stored ?? this.#answers.get(hashes.id)
@@ -70,11 +73,11 @@ export class Batch implements RunContext {
     }
     const run = new Run(this)
     try {
-      run.execute(work)
+      run.execute(request)
       const { refusal, answerText, writes, events } = run
       const stores = hashes !== null || writes.length + events.length > 0
       if (stores && veto !== null) throw veto
-      if (stores) this.#add(run, hashes)
+      if (stores) this.#add(run, request)
       const value = refusal ?? resultOf(answerText)
       return { restsOn: stores ? 'own' : basisOf(run), isError: refusal !== null, value }
     } catch (error) {
@@ -84,15 +87,20 @@ export class Batch implements RunContext {
   }
 
   /** Throws TransactionError STORE_FULL. */
-  #add(run: Run, hashes: Request['hashes']): void {
+  #add(run: Run, { hashes, removal }: Request): void {
     const { writes, events, refusal, answerText } = run
-    const { label, sizeBytesMax } = this.#settings
+    const { label, sizeBytesMax } = this.settings
     const answer = hashes === null ? '' : joinAnswer(hashes.request, refusal !== null, answerText)
     const rowBytes = run.growthBytes()
     const growthBytes = rowBytes + (hashes === null ? 0 : answerBytes(answer))
     const isDeletion = rowBytes < 0 && writes.some(({ text }) => text === undefined)
     const grows = growthBytes > (isDeletion ? DELETION_GROWTH_BYTES_MAX : 0)
-    if (grows && this.state.sizeBytes + this.#growthBytes + growthBytes > sizeBytesMax) {
+    // A full store must be able to empty its outboxes, whatever their `done` writes.
+    if (
+      grows &&
+      removal === null &&
+      this.state.sizeBytes + this.#growthBytes + growthBytes > sizeBytesMax
+    ) {
       run.hasReadPending ||= this.transactions.length > 0
       const message = `Cannot store the transaction: ${label} would exceed its sizeBytesMax of ${sizeBytesMax}. Rows have ${this.state.rowBytes} bytes, and ids ${this.state.answers.sizeBytes}. Raise that option, delete rows, or wait until ids expire`
       throw new TransactionError('STORE_FULL', message)

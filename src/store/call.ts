@@ -2,12 +2,11 @@
 import type { AsyncResource } from 'node:async_hooks'
 import { aborted, ofCommit } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
-import type { Batch, Outcome, Request } from './batch.ts'
+import type { Batch, Outcome } from './batch.ts'
 import type { TransactOptions } from './contracts.ts'
-import { invalid } from './errors.ts'
+import { invalid, refuseUnknown } from './errors.ts'
 import { hashesOf } from './format.ts'
-import { refuseUnknown } from './settings.ts'
-import type { Work } from './transaction.ts'
+import type { Removal, Request, Work } from './transaction.ts'
 import { checkValue } from './values.ts'
 import { checkFunction } from './view.ts'
 
@@ -20,6 +19,7 @@ let Context: typeof AsyncResource | undefined
 export class Call implements Request {
   readonly work: Work
   readonly hashes: Request['hashes']
+  readonly removal: Removal | null
   readonly deadlineMs: number
   /** Null while it waits for a run. */
   outcome: Outcome | null = null
@@ -34,11 +34,12 @@ export class Call implements Request {
   readonly #stopListening: (() => void) | null = null
 
   /** Throws LogError INVALID, ABORTED. */
-  constructor(work: Work, options: TransactOptions, deadlineMs: number) {
+  constructor(work: Work, options: TransactOptions, deadlineMs: number, removal: Removal | null) {
     checkFunction('transact', work)
     refuseUnknown('transact', options, TRANSACT_OPTIONS)
     this.work = work
     this.hashes = checkedHashes(options)
+    this.removal = removal
     this.deadlineMs = deadlineMs
     const { signal } = options
     if (signal !== undefined) {

@@ -13,11 +13,111 @@ export interface Row<Value> {
   readonly value: Frozen<Value>
 }
 
-export interface ListOptions {
+/**
+ * Declares an outbox among a store's tables, as in `{ accounts: Account; mails: Outbox<Mail> }`. `Value`
+ * is what `tx.send` takes, and `Result` what `handle` returns for `done`. No value has this type.
+ */
+// oxlint-disable-next-line no-explicit-any -- TypeScript cannot infer it beside an explicit `Tables`
+export interface Outbox<Value, Result = any> {
+  readonly 'highwater.outbox': { readonly value: Value; readonly result: Result }
+}
+
+/** The names of the outboxes in `Tables`. */
+export type OutboxName<Tables> = keyof {
+  [
+    Name in keyof Tables as 0 extends 1 & Tables[Name]
+      ? never
+      : Tables[Name] extends Outbox<unknown>
+        ? Name
+        : never
+  ]: true
+} &
+  string
+
+/**
+ * A string, or never for an outbox. Unlike a plain conditional type, it also takes a string if `Tables`
+ * is a type parameter, because TypeScript then ignores the branch with `any`.
+ */
+export type RowKey<Tables, Table> = ({ row: string } & Record<string, never>)[[Table] extends [
+  OutboxName<Tables>,
+]
+  ? any // oxlint-disable-line no-explicit-any -- as an index, it selects the `never`
+  : 'row']
+
+/** The type of the values that an outbox takes: anything if it has no type, and nothing for a table. */
+export type MessageOf<Box> = unknown extends Box
+  ? unknown
+  : Box extends Outbox<infer Value>
+    ? Value
+    : never
+
+/** What `list` gives for an outbox. `after` and `before` take the `key`, and `discard` the `id`. */
+export interface WaitingMessage<Value> extends Row<Value> {
+  readonly id: string
+  readonly sequence: number
+}
+
+/** What the handler of an outbox gets. */
+export interface OutboxMessage<Value> {
+  /**
+   * 32 hexadecimal digits, as `tx.send` has returned them. Pass them to the receiver as an idempotency
+   * key. If the transaction has an `id`, they are the same when its request is repeated after a restore.
+   */
+  readonly id: string
+  /**
+   * Greater than that of each earlier message of this outbox, and below 2 ** 53. An instance that was
+   * paused can act late, so a receiver that overwrites a value should keep the one with the greatest.
+   */
+  readonly sequence: number
+  readonly value: Frozen<Value>
+  /** From 1. Each instance counts its own attempts, since it has opened the store. */
+  readonly attempt: number
+  /**
+   * Fires after `timeoutMs`, when this instance loses the outbox to another, and 5 s after `close`. What
+   * the handler returns after that is ignored, and the message is handled again.
+   */
+  readonly signal: AbortSignal
+}
+
+/** Any other option is refused. With none at all, this program only sends to the outbox. */
+export interface OutboxOptions<Tables, Value, Result = unknown, Event = unknown> {
+  /**
+   * Runs at least once for each message, after that is durable. When it returns, the message is deleted.
+   * If it throws or times out, the event `log.outbox.failed` reports that, and it runs again after a
+   * pause of 100 ms to 30 s. To give up, return.
+   */
+  readonly handle?: (message: OutboxMessage<Value>) => Result | PromiseLike<Result>
+  /**
+   * A synchronous function that gets the result of `handle`, and runs in the transaction that deletes the
+   * message. So its writes are stored exactly once. They may exceed `sizeBytesMax`. If it fails, the event
+   * `log.outbox.unfinished` reports that, and it is retried without `handle`.
+   */
+  readonly done?:
+    | ((tx: Transaction<Tables, Event>, result: Result, message: OutboxMessage<Value>) => void)
+    | undefined
+  /**
+   * How many messages are handled at a time, up to 10,000. With the default of 1 they keep their order,
+   * and one that fails holds up the rest.
+   */
+  readonly concurrency?: number | undefined
+  /** How long one call of `handle` may take, up to a day. Default 30 s. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** Which rows of a table to take. Keys compare as `<` compares strings. */
+export interface CountOptions {
   /** Only the keys that begin with this. */
   readonly prefix?: string | undefined
-  /** Only the keys after this one. For the next page, pass the last key that you got. */
+  /** Only the keys greater than this one. */
   readonly after?: string | undefined
+  /** Only the keys less than this one. */
+  readonly before?: string | undefined
+}
+
+/** For the next page, pass the last key that you got as `after`, or with `reverse` as `before`. */
+export interface ListOptions extends CountOptions {
+  /** Begins with the greatest key. Default false. */
+  readonly reverse?: boolean | undefined
   /** At most so many rows. Default: all. */
   readonly limit?: number | undefined
 }
@@ -29,11 +129,18 @@ export interface TableReader<Tables> {
     table: Table,
     key: string,
   ): Frozen<Tables[Table]> | undefined
+  /** The messages that wait in an outbox, the oldest first. */
+  list<Name extends OutboxName<Tables> & keyof Tables>(
+    outbox: Name,
+    options?: ListOptions,
+  ): WaitingMessage<MessageOf<Tables[Name]>>[]
   /** Rows in the order in which `<` puts their keys, so '10' comes before '9'. */
   list<Table extends keyof Tables & string>(
     table: Table,
     options?: ListOptions,
   ): Row<Tables[Table]>[]
+  /** The number of rows, or of the messages that wait in an outbox. It reads none of them. */
+  count(table: keyof Tables & string, options?: CountOptions): number
 }
 
 /** What the function of `read` gets. It is valid until that function returns. */
@@ -57,11 +164,19 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
     value: Frozen<Tables[Table]>,
   ): void
   /** Removes the row, if there is one. */
-  delete(table: keyof Tables & string, key: string): void
+  delete<Table extends keyof Tables & string>(table: Table, key: RowKey<Tables, Table>): void
+  /**
+   * Adds a JSON value to an outbox, and returns the message's id. Its handler gets it once this
+   * transaction is durable. It cannot be cancelled. Throws LogError INVALID for an unknown outbox.
+   */
+  send<Name extends keyof Tables & string>(
+    outbox: Name,
+    value: Frozen<MessageOf<Tables[Name]>>,
+  ): string
   /** Stores a JSON value for the subscribers. Throws LogError INVALID if the store has none. */
   emit(event: Frozen<Event>): void
   /**
-   * Ends the function, and discards its writes and events. `transact` rejects with TransactionError
+   * Ends the function, and discards its writes, messages and events. `transact` rejects with TransactionError
    * REFUSED, whose message is `reason`. So does each repeat of its `id`.
    */
   refuse(reason: string): never
@@ -147,6 +262,19 @@ export interface StoreSettings<Tables, Event = unknown> {
   /** The tables that this program uses. Any deploy may add one. One that is left out keeps its rows. */
   readonly tables: readonly (keyof Tables & string)[]
   /**
+   * The outboxes that this program sends to or handles, by their names, which `tables` must not have.
+   * One that is left out keeps its messages. See docs/guides/outboxes.md.
+   */
+  readonly outboxes?:
+    | {
+        readonly [Name in Extract<keyof Tables, string>]?: unknown extends Tables[Name]
+          ? OutboxOptions<Tables, unknown, unknown, Event>
+          : Tables[Name] extends Outbox<infer Value, infer Result>
+            ? OutboxOptions<Tables, Value, Result, Event>
+            : never
+      }
+    | undefined
+  /**
    * By their names, of up to 200 letters, digits, '.', '_' and '-'. A new one begins with the next
    * transaction. The log keeps all that it has not handled, until `removeSubscriber`.
    */
@@ -185,7 +313,7 @@ export interface StoreStats {
   readonly sizeBytes: number
   /** This instance's limit. */
   readonly sizeBytesMax: number
-  /** In all tables. */
+  /** In all tables and outboxes. */
   readonly rowCount: number
   /** The ids that have not expired. */
   readonly idCount: number
@@ -213,7 +341,10 @@ export interface ReadableStore<Tables, Event = unknown> extends AsyncDisposable 
   ): Promise<Subscription>
   /** How full the store is. */
   stats(): StoreStats
-  /** Finishes the transactions that were called, gives the subscribers 5 s to catch up, and closes. */
+  /**
+   * Finishes the transactions that were called, and closes. Subscribers get 5 s to catch up, and the
+   * running handlers of outboxes 5 s to end. No further message is handed out.
+   */
   close(): Promise<void>
   /** `await using store = await openStore(...)` closes it. */
   [Symbol.asyncDispose](): Promise<void>
@@ -235,6 +366,11 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
     work: (tx: Transaction<Tables, Event>) => Result,
     options?: TransactOptions,
   ): Promise<Frozen<Result>>
+  /**
+   * Gives up a message: it is deleted, and `done` does not run. It may have been handled, or be with a
+   * handler right now. Resolves with false if no such message waits. Rejects as {@link transact} does.
+   */
+  discard(outbox: keyof Tables & string, id: string): Promise<boolean>
   /** The subscribers of all instances, sorted by name. Their positions are stored once a second. */
   subscribers(): Promise<ReaderStatus[]>
   /**

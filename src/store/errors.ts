@@ -1,5 +1,5 @@
 import { LogError } from '../log/index.ts'
-import { STORE_VERSION } from '../machine/index.ts'
+import { nodeUtil, STORE_VERSION } from '../machine/index.ts'
 
 /**
  * - REFUSED: the function has called `tx.refuse`, now or when its id was first used. The message is
@@ -55,4 +55,26 @@ export function notThisStore(path: string, version: number): LogError {
     return new LogError('OUTDATED', `Cannot use the store ${path}: it needs a newer Highwater`)
   const message = `Cannot open ${path} as a store: it has the records of a log or a state machine. Open it as that, and give the store another name`
   return new LogError('UNSUITABLE', message)
+}
+
+/**
+ * Throws LogError INVALID. A misspelled `id` or `keepIdsMs` could pay twice, so a store refuses what
+ * a log only warns of.
+ */
+export function refuseUnknown(action: string, options: unknown, known: object): void {
+  if (typeof options !== 'object' || options === null)
+    throw invalid(
+      action,
+      `its options are ${options === null ? 'null' : typeof options}, need an object`,
+    )
+  for (const name of Object.keys(options)) {
+    if (Object.hasOwn(known, name)) continue
+    throw invalid(action, `it has no option '${name}'. It takes ${Object.keys(known).join(', ')}`)
+  }
+}
+
+/** For a report of what a program's function has thrown, which may be anything. */
+export function describeThrown(error: unknown): string {
+  if (error instanceof LogError) return error.message
+  return error instanceof Error ? (error.stack ?? error.message) : nodeUtil().inspect(error)
 }

@@ -12,6 +12,7 @@ import type { StoredTransaction } from './contracts.ts'
 import { hasCode } from './errors.ts'
 import { eventIdOf, isVisible, offsetOf, parseRecord, positionOf } from './format.ts'
 import type { StoreContext } from './host.ts'
+import { isProgramTable } from './outbox/format.ts'
 import { freeze } from './values.ts'
 import type { AnyTables } from './view.ts'
 
@@ -49,7 +50,9 @@ export function* transactionsOf(
     const position = positionOf(record.offset, index, writer)
     const { request = position, writes = [], events = [] } = transaction
     yield freeze({
-      writes: writes.map(([table, key, value]) => ({ table, key, value })),
+      writes: writes
+        .filter(([table]) => isProgramTable(table))
+        .map(([table, key, value]) => ({ table, key, value })),
       events: events.map((value, at) => ({ id: eventIdOf(storeId, request, at), value })),
       position,
       previous,

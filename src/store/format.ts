@@ -23,6 +23,8 @@ export interface StoreRecord<Transaction = Effects> {
   readonly waits?: true
   /** The writer has had its turn, and goes to the end of the line. */
   readonly rejoins?: true
+  /** The writer claims, renews or releases an outbox. This changes no state: see `outbox/lease.ts`. */
+  readonly lease?: { readonly outbox: string; readonly seenEnd: number; readonly holds: boolean }
   /** The position on which the rest was decided. A record without it changes no state. */
   readonly after?: string
   readonly storeId?: string
@@ -137,7 +139,7 @@ export function eventIdOf(storeId: string, transaction: string, index: number): 
 type Encoding = 'hex' | 'base64url'
 let hash: ((algorithm: string, text: string, encoding: Encoding) => string) | undefined
 
-function sha256(text: string, encoding: Encoding): string {
+export function sha256(text: string, encoding: Encoding): string {
   // Not imported, because that would slow the start of a plain log.
   hash ??= process.getBuiltinModule('node:crypto').hash
   return hash('sha256', text, encoding)

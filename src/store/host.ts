@@ -29,6 +29,8 @@ export interface OpenedParts {
 export interface StoreHost {
   readonly settings: Settings
   readonly io: Pick<LogIo, 'clock' | 'entropy'>
+  /** Other instances may write the store at the same time. */
+  readonly isShared: boolean
   /** How long a transaction goes on retrying. */
   readonly timeoutMs: number
   readonly onEvent: ((event: LogEvent) => void) | undefined
@@ -46,6 +48,9 @@ export interface StoreContext
 export function rulesOf(
   { mayCreate, snapshotBytes }: Settings,
   onApplied: (record: StoreRecord | null) => void,
+  leases: readonly {
+    onApplied(record: StoreRecord, offset: number, state: StoreState): void
+  }[] = [],
 ): BuiltInMachine<StoreState, StoreRecord> {
   return {
     version: STORE_VERSION,
@@ -54,6 +59,7 @@ export function rulesOf(
     apply(state, record, offset) {
       state.apply(record, offset)
       onApplied(record)
+      for (const lease of leases) lease.onApplied(record, offset, state)
     },
     changeFormat: { encode: encodeRecord, decode: decodeRecord },
     reusesChanges: true,

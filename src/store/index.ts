@@ -1,11 +1,18 @@
 /** What the embedded and the replicated log need to open a store. See README.md. */
 export type {
   AnyStore,
+  CountOptions,
   EmittedEvent,
   Frozen,
   ListOptions,
+  MessageOf,
+  Outbox,
+  OutboxMessage,
+  OutboxName,
+  OutboxOptions,
   ReadableStore,
   Row,
+  RowKey,
   RowWrite,
   StoredTransaction,
   StoreEraseOptions,
@@ -17,9 +24,10 @@ export type {
   TableReader,
   Transaction,
   TransactOptions,
+  WaitingMessage,
   StoreSettings,
 } from './contracts.ts'
-export { missingStore, TransactionError } from './errors.ts'
+export { missingStore, refuseUnknown, TransactionError } from './errors.ts'
 export type { TransactionErrorCode } from './errors.ts'
-export { refuseUnknown, settingsOf, STORE_OPTIONS } from './settings.ts'
+export { settingsOf, STORE_OPTIONS } from './settings.ts'
 export { OpenedStore } from './store.ts'

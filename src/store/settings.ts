@@ -3,15 +3,18 @@ import { READER_NAME } from '../machine/index.ts'
 import type { OptionNames } from '../machine/index.ts'
 import type { StoreSettings, Subscriber } from './contracts.ts'
 import { invalid } from './errors.ts'
+import { handlerOf } from './outbox/settings.ts'
+import type { Handler } from './outbox/settings.ts'
 import type { AnyTables } from './view.ts'
 
 const DAY_MS = 86_400_000
 const MIB = 1024 * 1024
-/** Records have it without escapes. */
+/** Also for outboxes. No such name needs an escape in JSON, so records are encoded without any. */
 const TABLE_NAME = /^[\w.-]{1,200}$/
 
 export const STORE_OPTIONS: OptionNames<StoreSettings<AnyTables>> = {
   tables: true,
+  outboxes: true,
   subscribers: true,
   create: true,
   keepIdsMs: true,
@@ -25,6 +28,8 @@ export interface Settings {
   /** Such as "the store ./wallet". */
   readonly label: string
   readonly tables: ReadonlySet<string>
+  /** Null for an outbox that this program declares without a handler. */
+  readonly outboxes: ReadonlyMap<string, Handler | null>
   readonly subscribers: ReadonlyMap<string, Subscriber<AnyTables>>
   readonly isReadOnly: boolean
   readonly mayCreate: boolean
@@ -36,7 +41,7 @@ export interface Settings {
 /** Throws LogError INVALID. */
 export function settingsOf(name: string, unchecked: object | undefined): Settings {
   const options: Readonly<Record<string, unknown>> = { ...unchecked }
-  const { tables, subscribers = {}, create = true } = options
+  const { tables, outboxes = {}, subscribers = {}, create = true } = options
   const label = `the store ${name}`
   const refuse = (problem: string): Error => invalid(`open ${label}`, problem)
   if (
@@ -58,10 +63,23 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     throw refuse(`${key} is ${found}, need a number from ${min} to ${max}`)
   }
   const isReadOnly = options['readOnly'] === true
+  if (typeof outboxes !== 'object' || outboxes === null || Symbol.iterator in outboxes)
+    throw refuse('outboxes needs an object with the options of each outbox, such as { mails: {} }')
+  const outboxHandlers = new Map<string, Handler | null>()
+  for (const [key, value] of Object.entries(outboxes)) {
+    if (!TABLE_NAME.test(key))
+      throw refuse(`the name of an outbox needs 1 to 200 letters, digits, '.', '_' and '-'`)
+    if (tables.includes(key)) throw refuse(`'${key}' is in outboxes. Leave it out of tables`)
+    const handler = handlerOf(key, value)
+    if (handler !== null && isReadOnly)
+      throw refuse(`with readOnly it cannot delete what '${key}' has handled. Pass {} to list it`)
+    outboxHandlers.set(key, handler)
+  }
   return {
     name,
     label,
     tables: new Set(tables as string[]),
+    outboxes: outboxHandlers,
     subscribers: handlers,
     isReadOnly,
     mayCreate: create && !isReadOnly,
@@ -81,20 +99,4 @@ export function checkSubscriber(name: unknown, handler: unknown): void {
     action,
     `its name needs 1 to 200 letters, digits, '.', '_' and '-', and must not begin with 'highwater.'`,
   )
-}
-
-/**
- * Throws LogError INVALID. A misspelled `id` or `keepIdsMs` could pay twice, so a store refuses what
- * a log only warns of.
- */
-export function refuseUnknown(action: string, options: unknown, known: object): void {
-  if (typeof options !== 'object' || options === null)
-    throw invalid(
-      action,
-      `its options are ${options === null ? 'null' : typeof options}, need an object`,
-    )
-  for (const name of Object.keys(options)) {
-    if (Object.hasOwn(known, name)) continue
-    throw invalid(action, `it has no option '${name}'. It takes ${Object.keys(known).join(', ')}`)
-  }
 }

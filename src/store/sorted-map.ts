@@ -19,14 +19,14 @@ export class SortedMap<Value> {
   }
 
   get(key: string): Value | undefined {
-    const { keys, values } = this.#leaves[countBelow(this.#bounds, key)] as Leaf<Value>
+    const { keys, values } = this.#leaves[this.#leafOf(key)] as Leaf<Value>
     const index = countBelow(keys, key)
     return keys[index] === key ? values[index] : undefined
   }
 
   /** Undefined removes the key. Returns the former value. */
   put(key: string, value: Value | undefined): Value | undefined {
-    const leafIndex = countBelow(this.#bounds, key)
+    const leafIndex = this.#leafOf(key)
     const { keys, values } = this.#leaves[leafIndex] as Leaf<Value>
     const index = countBelow(keys, key)
     const former = keys[index] === key ? values[index] : undefined
@@ -59,12 +59,38 @@ export class SortedMap<Value> {
 
   /** The entries from `first` on. The map must not change meanwhile. */
   *from(first: string): Generator<readonly [string, Value], undefined> {
-    for (let at = countBelow(this.#bounds, first); at < this.#leaves.length; at++) {
+    for (let at = this.#leafOf(first); at < this.#leaves.length; at++) {
       const { keys, values } = this.#leaves[at] as Leaf<Value>
       for (let index = countBelow(keys, first); index < keys.length; index++)
         yield [keys[index] as string, values[index] as Value]
     }
     return undefined
+  }
+
+  /** The entries below `end`, or all, from the last to the first. The map must not change meanwhile. */
+  *below(end: string | undefined): Generator<readonly [string, Value], undefined> {
+    for (let at = this.#leafOf(end); at >= 0; at--) {
+      const { keys, values } = this.#leaves[at] as Leaf<Value>
+      for (let index = countBelow(keys, end) - 1; index >= 0; index--)
+        yield [keys[index] as string, values[index] as Value]
+    }
+    return undefined
+  }
+
+  /** Of the keys from `first` on that lie below `end`. It adds up leaves, and visits no entry. */
+  count(first: string, end: string | undefined): number {
+    if (end === undefined && first === '') return this.size
+    if (end !== undefined && end <= first) return 0
+    const keysAt = (at: number): string[] => (this.#leaves[at] as Leaf<Value>).keys
+    const last = this.#leafOf(end)
+    let at = this.#leafOf(first)
+    let count = countBelow(keysAt(last), end) - countBelow(keysAt(at), first)
+    for (; at < last; at++) count += keysAt(at).length
+    return count
+  }
+
+  #leafOf(key: string | undefined): number {
+    return countBelow(this.#bounds, key)
   }
 
   #split(leafIndex: number): void {
@@ -76,7 +102,9 @@ export class SortedMap<Value> {
   }
 }
 
-function countBelow(keys: readonly string[], key: string): number {
+/** Undefined stands for a key above all others. */
+function countBelow(keys: readonly string[], key: string | undefined): number {
+  if (key === undefined) return keys.length
   let low = 0
   for (let high = keys.length; low < high;) {
     const middle = (low + high) >>> 1

@@ -14,7 +14,7 @@ import type { Work } from './transaction.ts'
 const settings = settingsOf('test', { tables: ['t'] })
 const writer = '0123456789abcdef'
 const snapshotOf = (state: StoreState): Buffer => Buffer.concat([...encodeState(state)])
-const PREFIXES = ['', '1', '__proto__', '"\n', 'é', '\ud800', '\0']
+const PREFIXES = ['', '1', '__proto__', '"\n', 'é', '\ud800', '\0', '\uffff', '1\uffff']
 
 test.each(seeds(1, 3, 100))(
   'transactions, a replay and a snapshot agree with a map (seed %i)',
@@ -26,7 +26,10 @@ test.each(seeds(1, 3, 100))(
     let replayed = new StoreState()
     let model = new Map<string, unknown>()
     for (let offset = 0; offset < 24; offset++) {
-      const batch = new Batch(offset % 2 === 0 ? live : replayed, settings, true)
+      const batch = new Batch(
+        { machine: { state: offset % 2 === 0 ? live : replayed }, settings } as never,
+        true,
+      )
       for (let index = 0; index < 3; index++) {
         const next = new Map(model)
         const isRefused = random.int(0, 4) === 0
@@ -45,18 +48,31 @@ test.each(seeds(1, 3, 100))(
             next.set(key, value)
             tx.set('t', key, value)
           }
-          const options = { prefix: prefixOf(), after: keyOf(), limit: random.int(0, 60) }
-          const keys = [...next.keys()].filter(
-            (it) => it.startsWith(options.prefix) && it > options.after,
-          )
-          const rows = keys
-            .toSorted()
-            .slice(0, options.limit)
-            .map((key) => ({ key, value: next.get(key) }))
-          expect(tx.list('t', options)).toEqual(rows)
+          const sorted = [...next.keys()].toSorted()
+          expect(tx.count('t')).toBe(sorted.length)
+          for (const reverse of [false, true, false, true]) {
+            const [prefix, after, before] = [prefixOf, keyOf, keyOf].map((draw) =>
+              random.pick([draw(), undefined]),
+            )
+            const keys = sorted.filter(
+              (it) =>
+                it.startsWith(prefix ?? '') &&
+                (after === undefined || it > after) &&
+                (before === undefined || it < before),
+            )
+            const limit = random.int(0, 60)
+            const rows = (reverse ? keys.toReversed() : keys)
+              .slice(0, limit)
+              .map((key) => ({ key, value: next.get(key) }))
+            expect(tx.list('t', { prefix, after, before, limit, reverse })).toEqual(rows)
+            expect(tx.count('t', { prefix, after, before })).toBe(keys.length)
+          }
           return isRefused ? tx.refuse('no') : 'yes'
         }
-        const { value } = batch.decide({ work, hashes: hashesOf(`${offset} ${index}`, 1) }, null)
+        const { value } = batch.decide(
+          { work, hashes: hashesOf(`${offset} ${index}`, 1), removal: null },
+          null,
+        )
         expect(String(value)).toBe(isRefused ? 'TransactionError: no' : 'yes')
         if (!isRefused) model = next
       }

@@ -7,11 +7,13 @@ import type { MachineOptions } from '../machine/index.ts'
 import { openReplicatedStore } from '../replicated/index.ts'
 import { LIST, LogWorld } from '../replicated/log-world.fixture.ts'
 import type { List } from '../replicated/log-world.fixture.ts'
-import type { StoreSettings } from './index.ts'
+import type { Outbox, StoreSettings } from './index.ts'
 
 export interface Tables {
   cents: number
   things: unknown
+  mails: Outbox<string>
+  letters: Outbox<string>
 }
 export type Tx = Transaction<Tables>
 export type TestStore = AnyStore<Tables> & {

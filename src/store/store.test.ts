@@ -57,7 +57,7 @@ const MISTAKES: Array<(tx: Tx, store: TestStore) => unknown> = [
   (tx) => tx.refuse({} as never),
   (_, store) => store.read(() => 1),
   (_, store) => void store.transact(add('a', 1)),
-  ...['a', { limit: -1 }, { limit: '2' }, { prefix: 1 }, { reverse: true }].map(
+  ...['a', { limit: -1 }, { limit: '2' }, { prefix: 1 }, { reverse: 1 }].map(
     (options) => (tx: Tx) => tx.list('cents', options as never),
   ),
   ...NO_JSON.map((value) => (tx: Tx) => tx.set('things', 'a', value)),

@@ -14,10 +14,13 @@ import type {
   Transaction,
   TransactOptions,
 } from './contracts.ts'
-import { closed, invalid, missingStore } from './errors.ts'
+import { closed, invalid, missingStore, refuseUnknown } from './errors.ts'
+import type { StoreRecord } from './format.ts'
 import { rulesOf } from './host.ts'
 import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
-import { refuseUnknown } from './settings.ts'
+import { isProgramTable, SEQUENCES_TABLE } from './outbox/format.ts'
+import type { Lease } from './outbox/lease.ts'
+import { leasesFor, OpenedOutboxes } from './outbox/outboxes.ts'
 import { Stopwatch } from './stopwatch.ts'
 import { Subscribers } from './subscribers.ts'
 import { refuseInTransaction } from './transaction.ts'
@@ -25,21 +28,34 @@ import { Transactor } from './transactor.ts'
 import { readRows } from './view.ts'
 import type { AnyTables } from './view.ts'
 
-const WRITE_METHODS = ['transact', 'subscribers', 'removeSubscriber', 'snapshot', 'erase']
+const WRITE_METHODS = [
+  'transact',
+  'discard',
+  'subscribers',
+  'removeSubscriber',
+  'snapshot',
+  'erase',
+]
 
 export class OpenedStore implements AnyStore<AnyTables> {
   readonly log: StoreContext['log']
   readonly #context: StoreContext
   readonly #transactor: Transactor
   readonly #subscribers: Subscribers
+  readonly #outboxes: OpenedOutboxes
   #isClosed = false
   #closing: Promise<void> | null = null
 
-  private constructor(context: StoreContext, transactor: Transactor) {
+  private constructor(
+    context: StoreContext,
+    transactor: Transactor,
+    leases: ReadonlyMap<string, Lease>,
+  ) {
     this.log = context.log
     this.#context = context
     this.#transactor = transactor
     this.#subscribers = new Subscribers(context)
+    this.#outboxes = new OpenedOutboxes(context, transactor, leases)
     if (context.settings.isReadOnly) disableWriteMethods(this, WRITE_METHODS)
   }
 
@@ -47,12 +63,12 @@ export class OpenedStore implements AnyStore<AnyTables> {
   static async open(host: StoreHost, signal?: AbortSignal): Promise<OpenedStore> {
     const line: string[] = []
     const stopwatch = new Stopwatch(host.io.clock)
-    const parts = await host.open(
-      rulesOf(host.settings, (record) => {
-        updateLine(line, record)
-        if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
-      }),
-    )
+    const leases = leasesFor(host)
+    const onApplied = (record: StoreRecord | null): void => {
+      updateLine(line, record)
+      if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
+    }
+    const parts = await host.open(rulesOf(host.settings, onApplied, [...leases.values()]))
     // Those who waited during the replay may be long gone.
     line.length = 0
     const context: StoreContext = {
@@ -62,7 +78,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
       // What the listener throws must not interrupt a batch or a delivery.
       report: (event) => inMicrotask(() => emitOrWarn(event, host.onEvent)),
     }
-    const store = new OpenedStore(context, new Transactor(context, line, stopwatch))
+    const store = new OpenedStore(context, new Transactor(context, line, stopwatch), leases)
     try {
       await abortable(signal, () => store.#start())
       return store
@@ -90,7 +106,13 @@ export class OpenedStore implements AnyStore<AnyTables> {
   read<Result>(look: (view: StoreView<AnyTables>) => Result): Result {
     refuseInTransaction('read')
     this.#checkOpen()
-    return readRows(this.#context.machine.state, this.#context.settings.tables, look)
+    return readRows(this.#context.machine.state, this.#context.settings, look)
+  }
+
+  discard(outbox: string, id: string): Promise<boolean> {
+    refuseInTransaction('discard')
+    if (this.#isClosed) return Promise.reject(closed(this.#context.settings.label))
+    return this.#outboxes.discard(outbox, id)
   }
 
   sync(options?: CallOptions): Promise<void> {
@@ -113,7 +135,8 @@ export class OpenedStore implements AnyStore<AnyTables> {
   stats(): StoreStats {
     const { sizeBytes, tables, answers } = this.#context.machine.state
     const { sizeBytesMax } = this.#context.settings
-    const rowCount = [...tables.values()].reduce((sum, { size }) => sum + size, 0)
+    let rowCount = 0
+    for (const [name, { size }] of tables) if (name !== SEQUENCES_TABLE) rowCount += size
     return { sizeBytes, sizeBytesMax, rowCount, idCount: answers.count }
   }
 
@@ -145,7 +168,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
 
   async #close(): Promise<void> {
     // A handler that is running may still read, and record what it has done.
-    await this.#subscribers.close()
+    await Promise.all([this.#outboxes.close(), this.#subscribers.close()])
     this.#isClosed = true
     await this.#transactor.close()
     await this.#context.machine.close()
@@ -167,15 +190,19 @@ export class OpenedStore implements AnyStore<AnyTables> {
       await this.#transactor.write(() => (isNew() ? { storeId } : null))
     }
     this.#checkOpen()
+    this.#outboxes.checkNames()
     this.#warnOfRenamedTable()
     await this.#subscribers.startDeclared()
+    if (this.#closing === null) this.#outboxes.start()
   }
 
   #warnOfRenamedTable(): void {
     const { machine, settings, report } = this.#context
     const { tables } = machine.state
     const empty = [...settings.tables].find((name) => !tables.has(name))
-    const other = [...tables.keys()].find((name) => !settings.tables.has(name))
+    const other = [...tables.keys()].find(
+      (name) => isProgramTable(name) && !settings.tables.has(name),
+    )
     if (empty === undefined || other === undefined) return
     const message = `The table '${empty}' of ${settings.label} is empty, and '${other}' has rows but is not in the option tables. A new name moves no rows`
     report({ level: 'warn', event: 'log.store.undeclared', message })

@@ -11,12 +11,12 @@ import type { EraseOptions, ReaderPosition, Retention } from '../machine/index.t
 import type { SubscribeOptions, Subscriber, Subscription } from './contracts.ts'
 import { Delivery } from './delivery.ts'
 import type { DeliveryStart } from './delivery.ts'
-import { closed, invalid } from './errors.ts'
+import { closed, invalid, refuseUnknown } from './errors.ts'
 import { hasEventsFrom, offsetAfter, transactionsEnd } from './feed.ts'
 import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
 import { LagWatch } from './lag-watch.ts'
-import { checkSubscriber, refuseUnknown } from './settings.ts'
+import { checkSubscriber } from './settings.ts'
 import type { AnyTables } from './view.ts'
 
 /** An opening warns of an undeclared subscriber that is more than this many records behind. */

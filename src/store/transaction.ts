@@ -1,14 +1,23 @@
 /** Implements {@link Transaction}: one run of a function, on the state and the pending writes. */
 import { LogError } from '../log/index.ts'
-import type { Transaction } from './contracts.ts'
+import type { ListOptions, Transaction } from './contracts.ts'
 import { invalid, TransactionError } from './errors.ts'
 import type { Write } from './format.ts'
+import type { StoreHost } from './host.ts'
+import {
+  derivedId,
+  messageKey,
+  nextSequence,
+  outboxTable,
+  parseMessageKey,
+  SEQUENCES_TABLE,
+} from './outbox/format.ts'
 import type { SortedMap } from './sorted-map.ts'
 import { growthOf, tableOf } from './state.ts'
 import type { StoreState } from './state.ts'
 import { textOf } from './values.ts'
-import { Rows } from './view.ts'
-import type { AnyTables, Entries } from './view.ts'
+import { checkOutbox, Rows } from './view.ts'
+import type { AnyTables, Entries, KeyRange } from './view.ts'
 
 const TRANSACTION_BYTES_MAX = 1024 * 1024
 /** The punctuation around a write. */
@@ -16,23 +25,45 @@ const WRITE_BYTES = 9
 
 export type Work = (tx: Transaction<AnyTables>) => unknown
 
+/** The message that a transaction deletes before its function runs: one that was handled, or is discarded. */
+export type Removal =
+  | { readonly outbox: string; readonly key: string; readonly mustBeFirst: boolean }
+  | { readonly outbox: string; readonly id: string }
+
+/** The result of such a transaction. Unless it is 'removed', the function has not run. */
+export type RemovalOutcome = 'removed' | 'missing' | 'notFirst'
+
+/** What a transaction is asked to do. */
+export interface Request {
+  readonly work: Work
+  readonly hashes: { readonly id: string; readonly request: string } | null
+  readonly removal: Removal | null
+}
+
 export interface PendingWrite extends Write {
   text: string | undefined
+  /** The row's durable value. */
+  readonly storedText: string | undefined
   readonly owner: Run
-  /** That of an earlier transaction of the batch. */
+  /** The write of an earlier transaction of the batch to the same row. */
   readonly replaced: PendingWrite | undefined
 }
 
 /** What the runs of one batch share. */
 export interface RunContext {
   readonly state: StoreState
-  readonly tables: ReadonlySet<string>
+  readonly settings: StoreHost['settings']
+  readonly io: StoreHost['io']
   /** The writes that are not durable yet. They never enter the state from here. */
   readonly pending: Map<string, SortedMap<PendingWrite>>
+  /** By table: how many rows the pending writes add, less those that they delete. */
+  readonly addedRowCounts: Map<string, number>
   mayEmit(): boolean
+  /** The function has passed an option to `set`, which has none. */
+  onSetOption(): void
 }
 
-/** Of any store. */
+/** The transaction whose function is running now, in whichever store. */
 let running: Run | null = null
 
 /** Throws LogError INVALID inside a transaction's function, and fails that transaction. */
@@ -52,22 +83,33 @@ export class Run extends Rows {
   hasReadPending = false
   sizeBytes = 0
   readonly #context: RunContext
-  /** A function that catches it must not commit the rest. */
+  /** The first error that a call of `tx` has thrown. It fails the run even if the function catches it. */
   #failure: unknown = null
+  /** What the ids of its messages derive from. Without it they are random. */
+  #origin: string | undefined
+  /** By outbox: how many messages it has sent. */
+  #sentCounts: Map<string, number> | undefined
 
   constructor(context: RunContext) {
-    super(context.state, context.tables)
+    super(context.state, context.settings.tables, context.settings.outboxes)
     this.#context = context
   }
 
   /** Throws what fails the transaction, which a refusal does not. Call {@link discard} then. */
-  execute(work: Work): void {
+  execute({ work, hashes, removal }: Request): void {
+    this.#origin = hashes?.request
+    if (removal !== null) {
+      const outcome = this.#remove(removal)
+      this.answerText = JSON.stringify(outcome)
+      if (outcome !== 'removed') return
+    }
     // oxlint-disable-next-line no-this-alias -- functions are synchronous, so one runs at a time
     running = this
     try {
       const result = this.lendTo(work, this.#facade())
       if (this.#failure !== null) throw this.#failure
-      if (result !== undefined) this.answerText = textOf(result, 'return the result')
+      if (result !== undefined && removal === null)
+        this.answerText = textOf(result, 'return the result')
     } catch (error) {
       if (this.refusal === null || error !== this.refusal) throw error
       this.discard()
@@ -75,20 +117,21 @@ export class Run extends Rows {
     } finally {
       running = null
     }
-    this.#count(Buffer.byteLength(this.answerText))
+    this.#countBytes(Buffer.byteLength(this.answerText))
   }
 
   /** By how much its writes change the size of the rows. */
   growthBytes(): number {
     let bytes = 0
-    for (const { table, key, text, replaced } of this.writes)
-      bytes += growthOf(key, replaced ? replaced.text : super.textAt(table, key), text)
+    for (const write of this.writes) bytes += growthOf(write.key, textBefore(write), write.text)
     return bytes
   }
 
   discard(): void {
-    for (const { table, key, replaced } of this.writes.splice(0))
-      tableOf(this.#context.pending, table).put(key, replaced)
+    for (const write of this.writes.splice(0)) {
+      tableOf(this.#context.pending, write.table).put(write.key, write.replaced)
+      this.#countRows(write.table, write.text, textBefore(write))
+    }
     this.sizeBytes = this.events.length = 0
   }
 
@@ -102,12 +145,43 @@ export class Run extends Rows {
     return write === undefined ? super.textAt(table, key) : this.#read(write)
   }
 
-  protected override *entriesFrom(table: string, first: string): Entries {
-    const stored = super.entriesFrom(table, first)
+  protected override entriesFrom(table: string, first: string): Entries {
+    const pending = this.#context.pending.get(table)?.from(first) ?? []
+    return this.#merge(super.entriesFrom(table, first), pending, false)
+  }
+
+  protected override entriesBelow(table: string, end: string | undefined): Entries {
+    const pending = this.#context.pending.get(table)?.below(end) ?? []
+    return this.#merge(super.entriesBelow(table, end), pending, true)
+  }
+
+  protected override countIn(table: string, range: KeyRange): number {
+    const { first, end } = range
+    const { pending, addedRowCounts } = this.#context
+    let count = super.countIn(table, range)
+    if (first === '' && end === undefined) {
+      this.hasReadPending ||= (pending.get(table)?.size ?? 0) > 0
+      return count + (addedRowCounts.get(table) ?? 0)
+    }
+    for (const [key, write] of pending.get(table)?.from(first) ?? []) {
+      if (end !== undefined && key >= end) break
+      count += rowsAdded(write.storedText, this.#read(write))
+    }
+    return count
+  }
+
+  /** The durable rows as the pending writes leave them. Both come in the same order. */
+  *#merge(
+    stored: Entries,
+    pending: Iterable<readonly [string, PendingWrite]>,
+    isDescending: boolean,
+  ): Entries {
     let row = stored.next().value
-    for (const [key, write] of this.#context.pending.get(table)?.from(first) ?? []) {
-      for (; row !== undefined && row[0] <= key; row = stored.next().value)
+    for (const [key, write] of pending) {
+      while (row !== undefined && (isDescending ? row[0] >= key : row[0] <= key)) {
         if (row[0] !== key) yield row
+        row = stored.next().value
+      }
       const text = this.#read(write)
       if (text !== undefined) yield [key, text]
     }
@@ -120,14 +194,18 @@ export class Run extends Rows {
     return text
   }
 
-  /** It shows nothing else, and its members work without `this`. */
+  /** The `tx` that the function gets. It hides this class, and its members work without `this`. */
   #facade(): Transaction<AnyTables> {
     return {
       get: (table, key) => this.#guard(() => this.get(table, key)),
-      list: (table, options) => this.#guard(() => this.list(table, options)),
-      set: (table, key, value) =>
-        this.#guard(() => this.#write(table, key, textOf(value, 'set the row'))),
-      delete: (table, key) => this.#guard(() => this.#write(table, key, undefined)),
+      list: (table: string, options?: ListOptions) =>
+        this.#guard(() => this.list(table, options) as never[]),
+      count: (table, options) => this.#guard(() => this.count(table, options)),
+      set: (table, key, value, options?: unknown) =>
+        this.#guard(() => this.#set(table, key, value, options)),
+      delete: (table: string, key: string) => this.#guard(() => this.#delete(table, key)),
+      send: (outbox, value, options?: unknown) =>
+        this.#guard(() => this.#send(outbox, value, options)),
       emit: (event) => this.#guard(() => this.#emit(event)),
       refuse: (reason) => this.#guard(() => this.#refuse(reason)),
     }
@@ -142,27 +220,96 @@ export class Run extends Rows {
     }
   }
 
-  #write(table: string, key: string, text: string | undefined): void {
+  #set(table: string, key: string, value: unknown, options: unknown): void {
+    const text = textOf(value, 'set the row')
     this.checkRow(table, key)
+    // A refusal would break released programs.
+    if (options !== undefined) this.#context.onSetOption()
+    this.#write(table, key, text)
+  }
+
+  #delete(table: string, key: string): void {
+    this.checkRow(table, key)
+    this.#write(table, key, undefined)
+  }
+
+  #send(outbox: string, value: unknown, options: unknown): string {
+    const { settings, io } = this.#context
+    const action = `send to '${outbox}'`
+    checkOutbox(action, settings.outboxes, outbox)
+    if (options !== undefined)
+      throw invalid(
+        action,
+        'send takes no options. For a delay, let the handler add a job to a queue',
+      )
+    const text = textOf(value, action)
+    const index = this.#sentCounts?.get(outbox) ?? 0
+    ;(this.#sentCounts ??= new Map()).set(outbox, index + 1)
+    const id =
+      this.#origin === undefined
+        ? Buffer.from(io.entropy.randomBytes(16)).toString('hex')
+        : derivedId(this.state.storeId, this.#origin, outbox, index)
+    const sequence = nextSequence(
+      Number(this.textAt(SEQUENCES_TABLE, outbox) ?? 0),
+      io.clock.wallMs(),
+    )
+    this.#write(SEQUENCES_TABLE, outbox, String(sequence))
+    this.#write(outboxTable(outbox), messageKey(sequence, id), text)
+    return id
+  }
+
+  #remove(removal: Removal): RemovalOutcome {
+    const table = outboxTable(removal.outbox)
+    const key = 'key' in removal ? removal.key : this.#findMessage(table, removal.id)
+    if (key === undefined || this.textAt(table, key) === undefined) return 'missing'
+    if ('key' in removal && removal.mustBeFirst && !this.#isFirstMessage(table, key))
+      return 'notFirst'
+    this.#origin = parseMessageKey(key).id
+    this.#write(table, key, undefined)
+    return 'removed'
+  }
+
+  #findMessage(table: string, id: string): string | undefined {
+    for (const [key] of this.entriesFrom(table, '')) if (key.endsWith(id)) return key
+    return undefined
+  }
+
+  /** New messages come after a durable one, so each pending write before its key deletes a row. */
+  #isFirstMessage(table: string, key: string): boolean {
+    const deletedCount = this.#context.pending.get(table)?.count('', key) ?? 0
+    this.hasReadPending ||= deletedCount > 0
+    return super.countIn(table, { first: '', end: key }) === deletedCount
+  }
+
+  #write(table: string, key: string, text: string | undefined): void {
     const pending = tableOf(this.#context.pending, table)
     const replaced = pending.get(key)
     const textBytes = Buffer.byteLength(text ?? '')
     if (replaced?.owner === this) {
-      this.#count(textBytes - Buffer.byteLength(replaced.text ?? ''))
+      this.#countBytes(textBytes - Buffer.byteLength(replaced.text ?? ''))
+      this.#countRows(table, replaced.text, text)
       replaced.text = text
       return
     }
-    this.#count(WRITE_BYTES + table.length + Buffer.byteLength(key) + textBytes)
-    const write = { table, key, text, owner: this, replaced }
+    this.#countBytes(WRITE_BYTES + table.length + Buffer.byteLength(key) + textBytes)
+    const storedText = replaced ? replaced.storedText : super.textAt(table, key)
+    const write = { table, key, text, storedText, owner: this, replaced }
+    this.#countRows(table, textBefore(write), text)
     pending.put(key, write)
     this.writes.push(write)
+  }
+
+  #countRows(table: string, before: string | undefined, after: string | undefined): void {
+    const { addedRowCounts } = this.#context
+    const added = rowsAdded(before, after)
+    if (added !== 0) addedRowCounts.set(table, (addedRowCounts.get(table) ?? 0) + added)
   }
 
   #emit(event: unknown): void {
     const text = textOf(event, 'emit the event')
     if (!this.#context.mayEmit())
       throw invalid('emit the event', 'nobody would get it. Open the store with subscribers')
-    this.#count(Buffer.byteLength(text) + 1)
+    this.#countBytes(Buffer.byteLength(text) + 1)
     this.events.push(text)
   }
 
@@ -172,10 +319,20 @@ export class Run extends Rows {
     throw (this.refusal ??= new TransactionError('REFUSED', reason))
   }
 
-  #count(bytes: number): void {
+  #countBytes(bytes: number): void {
     this.sizeBytes += bytes
     if (this.sizeBytes <= TRANSACTION_BYTES_MAX) return
-    const message = `Cannot store the transaction: its writes, events and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
+    const message = `Cannot store the transaction: its writes, messages, events and result have more than ${TRANSACTION_BYTES_MAX} bytes. Split it`
     throw new LogError('TOO_LARGE', message)
   }
+}
+
+/** The row's value before the transaction that owns this write. */
+function textBefore({ replaced, storedText }: PendingWrite): string | undefined {
+  return replaced ? replaced.text : storedText
+}
+
+/** 1 for a write that creates a row, -1 for one that deletes it, and otherwise 0. */
+function rowsAdded(before: string | undefined, after: string | undefined): number {
+  return Number(after !== undefined) - Number(before !== undefined)
 }

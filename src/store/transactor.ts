@@ -2,7 +2,7 @@
  * Runs the calls of `transact` in batches, one batch at a time, and answers each call when what its
  * outcome rests on is proven. The README says why that is strictly serializable.
  */
-import { Fifo } from '../base/index.ts'
+import { Fifo, manualPage } from '../base/index.ts'
 import { nextTurn, repeat, within } from '../io/index.ts'
 import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
@@ -14,7 +14,7 @@ import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 import type { Stopwatch } from './stopwatch.ts'
 import { storedSubscribers } from './subscribers.ts'
-import type { Work } from './transaction.ts'
+import type { Removal, RemovalOutcome, Work } from './transaction.ts'
 
 /** A batch takes no further call beyond these. */
 const BATCH_CALLS = 1024
@@ -44,6 +44,7 @@ export class Transactor {
   readonly #idleAdvanceMs: number
   #isAdvancing = false
   #hasWarned = false
+  #hasWarnedOfSetOption = false
   /** Set by a bug of the store. */
   #failure: LogError | null = null
 
@@ -58,10 +59,10 @@ export class Transactor {
   }
 
   /** Throws LogError for wrong arguments. */
-  transact(work: Work, options: TransactOptions): Promise<unknown> {
+  transact(work: Work, options: TransactOptions, removal: Removal | null = null): Promise<unknown> {
     const { io, timeoutMs } = this.#context
     const deadlineMs = timeoutMs === Infinity ? timeoutMs : io.clock.monotonicMs() + timeoutMs
-    const call = new Call(work, options, deadlineMs)
+    const call = new Call(work, options, deadlineMs, removal)
     try {
       call.outcome = knownOutcome(this.#context.machine.state, call)
     } catch (error) {
@@ -77,12 +78,22 @@ export class Transactor {
     return call.promise
   }
 
+  /** Deletes a message, and runs `work` in the same transaction if it has. Rejects as `transact` does. */
+  removeMessage(removal: Removal, work: Work): Promise<RemovalOutcome> {
+    return this.transact(work, {}, removal) as Promise<RemovalOutcome>
+  }
+
   /** Stores a record without transactions. `decide` is asked again after a conflict, and may give null. */
   write(decide: () => Fields | null): Promise<void> {
     const store = async (): Promise<void> => {
       for (let fields = decide(); fields !== null; fields = decide()) {
         const { position, revision } = this.#context.machine.state
-        if (await this.#appender.append({ after: position, ...fields }, revision)) return
+        const record = {
+          after: position,
+          sizeBytesMax: this.#context.settings.sizeBytesMax,
+          ...fields,
+        }
+        if (await this.#appender.append(record, revision)) return
       }
     }
     return new Promise((resolve, reject) => {
@@ -145,8 +156,8 @@ export class Transactor {
 
   /** Moves the calls that it runs to `calls`. */
   #decide(calls: Call[]): Batch {
-    const { machine, settings, io, timeoutMs } = this.#context
-    const batch = new Batch(machine.state, settings, storedSubscribers(this.#context).length > 0)
+    const { settings, io, timeoutMs } = this.#context
+    const batch = new Batch(this.#context, storedSubscribers(this.#context).length > 0)
     const nowMs = io.clock.monotonicMs()
     while (calls.length < BATCH_CALLS && batch.sizeBytes < BATCH_BYTES) {
       const call = this.#again.shift() ?? this.#waiting.shift()
@@ -156,6 +167,7 @@ export class Transactor {
       call.runIn(batch, nowMs > call.deadlineMs ? overdue(settings.label, timeoutMs) : null)
       if (call.isAlone) break
     }
+    if (batch.hasSetOption) this.#warnOfSetOption()
     return batch
   }
 
@@ -171,6 +183,7 @@ export class Transactor {
     const { runningMs, elapsedMs } = this.#stopwatch
     const record = {
       after: position,
+      sizeBytesMax: this.#context.settings.sizeBytesMax,
       keepIdsMs: this.#context.settings.keepIdsMs,
       ...(runningMs >= this.#advanceAfterMs && { elapsedMs }),
       transactions,
@@ -222,6 +235,13 @@ export class Transactor {
     if (calls.length === 0) this.#again.length = 0
     while (this.#waiting.first && this.#waiting.first.deadlineMs <= nowMs)
       this.#waiting.shift()?.reject(error)
+  }
+
+  #warnOfSetOption(): void {
+    if (this.#hasWarnedOfSetOption) return
+    this.#hasWarnedOfSetOption = true
+    const message = `tx.set takes no options, so a ttl has no effect, and the rows of ${this.#context.settings.label} never expire. Store a deadline, and delete what is due: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`
+    this.#context.report({ level: 'warn', event: 'log.option.unknown', message })
   }
 
   #warnIfFilling(sizeBytes: number): void {

@@ -1,21 +1,31 @@
 /** Implements {@link StoreView}, and runs the functions that get one. */
-import type { ListOptions, Row, StoreView } from './contracts.ts'
+import type { CountOptions, ListOptions, Row, StoreView } from './contracts.ts'
 import { invalid } from './errors.ts'
+import { outboxTable, parseMessageKey } from './outbox/format.ts'
 import type { StoreState } from './state.ts'
 import { valueOf } from './values.ts'
 
 export type AnyTables = Record<string, unknown>
 export type Entries = Generator<readonly [key: string, text: string], undefined>
+export type OutboxNames = ReadonlyMap<string, unknown>
 
-/** Its calls throw LogError INVALID. */
+/** The keys from `first` on that lie below `end`. Without an `end`, all from `first` on. */
+export interface KeyRange {
+  readonly first: string
+  readonly end: string | undefined
+}
+
+/** Reads the tables and outboxes that a program declares. Its calls throw LogError INVALID. */
 export class Rows {
   protected readonly state: StoreState
   readonly #tables: ReadonlySet<string>
+  readonly #outboxes: OutboxNames
   #isOver = false
 
-  constructor(state: StoreState, tables: ReadonlySet<string>) {
+  constructor(state: StoreState, tables: ReadonlySet<string>, outboxes: OutboxNames = new Map()) {
     this.state = state
     this.#tables = tables
+    this.#outboxes = outboxes
   }
 
   /** Calls the program's function. These rows cannot be used afterwards. */
@@ -23,7 +33,7 @@ export class Rows {
     try {
       const result = work(argument)
       if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return result
-      // Its late use of the argument will throw, and the caller hears of the cause already.
+      // The function will reject when it uses its argument again. The error below tells the cause.
       if (result instanceof Promise) result.catch(() => undefined)
       throw notSynchronous()
     } finally {
@@ -37,16 +47,31 @@ export class Rows {
     return text === undefined ? undefined : valueOf(text)
   }
 
-  list(table: string, options: ListOptions = {}): Row<unknown>[] {
-    this.checkRow(table, '')
-    const { prefix = '', after, limit = Infinity } = checkedListOptions(table, options)
+  list(name: string, options: ListOptions = {}): Row<unknown>[] {
+    const table = this.#tableOrOutbox(name)
+    checkListOptions(name, options)
+    const { first, end } = rangeOf(options)
+    const { limit = Infinity, reverse = false } = options
     const rows: Row<unknown>[] = []
     if (limit === 0) return rows
-    const first = after === undefined || after < prefix ? prefix : `${after}\0`
-    for (const [key, text] of this.entriesFrom(table, first)) {
-      if (!key.startsWith(prefix) || rows.push({ key, value: valueOf(text) }) === limit) break
+    for (const [key, text] of reverse
+      ? this.entriesBelow(table, end)
+      : this.entriesFrom(table, first)) {
+      if (key < first || (end !== undefined && key >= end)) break
+      const row = { key, value: valueOf(text) }
+      if (rows.push(table === name ? row : { ...row, ...parseMessageKey(key) }) === limit) break
     }
     return rows
+  }
+
+  count(name: string, options: CountOptions = {}): number {
+    const table = this.#tableOrOutbox(name)
+    if (!isRange(options))
+      throw invalid(
+        `count the table '${name}'`,
+        'its options are the strings prefix, after and before',
+      )
+    return this.countIn(table, rangeOf(options))
   }
 
   protected textAt(table: string, key: string): string | undefined {
@@ -55,6 +80,15 @@ export class Rows {
 
   protected *entriesFrom(table: string, first: string): Entries {
     return yield* this.state.tables.get(table)?.from(first) ?? []
+  }
+
+  /** In descending order. */
+  protected *entriesBelow(table: string, end: string | undefined): Entries {
+    return yield* this.state.tables.get(table)?.below(end) ?? []
+  }
+
+  protected countIn(table: string, { first, end }: KeyRange): number {
+    return this.state.tables.get(table)?.count(first, end) ?? 0
   }
 
   protected checkRunning(): void {
@@ -68,25 +102,38 @@ export class Rows {
   protected checkRow(table: unknown, key: unknown): void {
     this.checkRunning()
     if (!this.#tables.has(table as string)) {
+      if (this.#outboxes.has(table as string)) {
+        const problem = 'it is an outbox. Use send, list and count, or discard of the store'
+        throw invalid(`get, set or delete a row of '${String(table)}'`, problem)
+      }
       const known = [...this.#tables].join(', ') || 'none'
       throw invalid(`use the table '${String(table)}'`, `the option tables has ${known}`)
     }
     if (typeof key !== 'string')
       throw invalid(`use the table '${String(table)}'`, `the key is ${typeof key}, need a string`)
   }
+
+  /** The name under which the state has its rows. */
+  #tableOrOutbox(name: string): string {
+    this.checkRunning()
+    if (this.#outboxes.has(name)) return outboxTable(name)
+    this.checkRow(name, '')
+    return name
+  }
 }
 
 export function readRows<Result>(
   state: StoreState,
-  tables: ReadonlySet<string>,
+  { tables, outboxes }: { readonly tables: ReadonlySet<string>; readonly outboxes: OutboxNames },
   look: (view: StoreView<AnyTables>) => Result,
 ): Result {
   checkFunction('read', look)
-  const rows = new Rows(state, tables)
+  const rows = new Rows(state, tables, outboxes)
   return rows.lendTo(look, {
     position: state.position,
     get: (table, key) => rows.get(table, key),
-    list: (table, options) => rows.list(table, options),
+    list: (table: string, options?: ListOptions) => rows.list(table, options) as never[],
+    count: (table, options) => rows.count(table, options),
   })
 }
 
@@ -100,18 +147,44 @@ export function checkFunction(call: string, work: unknown): void {
 function notSynchronous(): Error {
   return invalid(
     'run a function that is async or returns a promise',
-    'await what it needs before the call, and emit an event for what must follow',
+    'await what it needs before the call, and send what must follow to an outbox',
   )
 }
 
-function checkedListOptions(table: string, options: ListOptions): ListOptions {
-  const { prefix = '', after = '', limit = 0, ...rest } = Object(options) as ListOptions
-  const hasOnlyKnown = Object(options) === options && Object.keys(rest).length === 0
+/** Throws LogError INVALID unless the program declares this outbox. */
+export function checkOutbox(action: string, outboxes: OutboxNames, name: unknown): void {
+  if (outboxes.has(name as string)) return
+  throw invalid(action, `the option outboxes has ${[...outboxes.keys()].join(', ') || 'none'}`)
+}
+
+function checkListOptions(table: string, options: ListOptions): void {
+  const { limit = 0, reverse = false, ...rest } = Object(options) as ListOptions
   const isCount = limit >= 0 && Math.floor(limit) === limit
-  if (hasOnlyKnown && typeof prefix === 'string' && typeof after === 'string' && isCount)
-    return options
+  if (Object(options) === options && isRange(rest) && isCount && typeof reverse === 'boolean')
+    return
   throw invalid(
     `list the table '${table}'`,
-    'its options are the strings prefix and after, and the whole number limit',
+    'its options are the strings prefix, after and before, the whole number limit, and the boolean reverse',
   )
+}
+
+function isRange(options: CountOptions): boolean {
+  const { prefix = '', after = '', before = '', ...rest } = Object(options) as CountOptions
+  const hasOnlyKnown = Object(options) === options && Object.keys(rest).length === 0
+  return hasOnlyKnown && [prefix, after, before].every((it) => typeof it === 'string')
+}
+
+function rangeOf({ prefix = '', after, before }: CountOptions): KeyRange {
+  const first = after === undefined || after < prefix ? prefix : `${after}\0`
+  const end = endOfPrefix(prefix)
+  return { first, end: before !== undefined && (end === undefined || before < end) ? before : end }
+}
+
+/** The lowest string above all that begin with `prefix`. Undefined if there is none. */
+function endOfPrefix(prefix: string): string | undefined {
+  for (let index = prefix.length - 1; index >= 0; index--) {
+    const code = prefix.charCodeAt(index)
+    if (code < 0xffff) return prefix.slice(0, index) + String.fromCharCode(code + 1)
+  }
+  return undefined
 }

@@ -448,6 +448,7 @@ test('every method of both libraries belongs to a role', () => {
     readers: 0,
     removeReader: 0,
     transact: 0,
+    discard: 0,
     subscribe: 0,
     subscribers: 0,
     removeSubscriber: 0,

@@ -206,6 +206,7 @@ export function logPresets(name: string): Presets {
           'openReader',
           'removeReader',
           'transact',
+          'discard',
           'subscribers',
           'removeSubscriber',
         ],

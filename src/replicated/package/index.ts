@@ -58,11 +58,18 @@ export { checkStateMachine, openLog, openStateMachine, openStore } from './open.
 export { TransactionError } from '../../store/index.ts'
 export type {
   AnyStore,
+  CountOptions,
   EmittedEvent,
   Frozen,
   ListOptions,
+  MessageOf,
+  Outbox,
+  OutboxMessage,
+  OutboxName,
+  OutboxOptions,
   ReadableStore,
   Row,
+  RowKey,
   RowWrite,
   StoredTransaction,
   StoreEraseOptions,
@@ -75,6 +82,7 @@ export type {
   TableReader,
   Transaction,
   TransactOptions,
+  WaitingMessage,
   TransactionErrorCode,
 } from '../../store/index.ts'
 export type { Store, StoreOptions } from '../open-store.ts'

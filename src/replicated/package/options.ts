@@ -51,6 +51,7 @@ const { exclusive: _exclusive, batchBytesMax: _batchBytesMax, ...SHARED_WITH_STO
 export const STORE_OPTIONS: Rules<StoreOptions<object>> = {
   ...SHARED_WITH_STORES,
   tables: CHECKED_LATER,
+  outboxes: CHECKED_LATER,
   subscribers: CHECKED_LATER,
   create: CHECKED_LATER,
   keepIdsMs: CHECKED_LATER,

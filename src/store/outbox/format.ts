@@ -1,0 +1,57 @@
+/**
+ * How outboxes are stored: as ordinary rows, so that snapshots, backups and Highwater 0.6 need not know
+ * them. Their tables have a ':' in the name, which no program can declare. See
+ * docs/internals/store-format.md.
+ */
+import { sha256 } from '../format.ts'
+
+/** Maps the name of each outbox that has ever had a message to its last sequence. */
+export const SEQUENCES_TABLE = 'highwater:outboxes'
+export const MESSAGE_ID = /^[0-9a-f]{32}$/
+
+const TABLE_PREFIX = 'outbox:'
+const SEQUENCE_DIGITS = 16
+/** However wrong a clock is, it leaves half of the safe integers for later messages. */
+const CLOCK_SEQUENCE_MAX = 2 ** 52
+
+/** The table with the waiting messages of an outbox. */
+export function outboxTable(outbox: string): string {
+  return TABLE_PREFIX + outbox
+}
+
+/** The outbox whose messages a table has, or null for any other table. */
+export function outboxOf(table: string): string | null {
+  return table.startsWith(TABLE_PREFIX) ? table.slice(TABLE_PREFIX.length) : null
+}
+
+/** False for the tables in which the store keeps outboxes. */
+export function isProgramTable(table: string): boolean {
+  return !table.includes(':')
+}
+
+/** The keys of an outbox sort in the order in which its messages were sent. */
+export function messageKey(sequence: number, id: string): string {
+  return `${String(sequence).padStart(SEQUENCE_DIGITS, '0')}-${id}`
+}
+
+export function parseMessageKey(key: string): { id: string; sequence: number } {
+  return { id: key.slice(SEQUENCE_DIGITS + 1), sequence: Number(key.slice(0, SEQUENCE_DIGITS)) }
+}
+
+/**
+ * A counter alone would go back with a restore, and a receiver that compares sequences would then drop
+ * new messages as old ones. So a sequence is also at least the time in microseconds.
+ */
+export function nextSequence(last: number, wallMs: number): number {
+  return Math.max(last + 1, Math.min(Math.floor(wallMs) * 1000, CLOCK_SEQUENCE_MAX))
+}
+
+/**
+ * An id that is the same each time its transaction runs, also after a restore.
+ *
+ * @param origin the hash of the transaction's request, or the id of the message whose `done` it runs
+ * @param index counts what the transaction has sent to this outbox before
+ */
+export function derivedId(storeId: string, origin: string, outbox: string, index: number): string {
+  return sha256(`${storeId},${origin},${outbox},${index}`, 'hex').slice(0, 32)
+}

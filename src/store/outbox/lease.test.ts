@@ -1,0 +1,201 @@
+/** Several instances of a replicated store share an outbox. */
+import { describe, expect, test } from 'vitest'
+import { replicated } from '../store-world.fixture.ts'
+import type { Place } from '../store-world.fixture.ts'
+import {
+  bookedIn,
+  failing,
+  hanging,
+  openOn,
+  Receiver,
+  send,
+  SENDS_ONLY,
+  waitingIn,
+} from './outbox.fixture.ts'
+import type { MailOptions } from './outbox.fixture.ts'
+
+/** The instance on the machine 'holder' has the lease and all these messages, and 'other' waits. */
+async function holderAndOther(
+  place: Place,
+  letters: string,
+  answer: Receiver['answer'],
+  more?: MailOptions,
+) {
+  const [first, second] = [new Receiver(answer), new Receiver()]
+  const holder = await openOn(place, 'holder', first.options(more))
+  await send(holder.store, letters)
+  await place.world.sleep(100)
+  const other = await openOn(place, 'other', second.options(more))
+  return { first, second, holder, other }
+}
+
+test(
+  'three instances hand out each message once, and write nothing while none waits',
+  replicated(async (place) => {
+    const { world, events } = place
+    const receiver = new Receiver(() => world.sleep(300))
+    const stores = []
+    for (const name of 'abc') stores.push((await openOn(place, name, receiver.options())).store)
+    for (const [index, letter] of Array.from('abcdefghi').entries()) {
+      await send(stores[index % 3]!, letter)
+      await world.sleep(700 * (index % 5))
+    }
+    await world.sleep(3000)
+    const store = stores[0]!
+    const { end } = store.log
+    await world.sleep(120_000)
+    expect([receiver.values, bookedIn(store), store.log.end, events()]).toEqual([
+      'abcdefghi',
+      'abcdefghi',
+      end,
+      [],
+    ])
+  }),
+)
+
+describe('with a second instance', { tags: 'ci' }, () => {
+  test(
+    'a holder keeps the lease during a long handler, also through a snapshot and an erasure',
+    replicated(async (place) => {
+      const { world, events } = place
+      const { first, second, holder, other } = await holderAndOther(place, 'a', () =>
+        world.sleep(25_000),
+      )
+      await holder.store.erase()
+      await other.store.snapshot()
+      await openOn(place, 'new', second.options())
+      await world.sleep(30_000)
+      expect([first.values, second.values, bookedIn(other.store), events()]).toEqual([
+        'a',
+        '',
+        'a',
+        [],
+      ])
+    }),
+  )
+
+  test(
+    'a dead holder is replaced within 10 s, whatever the wall clocks say',
+    replicated(async (place) => {
+      const { world } = place
+      const { second, holder, other } = await holderAndOther(place, 'ab', hanging)
+      world.machine('other').jumpWall(1e9)
+      await world.sleep(4000)
+      expect(second.values).toBe('')
+      world.machine('other').jumpWall(-2e9)
+      holder.process.kill()
+      await world.sleep(10_000)
+      expect([second.values, bookedIn(other.store)]).toEqual(['ab', 'ab'])
+    }),
+  )
+
+  test(
+    'a holder that closes is replaced at once, and nothing is repeated',
+    replicated(async (place) => {
+      const { world } = place
+      const { first, second, holder } = await holderAndOther(place, 'abc', () => world.sleep(3000))
+      await holder.store.close()
+      await world.sleep(100)
+      expect([first.values, second.values]).toEqual(['a', 'bc'])
+    }),
+  )
+
+  test(
+    'a holder that is cut off is aborted before another begins, and can close',
+    replicated(async (place) => {
+      const { world, events } = place
+      const { first, second, holder } = await holderAndOther(place, 'a', hanging)
+      let wasAborted: boolean | undefined
+      second.answer = () => (wasAborted = first.calls[0]?.signal.aborted)
+      world.world.network.partition([world.machine('holder')], [world.node(1).machine])
+      await world.sleep(10_000)
+      expect([wasAborted, events()]).toEqual([true, ['log.outbox.aborted']])
+      await holder.store.close()
+    }),
+  )
+
+  test(
+    'a holder that comes back late books nothing twice, and a receiver can tell that it is late',
+    replicated(async (place) => {
+      const { world } = place
+      let index = { sequence: 0, value: '' }
+      const late = Promise.withResolvers<void>()
+      const put = (mail: typeof index) =>
+        void (index = mail.sequence > index.sequence ? mail : index)
+      const { first, second, holder, other } = await holderAndOther(place, 'ab', (mail) =>
+        late.promise.then(() => put(mail)),
+      )
+      second.answer = put
+      holder.process.freeze()
+      await world.sleep(10_000)
+      late.resolve()
+      await world.sleep(100)
+      holder.process.thaw()
+      await world.sleep(10_000)
+      expect([first.values, second.values, index.value, bookedIn(holder.store)]).toEqual([
+        'a',
+        'ab',
+        'b',
+        'ab',
+      ])
+      expect([waitingIn(other.store), place.events()]).toEqual(['', ['log.outbox.orphaned']])
+    }),
+  )
+
+  test.each([1, 4])(
+    'a new kind of message gets from a busy old release to the new one (concurrency %i)',
+    (concurrency) =>
+      replicated(async (place) => {
+        const { world } = place
+        const old = ({ value }: { value: string }) => (value === 'N' ? failing() : world.sleep(300))
+        const { second, other } = await holderAndOther(place, `N${'a'.repeat(100)}`, old, {
+          concurrency,
+        })
+        await world.sleep(5000)
+        expect([second.values[0], bookedIn(other.store)]).toEqual(['N', `N${'a'.repeat(100)}`])
+        expect(new Set(place.events())).toEqual(new Set(['log.outbox.failed']))
+      })(),
+  )
+
+  test(
+    'a holder whose handler hangs lets another try',
+    replicated(async (place) => {
+      const { second } = await holderAndOther(place, 'a', hanging, { timeoutMs: 5000 })
+      await place.world.sleep(5500)
+      expect(second.values).toBe('a')
+    }),
+  )
+
+  test(
+    'a message that fails everywhere does not hold up the others',
+    replicated(async (place) => {
+      const { world } = place
+      const answer = ({ value }: { value: string }) =>
+        value === 'X' ? failing() : world.sleep(1000)
+      const { first, second, other } = await holderAndOther(place, `X${'a'.repeat(400)}`, answer, {
+        concurrency: 4,
+      })
+      second.answer = answer
+      await world.sleep(110_000)
+      expect([
+        waitingIn(other.store),
+        (first.values + second.values).replaceAll('X', '').length,
+      ]).toEqual(['X', 400])
+    }),
+  )
+
+  test(
+    'an instance without a handler leaves the messages to one that comes later',
+    replicated(async (place) => {
+      const { open, world } = place
+      const [sender] = await Promise.all([open(SENDS_ONLY), open()])
+      await send(sender, 'ab')
+      const { end } = sender.log
+      await world.sleep(20_000)
+      expect([waitingIn(sender), sender.log.end]).toEqual(['ab', end])
+      await open(new Receiver().options())
+      await world.sleep(100)
+      expect(bookedIn(sender)).toBe('ab')
+    }),
+  )
+})

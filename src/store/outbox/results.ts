@@ -1,0 +1,147 @@
+/**
+ * Keeps what the handler of one outbox has returned until it is stored: a transaction deletes the
+ * message's row and runs `done`. One that fails is tried again, and the handler is not.
+ *
+ * It needs no lease. If two instances have a result for one message, the second finds no row.
+ */
+import { retryDelayMs } from '../../base/index.ts'
+import { Wakeup } from '../../io/index.ts'
+import { describeThrown } from '../errors.ts'
+import type { StoreContext } from '../host.ts'
+import type { Transactor } from '../transactor.ts'
+import type { Handler, Message } from './settings.ts'
+
+export const RETRY_MS = { first: 100, max: 30_000 }
+
+/** What the parts that handle one outbox share. */
+export interface OutboxContext extends StoreContext {
+  readonly name: string
+  /** Such as "the outbox 'payouts' of the store ./wallet". */
+  readonly label: string
+  readonly handler: Handler
+  readonly transactor: Transactor
+}
+
+interface Result {
+  readonly key: string
+  readonly message: Message
+  readonly value: unknown
+  failureCount: number
+  dueMs: number
+  /** An earlier transaction for it has failed in such a way that it may be stored. */
+  mayBeStored: boolean
+}
+
+export class Results {
+  readonly #context: OutboxContext
+  readonly #onProgress: () => void
+  /** In the order in which the handlers have returned. */
+  readonly #waiting = new Set<Result>()
+  readonly #wakeup: Wakeup
+  readonly #ended: Promise<void>
+  #failedCount = 0
+  #isClosing = false
+
+  constructor(context: OutboxContext, onProgress: () => void) {
+    this.#context = context
+    this.#onProgress = onProgress
+    this.#wakeup = new Wakeup(context.io.clock)
+    this.#ended = this.#run()
+  }
+
+  get count(): number {
+    return this.#waiting.size
+  }
+
+  /** Of those that wait, how many have failed before. */
+  get failedCount(): number {
+    return this.#failedCount
+  }
+
+  /** True unless a result is on its way to the log for the first time. */
+  get isAtRest(): boolean {
+    return this.#failedCount >= (this.#isOrdered ? Math.min(1, this.count) : this.count)
+  }
+
+  get #isOrdered(): boolean {
+    return this.#context.handler.concurrency === 1
+  }
+
+  add(key: string, message: Message, value: unknown): void {
+    this.#waiting.add({ key, message, value, failureCount: 0, dueMs: 0, mayBeStored: false })
+    this.#wakeup.wake()
+  }
+
+  /** Tries once more to store all results. Add none afterwards. */
+  close(): Promise<void> {
+    this.#isClosing = true
+    this.#wakeup.wake()
+    return this.#ended
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#context.io
+    while (!this.#isClosing) {
+      const nowMs = clock.monotonicMs()
+      const due: Result[] = []
+      let nextMs = Infinity
+      for (const result of this.#waiting) {
+        if (result.dueMs <= nowMs) due.push(result)
+        else {
+          nextMs = Math.min(nextMs, result.dueMs)
+          if (this.#isOrdered) break
+        }
+      }
+      if (due.length > 0) await this.#storeAll(due, false)
+      else await this.#wakeup.sleep(Math.ceil(nextMs - nowMs))
+    }
+    await this.#storeAll([...this.#waiting], true)
+  }
+
+  /** A full disk fails them all alike, so those with the same error share a report. */
+  async #storeAll(results: readonly Result[], isLastTry: boolean): Promise<void> {
+    const { io, label, report } = this.#context
+    const idsByError = new Map<string, string[]>()
+    const onFailure = (result: Result, error: unknown): void => {
+      if (result.failureCount === 0) this.#failedCount += 1
+      const delayMs = retryDelayMs(result.failureCount++, RETRY_MS.max, RETRY_MS.first)
+      result.dueMs = io.clock.monotonicMs() + delayMs
+      result.mayBeStored ||= Reflect.get(Object(error) as object, 'mayBeStored') === true
+      const text = describeThrown(error)
+      const ids = idsByError.get(text) ?? []
+      idsByError.set(text, ids)
+      ids.push(result.message.id)
+    }
+    await Promise.all(
+      results.map((it) => this.#store(it).catch((error: unknown) => onFailure(it, error))),
+    )
+    for (const [text, [id, ...others]] of idsByError) {
+      const subject = `the message ${id}${others.length > 0 ? ` and ${others.length} more` : ''}`
+      const next = isLastTry
+        ? 'The store closes, so handle will run again'
+        : 'That is tried again, without running handle'
+      const message = `Cannot run done and delete ${subject} in ${label}. ${next}: ${text}`
+      report({ level: 'error', event: 'log.outbox.unfinished', message })
+    }
+    this.#onProgress()
+  }
+
+  async #store(result: Result): Promise<void> {
+    const { name, label, handler, transactor, report } = this.#context
+    const { key, message, value } = result
+    const removal = { outbox: name, key, mustBeFirst: this.#isOrdered }
+    const outcome = await transactor.removeMessage(removal, (tx) =>
+      handler.done(tx, value, message),
+    )
+    // An earlier result has failed. This one follows it in the next round.
+    if (outcome === 'notFirst') return
+    this.#waiting.delete(result)
+    if (result.failureCount > 0) this.#failedCount -= 1
+    if (outcome === 'removed') return
+    const cause = result.mayBeStored
+      ? 'Probably the attempt that seemed to fail has stored it. Otherwise it was discarded, or another instance has handled it too'
+      : 'It was discarded, or another instance has handled it too. So done does not get this result'
+    const text = `The message ${message.id} was handled, but is no longer in ${label}. ${cause}`
+    report({ level: 'warn', event: 'log.outbox.orphaned', message: text })
+  }
+}

@@ -1,0 +1,51 @@
+/** Checks the option `outboxes`. */
+import type { OptionNames } from '../../machine/index.ts'
+import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
+import { invalid, refuseUnknown } from '../errors.ts'
+import type { AnyTables } from '../view.ts'
+
+const OUTBOX_OPTIONS: OptionNames<OutboxOptions<AnyTables, unknown>> = {
+  handle: true,
+  done: true,
+  concurrency: true,
+  timeoutMs: true,
+}
+const CONCURRENCY_MAX = 10_000
+const TIMEOUT_MS = { byDefault: 30_000, max: 86_400_000 }
+
+export type Message = OutboxMessage<unknown>
+
+/** The options of an outbox whose messages this instance handles. */
+export interface Handler {
+  readonly handle: (message: Message) => unknown
+  readonly done: (tx: Transaction<AnyTables>, result: unknown, message: Message) => unknown
+  readonly concurrency: number
+  readonly timeoutMs: number
+}
+
+/** Null for an outbox to which this instance only sends. Throws LogError INVALID. */
+export function handlerOf(name: string, unchecked: unknown): Handler | null {
+  const action = `open the outbox '${name}'`
+  refuseUnknown(action, unchecked, OUTBOX_OPTIONS)
+  const options = unchecked as Readonly<Record<string, unknown>>
+  const { handle, done = () => {} } = options
+  if (handle === undefined && Object.keys(options).length === 0) return null
+  if (typeof handle !== 'function')
+    throw invalid(action, `handle is ${typeof handle}, need a function. Pass {} to only send`)
+  if (typeof done !== 'function') throw invalid(action, `done is ${typeof done}, need a function`)
+  if (Reflect.get(done, Symbol.toStringTag) !== undefined)
+    throw invalid(action, 'done runs in a transaction, and must be synchronous. Await in handle')
+  const wholeNumber = (key: string, byDefault: number, max: number): number => {
+    const value = options[key] ?? byDefault
+    if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max)
+      return value
+    const found = typeof value === 'number' ? value : typeof value
+    throw invalid(action, `${key} is ${found}, need a whole number from 1 to ${max}`)
+  }
+  return {
+    handle: (handle as Handler['handle']).bind(options),
+    done: (done as Handler['done']).bind(options),
+    concurrency: wholeNumber('concurrency', 1, CONCURRENCY_MAX),
+    timeoutMs: wholeNumber('timeoutMs', TIMEOUT_MS.byDefault, TIMEOUT_MS.max),
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * Hands the messages of one outbox to its handler, in one instance, and retries those that fail.
+ *
+ * It takes the rows in the order of their keys. Each row that it has taken, and that still exists, is in
+ * exactly one place: with a running handler, among the retries, or among the results. So none is skipped.
+ */
+import { assert, retryDelayMs } from '../../base/index.ts'
+import { nextTurn, Wakeup, within } from '../../io/index.ts'
+import type { Timer } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import { describeThrown } from '../errors.ts'
+import type { SortedMap } from '../sorted-map.ts'
+import { valueOf } from '../values.ts'
+import { outboxTable, parseMessageKey } from './format.ts'
+import type { Lease } from './lease.ts'
+import { Results, RETRY_MS } from './results.ts'
+import type { OutboxContext } from './results.ts'
+
+/** No new message starts while so many wait for their deletion, or for a retry. */
+const RESULTS_MAX = 1000
+const RETRIES_MAX = 1000
+const CLOSE_WAIT_MS = 5000
+/** Handlers that return at once follow each other without a turn of the event loop for this long. */
+const SLICE_MS = 10
+/**
+ * How long a message may fail in a busy instance until that steps aside. Stepping aside holds up the
+ * other messages, so this doubles each time, until it has helped.
+ */
+const PATIENCE_MS = { first: 3000, max: 300_000 }
+
+/** A message that this instance has taken, and has not handled yet. */
+interface Task {
+  readonly key: string
+  attemptCount: number
+  readonly takenMs: number
+  /** When its next attempt may start. */
+  dueMs: number
+}
+
+export class Worker {
+  readonly #context: OutboxContext
+  /** Null in an embedded store, whose only writer has the directory's lock. */
+  readonly #lease: Lease | null
+  readonly #wakeup: Wakeup
+  readonly #results: Results
+  readonly #running = new Map<Task, { readonly stop: AbortController; readonly timer: Timer }>()
+  readonly #retries = new Set<Task>()
+  #runningRetryCount = 0
+  /** The waiting messages, as of the last step. Undefined if there are none. */
+  #rows: SortedMap<string> | undefined
+  #lastTakenKey = ''
+  /** The state's revision when the retries were last compared with its rows. */
+  #prunedRevision = -1
+  #patienceMs = PATIENCE_MS.first
+  /** It starts no handler, and releases the lease when the running ones have ended. */
+  #isSteppingAside = false
+  /** Set by `close`. It is resolved when no handler runs. */
+  #closing: PromiseWithResolvers<void> | null = null
+  #isStopped = false
+
+  constructor(context: OutboxContext, lease: Lease | null) {
+    this.#context = context
+    this.#lease = lease
+    this.#wakeup = new Wakeup(context.io.clock)
+    this.#results = new Results(context, this.#wakeup.wake)
+    void this.#run()
+  }
+
+  /** It never rejects. A handler that hangs, or that closes the store itself, only delays it. */
+  async close(): Promise<void> {
+    const { io, machine } = this.#context
+    this.#closing = Promise.withResolvers()
+    if (this.#running.size > 0) await within(io.clock, CLOSE_WAIT_MS, this.#closing.promise)
+    this.#abortAll(`the store closes, and has waited ${CLOSE_WAIT_MS} ms`)
+    await this.#results.close()
+    this.#stop()
+    await this.#lease?.close(machine)
+  }
+
+  async #run(): Promise<void> {
+    const { io, machine } = this.#context
+    const { clock } = io
+    // A handler may use the variable that gets the store.
+    await nextTurn(clock)
+    const onChange = (): boolean => {
+      this.#wakeup.wake()
+      return this.#isStopped
+    }
+    // It rejects when the machine has failed or is closed.
+    machine.waitFor(onChange).catch(() => this.#stop())
+    for (let sliceEndMs = 0; !this.#isStopped;) {
+      try {
+        await this.#wakeup.sleep(Math.max(0, Math.ceil(this.#step() - clock.monotonicMs())))
+      } catch (error) {
+        // A machine that has failed throws at each use of its state, and has reported why.
+        if (!(error instanceof LogError)) throw error
+        return this.#stop()
+      }
+      if (clock.monotonicMs() < sliceEndMs) continue
+      await nextTurn(clock)
+      sliceEndMs = clock.monotonicMs() + SLICE_MS
+    }
+  }
+
+  #stop(): void {
+    this.#isStopped = true
+    this.#abortAll('the store has stopped')
+    this.#wakeup.wake()
+  }
+
+  /** Does all that is due. Returns the time of the next step, if nothing wakes the loop before. */
+  #step(): number {
+    const { machine, io, name } = this.#context
+    const lease = this.#lease
+    const { wake } = this.#wakeup
+    const { state } = machine
+    const rows = (this.#rows = state.tables.get(outboxTable(name)))
+    const nowMs = io.clock.monotonicMs()
+    lease?.noticeSnapshot(state, machine.appliedEnd)
+    if (lease?.isHeld === false) {
+      this.#abortAll('this instance has lost the lease')
+      this.#isSteppingAside = false
+    }
+    if (state.revision !== this.#prunedRevision) this.#pruneRetries()
+    this.#prunedRevision = state.revision
+    if (this.#isSteppingAside && this.#running.size === 0 && this.#results.isAtRest)
+      this.#isSteppingAside = lease?.stepAside(machine, wake) === false
+    let task = this.#nextTask(nowMs)
+    // A handler may block until the lease has ended.
+    for (; task !== undefined && this.#lease?.isHeld !== false; task = this.#nextTask(nowMs))
+      this.#start(task, rows?.get(task.key))
+    const isBusy = lease?.isHeld === true && this.#running.size + this.#results.count > 0
+    let nextMs = lease?.maintain(machine, isBusy || task !== undefined, wake) ?? Infinity
+    for (const { dueMs } of this.#retries) if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
+    return nextMs
+  }
+
+  /** Forgets the failed messages that another instance has handled, or that were discarded. */
+  #pruneRetries(): void {
+    for (const task of this.#retries) {
+      if (this.#rows?.get(task.key) !== undefined) continue
+      this.#retries.delete(task)
+      this.#patienceMs = PATIENCE_MS.first
+    }
+  }
+
+  /** The message that should start now, if there is one. It changes nothing. */
+  #nextTask(nowMs: number): Task | undefined {
+    const { concurrency } = this.#context.handler
+    const results = this.#results
+    if (this.#closing !== null || this.#isSteppingAside || results.count >= RESULTS_MAX) return
+    // A result that cannot be stored keeps its place, so a full disk or a bug in `done` stops the rest.
+    if (this.#running.size + results.failedCount >= concurrency) return
+    let retry: Task | undefined
+    for (const task of this.#retries) if (task.dueMs <= (retry?.dueMs ?? nowMs)) retry = task
+    // Retries that hang must leave places for new messages.
+    if (retry !== undefined && this.#runningRetryCount < concurrency / 2) return retry
+    if (this.#retries.size >= (concurrency === 1 ? 1 : RETRIES_MAX)) return retry
+    const key = this.#rows?.from(`${this.#lastTakenKey}\0`).next().value?.[0]
+    return key === undefined ? retry : { key, attemptCount: 0, takenMs: nowMs, dueMs: nowMs }
+  }
+
+  #start(task: Task, text: string | undefined): void {
+    assert(text !== undefined, 'A handler gets only a message that is durable and still waits')
+    const { io, handler } = this.#context
+    if (this.#retries.delete(task)) this.#runningRetryCount += 1
+    else this.#lastTakenKey = task.key
+    const stop = new AbortController()
+    const { signal } = stop
+    const attempt = ++task.attemptCount
+    const message = { ...parseMessageKey(task.key), value: valueOf(text), attempt, signal }
+    const timer = io.clock.after(handler.timeoutMs, () => {
+      const problem = `It has run longer than its timeoutMs of ${handler.timeoutMs}`
+      this.#onFailure(task, problem)
+      stop.abort(new DOMException(problem, 'TimeoutError'))
+    })
+    this.#running.set(task, { stop, timer })
+    // A handler may return because its signal has fired, so nothing counts after that.
+    new Promise((resolve) => resolve(handler.handle(Object.freeze(message)))).then(
+      (result) => {
+        if (signal.aborted) return
+        this.#end(task)
+        this.#results.add(task.key, message, result)
+        if (attempt > 1 && this.#retries.size === 0) this.#patienceMs = PATIENCE_MS.first
+      },
+      (error: unknown) => {
+        if (!signal.aborted) this.#onFailure(task, describeThrown(error))
+      },
+    )
+  }
+
+  #end(task: Task): void {
+    this.#running.get(task)?.timer.cancel()
+    this.#running.delete(task)
+    if (task.attemptCount > 1) this.#runningRetryCount -= 1
+    if (this.#running.size === 0) this.#closing?.resolve()
+    this.#wakeup.wake()
+  }
+
+  #retryAt(task: Task, dueMs: number): void {
+    this.#end(task)
+    task.dueMs = dueMs
+    this.#retries.add(task)
+    // Its row may have gone while the handler ran.
+    this.#prunedRevision = -1
+  }
+
+  #onFailure(task: Task, problem: string): void {
+    const { io, label, report } = this.#context
+    const nowMs = io.clock.monotonicMs()
+    const delayMs = retryDelayMs(task.attemptCount - 1, RETRY_MS.max, RETRY_MS.first)
+    this.#retryAt(task, nowMs + delayMs)
+    const message = `Attempt ${task.attemptCount} to handle the message ${parseMessageKey(task.key).id} in ${label} has failed. It is tried again in ${delayMs} ms, unless it is discarded: ${problem}`
+    report({ level: 'error', event: 'log.outbox.failed', message })
+    if (this.#lease === null || this.#isSteppingAside) return
+    if (nowMs - Math.max(task.takenMs, this.#lease.heldSinceMs) < this.#patienceMs) return
+    this.#isSteppingAside = true
+    this.#patienceMs = Math.min(2 * this.#patienceMs, PATIENCE_MS.max)
+  }
+
+  #abortAll(cause: string): void {
+    if (this.#running.size === 0) return
+    const { label, report } = this.#context
+    const message = `Handlers of ${label} are aborted, because ${cause}. Their ${this.#running.size} messages will be handled again`
+    report({ level: 'warn', event: 'log.outbox.aborted', message })
+    for (const [task, { stop }] of this.#running) {
+      this.#retryAt(task, 0)
+      stop.abort(new DOMException(`The handler is aborted, because ${cause}`, 'AbortError'))
+    }
+  }
+}
