@@ -6,6 +6,47 @@
 import type { LogError } from '../log/index.ts'
 import type { Serializer } from './contracts.ts'
 
+/** For a state that cannot change while it is encoded, and whose snapshot is held in one Buffer. */
+export interface WholeFormat<State> {
+  /**
+   * The parts of a snapshot, which may be views on the state. The event loop may turn between the
+   * parts of a generator, so a large state should use one. Nothing is applied meanwhile.
+   */
+  encode(state: State): Iterable<Buffer>
+  decode(bytes: Buffer): State
+}
+
+/**
+ * For a state whose snapshot is written while changes are applied, and is never in memory as a whole.
+ * Equal states must give equal bytes, because the copies of a replicated machine compare them.
+ */
+export interface StreamedFormat<State> {
+  /** It must be quick at any size. Several frozen states may exist at once. */
+  freeze(state: State): FrozenState
+  decoder(): StateDecoder<State>
+  /** About the size of the state's snapshot. It is asked after each change. */
+  sizeOf(state: State): number
+}
+
+/** A state as it was at one moment, whatever has been applied since. */
+export interface FrozenState {
+  /**
+   * Each call gives the same bytes, also while another is being iterated. A part takes a few
+   * milliseconds at most, and is never changed afterwards.
+   */
+  parts(): Iterable<Buffer>
+  /** It is called once, and no part is taken after it. */
+  release(): void
+}
+
+/** A snapshot's checksum is known only at its end. So a decoder may get garbage, and be dropped. */
+export interface StateDecoder<State> {
+  /** The chunks are cut anywhere. It must keep no reference to them. */
+  write(chunk: Buffer): void
+  /** It is called only for a whole snapshot. */
+  end(): State
+}
+
 /** The code of one version. No function may change its behaviour once it is released. */
 export interface VersionCode<State extends object = object, Change = unknown> {
   readonly version: number
@@ -15,14 +56,7 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   migrate?(state: never): State
   /** `encode` returns bytes of its own, and the result of `decode` keeps no reference to its bytes. */
   readonly changeFormat: Serializer<Change>
-  readonly stateFormat: {
-    /**
-     * The parts of a snapshot, which may be views on the state. The event loop may turn between the
-     * parts of a generator, so a large state should use one. Nothing is applied meanwhile.
-     */
-    encode(state: State): Iterable<Buffer>
-    decode(bytes: Buffer): State
-  }
+  readonly stateFormat: WholeFormat<State> | StreamedFormat<State>
   /**
    * The writer applies the very object that it has committed, and does not decode its record. That
    * object must have the same effect as the decoded one, and nobody may modify it.
@@ -32,8 +66,6 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   readonly listsFields?: boolean
   /** Tells which changes count although they were written for an earlier version. */
   takesEarlierChange?(bytes: Buffer | null): boolean
-  /** What two instances compare deeply to tell whether their states are equal. Default: the state. */
-  comparable?(state: State): unknown
 }
 
 export interface BuiltInMachine<

@@ -58,7 +58,7 @@ export class GuardedRules extends Rules {
   override *encodeInSteps(state: object, isSnapshot: boolean): Generator<void, EncodedState> {
     if (this.#options.stateFormat === undefined) return yield* this.#encodeJson(state, isSnapshot)
     const [encoded = Buffer.of()] = this.call('INVALID', ENCODE_STATE, () =>
-      this.code.stateFormat.encode(state),
+      this.wholeFormat.encode(state),
     )
     this.checkSize(encoded.length)
     if (!isSnapshot || !this.mayDecodeCopies) return { parts: [encoded], loss: null }

@@ -1,6 +1,6 @@
 /** What the embedded and the replicated log share. See README.md. */
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
-export type { BuiltInMachine } from './built-in.ts'
+export type { BuiltInMachine, FrozenState, StateDecoder } from './built-in.ts'
 export {
   abortable,
   aborted,

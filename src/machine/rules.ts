@@ -5,7 +5,7 @@
 import { LogError } from '../log/index.ts'
 import type { LogErrorCode } from '../log/index.ts'
 import type { RecordDraft } from '../records/index.ts'
-import type { VersionCode } from './built-in.ts'
+import type { StreamedFormat, VersionCode, WholeFormat } from './built-in.ts'
 import { deepCopy } from './encoding/deep-copy.ts'
 import { fieldsOf } from './fingerprint.ts'
 import { changeRecordsOf } from './format.ts'
@@ -64,6 +64,9 @@ export class Rules {
   readonly sharesMigrate: boolean = false
   /** True if the version before has a schema, and this one does not name the option. */
   readonly dropsSchema: boolean = false
+  /** Null if a snapshot is encoded and decoded as a whole. */
+  readonly streamedFormat: StreamedFormat<object> | null
+  protected readonly wholeFormat: WholeFormat<object>
   protected readonly path: string
   protected readonly recordOf: (value: Buffer) => RecordDraft
   protected readonly code: VersionCode
@@ -74,6 +77,9 @@ export class Rules {
     this.path = path
     this.recordOf = changeRecordsOf(code.version)
     this.code = code
+    const format = code.stateFormat
+    this.streamedFormat = 'freeze' in format ? format : null
+    this.wholeFormat = 'freeze' in format ? asWholeFormat(format) : format
   }
 
   /** The initial state, as a snapshot would restore it. */
@@ -91,7 +97,7 @@ export class Rules {
    * @param _isSnapshot the bytes will be stored, so a program's format must be checked
    */
   *encodeInSteps(state: object, _isSnapshot: boolean): Generator<void, EncodedState> {
-    const encoded = this.code.stateFormat.encode(state)
+    const encoded = this.wholeFormat.encode(state)
     const parts: Buffer[] = []
     let sizeBytes = 0
     for (const part of encoded) {
@@ -124,11 +130,6 @@ export class Rules {
   /** The part of the state that a fingerprint's checksum covers, or null if it gets no checksum. */
   storedPartOf(_state: object): object | null {
     return null
-  }
-
-  /** See {@link VersionCode.comparable}. */
-  comparable(state: object): unknown {
-    return this.code.comparable?.(state) ?? state
   }
 
   /** Takes the state of the previous version, and may change it. Throws LogError INVALID. */
@@ -188,7 +189,7 @@ export class Rules {
   }
 
   protected decode(code: LogErrorCode, what: string, bytes: Buffer): object {
-    return this.call(code, `decode ${what}`, () => this.code.stateFormat.decode(bytes))
+    return this.call(code, `decode ${what}`, () => this.wholeFormat.decode(bytes))
   }
 
   protected checkSize(sizeBytes: number): void {
@@ -208,6 +209,25 @@ export class Rules {
   protected error(code: LogErrorCode, action: string, cause: unknown): LogError {
     const reason = cause instanceof Error ? cause.message : String(cause)
     return new LogError(code, `Cannot ${action} in ${this.path}: ${reason}`, cause)
+  }
+}
+
+/** For the small states that are copied at an opening, such as the initial one. */
+function asWholeFormat(format: StreamedFormat<object>): WholeFormat<object> {
+  return {
+    *encode(state) {
+      const frozen = format.freeze(state)
+      try {
+        yield* frozen.parts()
+      } finally {
+        frozen.release()
+      }
+    },
+    decode(bytes) {
+      const decoder = format.decoder()
+      decoder.write(bytes)
+      return decoder.end()
+    },
   }
 }
 

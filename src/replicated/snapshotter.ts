@@ -189,7 +189,8 @@ export class Snapshotter {
     const comparable = (bytes: Buffer): object => {
       const { upgrades, state } = splitSnapshot(bytes)
       const rules = this.#definition.rulesOf(versionAt(upgrades, Infinity), 'its snapshot')
-      return [upgrades, rules.comparable(rules.decodeState(state))]
+      const decoded = rules.decodeState(state)
+      return [upgrades, rules.streamedFormat ? rules.encodeState(decoded) : decoded]
     }
     return (
       a.equals(b) ||

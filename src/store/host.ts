@@ -13,7 +13,7 @@ import { missingStore, notThisStore } from './errors.ts'
 import { decodeRecord, encodeRecord } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import type { Settings } from './settings.ts'
-import { decodeState, encodeState } from './snapshot.ts'
+import { freezeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
 
 export type StoreMachine = AnyStateMachine<StoreState, StoreRecord>
@@ -64,15 +64,19 @@ export function rulesOf(
     changeFormat: { encode: encodeRecord, decode: decodeRecord },
     reusesChanges: true,
     stateFormat: {
-      encode: encodeState,
-      decode(bytes) {
-        onApplied(null)
-        return decodeState(bytes)
+      freeze: freezeState,
+      decoder() {
+        const decoder = stateDecoder()
+        return {
+          write: (chunk) => decoder.write(chunk),
+          end() {
+            onApplied(null)
+            return decoder.end()
+          },
+        }
       },
+      sizeOf: (state) => state.sizeBytes,
     },
-    // The rows lie in private fields, which a deep comparison cannot see. One release of Highwater
-    // gives equal stores equal bytes.
-    comparable: (state) => [...encodeState(state)],
     missingError: mayCreate ? undefined : missingStore,
     otherVersionError: notThisStore,
   }

@@ -3,6 +3,7 @@
  * grows with the store. Equal states give equal bytes. See docs/internals/store-format.md.
  */
 import { slices } from '../base/index.ts'
+import type { FrozenState, StateDecoder } from '../machine/index.ts'
 import type { Leaf } from './sorted-map.ts'
 import { StoreState, tableOf } from './state.ts'
 
@@ -11,6 +12,11 @@ const CHUNK_LENGTH = 256 * 1024
 
 type Head = Pick<StoreState, 'storeId' | 'position' | 'revision' | 'rowBytes'> & { timeMs: number }
 type Owner = { table: string } | { keepIdsMs: number } | { deadlineMs: number }
+
+export function freezeState(state: StoreState): FrozenState {
+  const parts = [...encodeState(state)]
+  return { parts: () => parts, release: () => void (parts.length = 0) }
+}
 
 export function* encodeState(state: StoreState): Generator<Buffer, void> {
   const { storeId, position, revision, rowBytes, tables, answers } = state
@@ -24,28 +30,43 @@ export function* encodeState(state: StoreState): Generator<Buffer, void> {
   for (const [keepIdsMs, ids] of answers.recent) yield* chunksOf({ keepIdsMs }, answersOf(ids))
 }
 
-/** @param check gets the state before each chunk and at the end, and may throw */
-export function decodeState(bytes: Buffer, check?: (state: StoreState) => void): StoreState {
+/** @param check gets the state after each line, and may throw */
+export function stateDecoder(check?: (state: StoreState) => void): StateDecoder<StoreState> {
   const state = new StoreState()
-  const { tables, answers } = state
-  const lines = linesOf(bytes)
-  const { storeId, position, revision, rowBytes, timeMs } = lines.next().value as Head
-  Object.assign(state, { storeId, position, revision, rowBytes })
-  answers.timeMs = timeMs
-  for (const chunk of lines as Iterable<Owner & Leaf<string>>) {
-    check?.(state)
-    const { keys, values } = chunk
-    if ('table' in chunk) tableOf(tables, chunk.table).append({ keys, values })
+  let hasHead = false
+  let unfinished: Buffer[] = []
+  const take = (line: Buffer): void => {
+    const value: unknown = JSON.parse(line.toString())
+    if (hasHead) addChunk(state, value as Owner & Leaf<string>)
     else {
-      const [groups, groupKey] =
-        'deadlineMs' in chunk
-          ? [answers.dated, chunk.deadlineMs]
-          : [answers.recent, chunk.keepIdsMs]
-      keys.forEach((id, index) => answers.add(id, values[index] as string, groups, groupKey))
+      const { storeId, position, revision, rowBytes, timeMs } = value as Head
+      Object.assign(state, { storeId, position, revision, rowBytes })
+      state.answers.timeMs = timeMs
     }
+    hasHead = true
+    unfinished = []
+    check?.(state)
   }
-  check?.(state)
-  return state
+  return {
+    write(chunk) {
+      let start = 0
+      for (let end; (end = chunk.indexOf(0x0a, start) + 1) > 0; start = end)
+        take(Buffer.concat([...unfinished, chunk.subarray(start, end)]))
+      if (start < chunk.length) unfinished.push(Buffer.from(chunk.subarray(start)))
+    },
+    end() {
+      if (unfinished.length > 0 || !hasHead) take(Buffer.concat(unfinished))
+      return state
+    },
+  }
+}
+
+function addChunk({ tables, answers }: StoreState, chunk: Owner & Leaf<string>): void {
+  const { keys, values } = chunk
+  if ('table' in chunk) return tableOf(tables, chunk.table).append({ keys, values })
+  const [groups, groupKey] =
+    'deadlineMs' in chunk ? [answers.dated, chunk.deadlineMs] : [answers.recent, chunk.keepIdsMs]
+  keys.forEach((id, index) => answers.add(id, values[index] as string, groups, groupKey))
 }
 
 /** The leaves differ between instances, so they are cut anew. */
@@ -69,12 +90,4 @@ function* chunksOf(owner: Owner, leaves: Iterable<Leaf<string>>): Generator<Buff
 
 function lineOf(value: object): Buffer {
   return Buffer.from(`${JSON.stringify(value)}\n`)
-}
-
-function* linesOf(bytes: Buffer): Generator<unknown, void> {
-  for (let start = 0; start < bytes.length;) {
-    const end = bytes.indexOf(0x0a, start) + 1 || bytes.length
-    yield JSON.parse(bytes.toString('utf8', start, end))
-    start = end
-  }
 }

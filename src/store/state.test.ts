@@ -6,7 +6,7 @@ import { Prng } from '../base/index.ts'
 import { Batch } from './batch.ts'
 import { decodeRecord, encodeRecord, eventIdOf, hashesOf } from './format.ts'
 import { settingsOf } from './settings.ts'
-import { decodeState, encodeState } from './snapshot.ts'
+import { encodeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
 import { Stopwatch } from './stopwatch.ts'
 import type { Work } from './transaction.ts'
@@ -87,7 +87,9 @@ test.each(seeds(1, 3, 100))(
       live.apply(record, offset)
       replayed.apply(decodeRecord(encodeRecord(record)), offset)
       expect(snapshotOf(replayed).equals(snapshotOf(live))).toBe(true)
-      replayed = decodeState(snapshotOf(replayed))
+      const decoder = stateDecoder()
+      decoder.write(snapshotOf(replayed))
+      replayed = decoder.end()
       const sizes = Array.from(
         model,
         ([key, value]) => 64 + Buffer.byteLength(key + JSON.stringify(value)),

@@ -6,7 +6,7 @@ import type { LogRecord, StateAt } from '../../machine/index.ts'
 import { parseRecord } from '../format.ts'
 import { rulesOf } from '../host.ts'
 import { settingsOf } from '../settings.ts'
-import { decodeState } from '../snapshot.ts'
+import { freezeState, stateDecoder } from '../snapshot.ts'
 import type { StoreState } from '../state.ts'
 import { StoreContents } from './contents.ts'
 import { isStoreVersion } from './store-records.ts'
@@ -54,8 +54,12 @@ class Loading {
 
   constructor(source: StoreSource, limits: LoadLimits) {
     const rules = rulesOf(settingsOf(source.name, { tables: [], readOnly: true }), () => {})
-    const decode = (bytes: Buffer) => decodeState(bytes, (state) => this.#checkState(state))
-    const options = { ...rules, stateFormat: { ...rules.stateFormat, decode } }
+    const stateFormat = {
+      freeze: freezeState,
+      decoder: () => stateDecoder((state) => this.#checkState(state)),
+      sizeOf: (state: StoreState) => state.sizeBytes,
+    }
+    const options = { ...rules, stateFormat }
     this.#source = source
     this.#limits = limits
     this.#applied = new AppliedState(defineBuiltIn(source.name, options))
