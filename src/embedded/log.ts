@@ -18,15 +18,12 @@ import {
 } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import {
-  corruptError,
   countFailedSnapshot,
   emitOrWarn,
   encodeRecords,
-  lastBatchAfterTruncation,
   measureSnapshot,
   optionCheckFor,
   outOfRangeError,
-  readChunk,
   toRecordDrafts,
 } from '../machine/index.ts'
 import type {
@@ -71,6 +68,7 @@ import type { IteratedLog } from './iterators.ts'
 import { confirmStart } from './losses/confirm-start.ts'
 import { Reader } from './reader.ts'
 import type { ChangeWaiters } from './reader.ts'
+import { corruptError, lastBatchAfterTruncation, readChunk } from './reading.ts'
 import type { Reserve } from './reserve.ts'
 import {
   encodeSnapshot,

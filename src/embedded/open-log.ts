@@ -7,14 +7,11 @@ import type { Uuid } from '../base/index.ts'
 import { DirLock, inMicrotask } from '../io/index.ts'
 import type { Telemetry } from '../io/index.ts'
 import { LogError, LogManager } from '../log/index.ts'
-import type { LogConfig, LogManagerOptions } from '../log/index.ts'
+import type { LogConfig } from '../log/index.ts'
 import {
-  configOf,
   DEFAULTS,
   emitOrWarn,
   instrumentCommits,
-  journalOptionsOf,
-  OPEN_OPTIONS,
   optionCheckFor,
   Retention,
 } from '../machine/index.ts'
@@ -27,6 +24,7 @@ import type { Loss } from './losses/inspect.ts'
 import { checkBeforeRecovery, checkWithoutLock, finishAcceptance } from './losses/opening.ts'
 import { isMachineDirectory } from './machine/fingerprint-file.ts'
 import { checkMachineRetention, checkMachineTruncation } from './machine/plain-access.ts'
+import { configOf, ENGINE_OPTIONS, journalOptionsOf, OPEN_OPTIONS } from './options.ts'
 import { adaptDisk, anchorDisk, machineIo } from './program-io.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
@@ -41,19 +39,6 @@ const PARTITION = 0
  * journal (a write-ahead file).
  */
 const POOL_BYTES = 1024 * 1024
-
-/** How an embedded log differs from a broker's log dir. */
-const ENGINE_OPTIONS = {
-  isOnlyWriter: true,
-  leaderEpochMax: 0,
-  recordsDurableEnd: true,
-  waitsForDescriptors: true,
-  isNeverProbed: true,
-  // A program on a disk that is always slow must not print warnings for that.
-  expectsSlowDisk: true,
-  lockedReason:
-    'another process has locked it, or this one has it open already. A log has one writer: run one instance (pm2: fork mode, without -i), or open the others with readOnly: true. If several must write, use highwater/log/replicated',
-} as const satisfies Partial<LogManagerOptions>
 
 /**
  * Opens the log in the directory `path` for reading, whether or not another process is writing it.

@@ -4,8 +4,8 @@
  */
 import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
-import { corruptError, readChunk } from '../machine/index.ts'
 import type { DamagedRange, LogRecord } from '../machine/index.ts'
+import { corruptError, readChunk } from './reading.ts'
 import type { Truncations } from './truncations.ts'
 
 export interface ReaderOptions {

@@ -19,7 +19,7 @@ import {
 } from './format.ts'
 import type { Upgrade } from './format.ts'
 import type { StateAt } from './log/options.ts'
-import type { LogRecord } from './log/reading.ts'
+import type { LogRecord } from './log/records.ts'
 import { quoted } from './rule-check.ts'
 import type { CheckedState, RuleCheck } from './rule-check.ts'
 import { copyOf } from './rules.ts'

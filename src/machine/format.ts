@@ -5,7 +5,7 @@
 import { LogError } from '../log/index.ts'
 import type { RecordDraft } from '../records/index.ts'
 import type { RecordInput } from './log/encoding.ts'
-import type { LogRecord } from './log/reading.ts'
+import type { LogRecord } from './log/records.ts'
 
 const VERSION_HEADER = 'hw.version'
 const UPGRADE_HEADER = 'hw.upgrade'

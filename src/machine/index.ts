@@ -87,18 +87,10 @@ export type {
 export { buildOrThrow, encodeDrafts, encodeRecords, toRecordDrafts } from './log/encoding.ts'
 export type { Bytes, RecordInput, RecordParts } from './log/encoding.ts'
 export type { ProgramDisk, ProgramFile, ProgramIo } from './log/io-contracts.ts'
-export { configOf, DEFAULTS, journalOptionsOf, OPEN_OPTIONS } from './log/options.ts'
+export { DEFAULTS } from './log/options.ts'
 export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './log/options.ts'
-export {
-  corruptError,
-  decodeRecords,
-  EXPANSION_MAX,
-  lastBatchAfterTruncation,
-  outOfRangeError,
-  readChunk,
-  sizeOfRecord,
-} from './log/reading.ts'
-export type { DamagedRange, LogRecord } from './log/reading.ts'
+export { outOfRangeError } from './log/records.ts'
+export type { DamagedRange, LogRecord } from './log/records.ts'
 export { nodeUtil } from './node-util.ts'
 export { differsFrom, RuleCheck } from './rule-check.ts'
 export type { ListedFingerprint } from './rule-check.ts'

@@ -17,7 +17,6 @@ import {
   checkCommitOptions,
   COMMIT_OPTIONS,
   CommitQueue,
-  corruptError,
   countFailedSnapshot,
   emitOrWarn,
   encodeUpgrade,
@@ -45,6 +44,7 @@ import type {
 } from '../../machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { OpenedLog } from '../log.ts'
+import { corruptError } from '../reading.ts'
 import { writeFingerprint } from './fingerprint-file.ts'
 import { removeStop, writeStop } from './stop-file.ts'
 import { StoringChanges } from './storing.ts'

@@ -6,14 +6,10 @@
 import { DiskError, withProcessKeptAlive, sleep } from '../../io/index.ts'
 import { checkNoUnfinishedRestore, CoalescingTask, LogError } from '../../log/index.ts'
 import {
-  corruptError,
-  decodeRecords,
   disableWriteMethods,
   emitOrWarn,
-  EXPANSION_MAX,
   optionCheckFor,
   outOfRangeError,
-  sizeOfRecord,
 } from '../../machine/index.ts'
 import type {
   LogIo,
@@ -30,6 +26,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import { NO_OPTIONS, READ_OPTIONS } from '../call-options.ts'
 import { hasEmbeddedLog } from '../directory/internals.ts'
 import { throwIfMoveMarkerExists } from '../directory/move-marker.ts'
+import { corruptError, decodeRecords, EXPANSION_MAX, sizeOfRecord } from '../reading.ts'
 import type { ReadOnlyLog } from './contracts.ts'
 import { cursorAfter, ReadOnlyLogFiles } from './files.ts'
 import type { BatchCursor, BatchesRead } from './files.ts'

@@ -6,7 +6,7 @@ import { splitSnapshot, upgradeOf, versionAt, versionOf } from '../format.ts'
 import type { Upgrade } from '../format.ts'
 import type { ReaderStatus } from '../history/contracts.ts'
 import type { Settings } from '../history/table.ts'
-import type { LogRecord } from '../log/reading.ts'
+import type { LogRecord } from '../log/records.ts'
 import type { GrowthCause } from './growth.ts'
 
 /**

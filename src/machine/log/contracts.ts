@@ -2,7 +2,7 @@
 import type { CutTail, LogError } from '../../log/index.ts'
 import type { RecordInput } from './encoding.ts'
 import type { StateAt } from './options.ts'
-import type { DamagedRange, LogRecord } from './reading.ts'
+import type { DamagedRange, LogRecord } from './records.ts'
 
 /**
  * An append-only sequence of records with offsets 0, 1, 2 ... Made by `openLog`.

@@ -1,7 +1,7 @@
 /** Instances of a replicated store compare their states at each snapshot. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { Snapshots } from './storage/snapshots.ts'
-import { add, answerOf, replicated } from '../store/store-world.fixture.ts'
+import { Snapshots } from '../replicated/storage/snapshots.ts'
+import { add, answerOf, replicated } from './store-world.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 

@@ -2,8 +2,10 @@
  * Reads batches from the embedded log, checks their CRCs, and decodes them into the records that
  * the application gets.
  */
-import { LogError } from '../../log/index.ts'
-import type { PartitionLog } from '../../log/index.ts'
+import { LogError } from '../log/index.ts'
+import type { PartitionLog } from '../log/index.ts'
+import { outOfRangeError } from '../machine/index.ts'
+import type { DamagedRange, LogRecord } from '../machine/index.ts'
 import {
   offsetEndOf,
   READ_LIMIT_BYTES,
@@ -14,25 +16,7 @@ import {
   truncateBatch,
   verifyBatch,
   wholeBatches,
-} from '../../records/index.ts'
-import type { RecordView } from '../../records/index.ts'
-
-/**
- * One record. `key`, `value` and header values are views on the read buffer, so copy those that you
- * keep for long.
- */
-export type LogRecord = RecordView
-
-/**
- * Records whose stored bytes are corrupt ("damaged"). The records before and after them are fine.
- */
-export interface DamagedRange {
-  /** The first offset that cannot be read. */
-  readonly offset: number
-  /** The next readable offset, or the end of the log. */
-  readonly offsetEnd: number
-  readonly reason: string
-}
+} from '../records/index.ts'
 
 /** A read ends early once its records, decompressed, exceed `maxBytes` by this factor. */
 export const EXPANSION_MAX = 4
@@ -97,13 +81,6 @@ export async function readChunk(
   if (nextOffset === offset && offset < Math.min(offsetEnd, options.offsetEndMax, log.logEnd))
     return findDamagedRange(log, offset, -1, 'no segment has them')
   return { kind: 'records', records, offsetEnd: nextOffset }
-}
-
-export function outOfRangeError(offset: number, start: number, end: number): LogError {
-  return new LogError(
-    'OUT_OF_RANGE',
-    `Cannot read offset ${offset}: the log has offsets ${start} to ${end} (exclusive)`,
-  )
 }
 
 export function corruptError(path: string, { offset, offsetEnd, reason }: DamagedRange): LogError {
