@@ -20,7 +20,7 @@ import type { OffsetRange } from '../producers/producers.ts'
 import type { AbortedTransaction, ReadBatches } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
-/** The markers mostly follow soon. So a scan begins with a small read, and doubles the size. */
+/** The markers mostly follow soon. So a scan first reads as much as the reader, and then doubles that. */
 const SCAN_READ_BYTES_MIN = 32 * 1024
 const SCAN_READ_BYTES_MAX = 1024 * 1024
 
@@ -84,11 +84,11 @@ function* scanForAborts(
  * Returns false if the batches were deleted meanwhile.
  */
 function* scanToMarkers(log: LogState, scan: MarkerScan, search: AbortSearch): ReadSteps<boolean> {
-  let maxBytes = SCAN_READ_BYTES_MIN
+  let maxBytes = Math.max(SCAN_READ_BYTES_MIN, search.read.buffer.length)
   while (!scan.hasMarkersFor(search.read.offsetEnd) && scan.offsetEnd < log.offsets.logEnd) {
     const offset = scan.offsetEnd
     try {
-      const next = yield* search.readOn(offset, maxBytes)
+      const next = yield* search.readOn(offset, Math.min(maxBytes, SCAN_READ_BYTES_MAX))
       if (next === null || offset < log.offsets.logStart) return false
       if (next.buffer.length === 0) break
       scan.addBatches(next.buffer)
@@ -97,7 +97,7 @@ function* scanToMarkers(log: LogState, scan: MarkerScan, search: AbortSearch): R
       if (damage === null) throw error
       scan.skip(damage)
     }
-    maxBytes = Math.min(2 * maxBytes, SCAN_READ_BYTES_MAX)
+    maxBytes *= 2
   }
   return true
 }
