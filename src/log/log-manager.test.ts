@@ -1,8 +1,9 @@
 /** The log dirs of a node: whose they are, what is in them, how they stop and start. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { World } from '../../sim/index.ts'
 import { isLong } from '../../test/harness/depth.ts'
 import { Checkpoints } from './dirs/checkpoints.ts'
-import type { LogManager } from './log-manager.ts'
+import { LogManager } from './log-manager.ts'
 import type { PartitionLog } from './partition-log.ts'
 import {
   batch,
@@ -83,6 +84,34 @@ describe('opening log dirs', () => {
     await expect(open([good, bad])).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
     expect(realDisk.exists(`${good}/.kafka_cleanshutdown`)).toBe(true)
     await (await open(good)).close()
+  })
+
+  /** Six log dirs whose holder may still run, as it seems from a new container. */
+  async function heldDirs() {
+    const world = new World({ seed: 1 })
+    const machine = world.machine('a')
+    machine.volume.hasFileLocks = false
+    const dirs = ['/a', '/b', '/c', '/d', '/e', '/f']
+    const identity = { clusterId: 'c', nodeId: 1, format: true, configOf: () => SMALL }
+    const options = { ...identity, dirs, lockChecks: 'background' } as const
+    const start = (name: string) => world.settle(LogManager.open(machine.process(name).io, options))
+    await start('first')
+    return { world, machine, start }
+  }
+
+  test('waits out the leases of all log dirs at once', async () => {
+    const { world, start } = await heldDirs()
+    const startMs = world.nowMs
+    await start('second')
+    expect(world.nowMs - startMs).toSatisfy((waitMs: number) => waitMs >= 2_400 && waitMs < 4_000)
+  })
+
+  test('a start that is refused gives up no log dir before its earlier lease is over', async () => {
+    const { world, machine, start } = await heldDirs()
+    machine.process('restore').io.disk.writeFile('/c/highwater.restoring', Buffer.alloc(0))
+    const startMs = world.nowMs
+    await expect(start('second')).rejects.toMatchObject({ code: 'UNREADABLE' })
+    expect(world.nowMs - startMs).toBeGreaterThanOrEqual(2_400)
   })
 
   test('refuses a partition that is in two log dirs, and names both', async () => {

@@ -299,10 +299,14 @@ export class LogManager {
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),
     }
+    // Take all locks first: after a crash, each may have to wait out the lease of its last holder.
     for (const path of paths) {
       const dir = new LogDir(deps, options, path)
-      await dir.open()
       this.#dirs.push(dir)
+      dir.takeLock()
+    }
+    for (const dir of this.#dirs) {
+      await dir.open()
       this.#catalog.addDir(dir)
     }
     if (this.#dirs.every((dir) => dir.failure !== null)) this.#dirs[0]?.health.throwIfFailed()

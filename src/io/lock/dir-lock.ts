@@ -42,6 +42,8 @@ export class DirLock implements Fence {
   readonly #isBlocking: boolean
   readonly #leaseMs: number
   #lock: FileLock | null = null
+  /** Resolves at the end of an earlier holder's lease. Null if there was none. */
+  #earlierLease: Promise<void> | null = null
   #leaseEndMs = -Infinity
   #seenAcquiredCount = 0
   #runningCheck: Promise<void> | null = null
@@ -55,8 +57,18 @@ export class DirLock implements Fence {
     this.#leaseMs = LEASE_MS[checks]
   }
 
-  /** Makes the directory if it is missing. Rejects with DiskError, such as LOCKED. */
+  /** Calls {@link take} if nobody has, and waits until the directory may be read. */
   async acquire(): Promise<void> {
+    if (this.#lock === null) this.take()
+    if (this.#earlierLease !== null) await this.#earlierLease
+  }
+
+  /**
+   * The first half of {@link acquire}. Whoever needs several directories takes them all first, so
+   * that the earlier leases run out together. Makes the directory if it is missing. Throws
+   * DiskError, such as LOCKED.
+   */
+  take(): void {
     this.#rawDisk.makeDirectory(this.#path)
     const lock: FileLock = this.#rawDisk.lock(`${this.#path}/${LOCK_FILE}`)
     this.#lock = lock
@@ -65,11 +77,13 @@ export class DirLock implements Fence {
     if (stamp === undefined) return
     this.#leaseEndMs = stamp.nowMs() + this.#leaseMs
     const earlierLeaseMs = stamp.write(this.#leaseMs)
-    if (earlierLeaseMs > 0) await stamp.sleep(earlierLeaseMs * WAIT_FACTOR)
+    this.#earlierLease = earlierLeaseMs > 0 ? stamp.sleep(earlierLeaseMs * WAIT_FACTOR) : null
   }
 
   /** Harmless when it is not held. A lost lock leaves the stamp, which may be the next holder's. */
   async release(): Promise<void> {
+    // Without a stamp, the next process would not wait for the rest of that lease.
+    if (this.#earlierLease !== null) await this.#earlierLease
     await this.check()
     const lock = this.#lock
     this.#lock = null

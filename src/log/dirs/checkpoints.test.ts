@@ -17,6 +17,7 @@ test('a large checkpoint is collected over several turns of the event loop, and 
     { ...manager, ...hooks, openFilesMax: 10, logCount: () => LOGS },
     '/log',
   )
+  dir.takeLock()
   await world.settle(dir.open())
   const { checkpoints } = dir
   let visits = 0

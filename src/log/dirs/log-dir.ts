@@ -165,17 +165,31 @@ export class LogDir implements LogDirContext, LogDirStatus {
   }
 
   /**
-   * Locks the log dir, checks its identity, replays the journal and reads the checkpoints. Removes
-   * the clean-shutdown marker durably. Rejects with LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY,
-   * UNREADABLE, NO_SPACE or TOO_MANY_FILES. A failing disk sets {@link failure} instead.
+   * Locks the log dir, without waiting for an earlier holder. Throws LogError, such as LOCKED. A
+   * failing disk sets {@link failure} instead.
+   */
+  takeLock(): void {
+    checkNoUnfinishedRestore(this.disk, this.path)
+    try {
+      this.lock.take()
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'LOCKED')
+        throwLockError(error, this.path, this.#options.lockedReason)
+      this.#failOrRefuse(error)
+    }
+  }
+
+  /**
+   * Call it after {@link takeLock}. Checks the log dir's identity, replays the journal and reads
+   * the checkpoints. Removes the clean-shutdown marker durably. Rejects with LogError NOT_FORMATTED,
+   * WRONG_IDENTITY, UNREADABLE, NO_SPACE or TOO_MANY_FILES. A failing disk sets {@link failure}
+   * instead.
    */
   async open(): Promise<void> {
     const { disk } = this
-    checkNoUnfinishedRestore(disk, this.path)
+    if (this.failure !== null) return
     try {
-      await this.lock
-        .acquire()
-        .catch((error: unknown) => throwLockError(error, this.path, this.#options.lockedReason))
+      await this.lock.acquire()
       this.reserve?.open()
       if (this.#options.beforeRecovery) await this.#options.beforeRecovery()
       this.directoryId = await this.#checkOrWriteMetaProperties()
@@ -201,11 +215,14 @@ export class LogDir implements LogDirContext, LogDirStatus {
       this.lastShutdown = lastShutdown
     } catch (error) {
       if (error instanceof LogError && error.code === 'LOCKED') throw error
-      const failure = this.health.handleError(error)
-      if (failure.code === 'FAILED') return
-      await this.lock.release()
-      throw failure
+      this.#failOrRefuse(error)
     }
+  }
+
+  /** A failing disk takes only this log dir offline. Any other error refuses the start. */
+  #failOrRefuse(error: unknown): void {
+    const failure = this.health.handleError(error)
+    if (failure.code !== 'FAILED') throw failure
   }
 
   get failure(): LogError | null {
@@ -332,7 +349,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
     })
   }
 
-  /** Undoes {@link open} after a failed startup. The checkpoints stay as they were found. */
+  /** Undoes {@link takeLock} and {@link open} after a failed startup. The checkpoints stay as they were found. */
   undoOpen(): Promise<void> {
     const { clean, brokerEpoch } = this.lastShutdown
     return this.#unlockAfter(async () => {
