@@ -128,7 +128,8 @@ export class ForeignFolders {
       mkdirSync(join(path, file, '..'), { recursive: true })
       writeFileSync(join(path, file), content)
     }
-    this.#hashes.set(name, hashesOf(path))
+    // An empty folder goes when a partition needs its name.
+    if (Object.keys(files).length > 0) this.#hashes.set(name, hashesOf(path))
   }
 
   /** Names of the folders that are not there any more as they were. */

@@ -18,6 +18,7 @@ import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { rejectFlushWaiters } from '../maintenance.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
+import { removeIfBlank } from './blank-strays.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
 import { MoveDirRegistry } from '../moves/move-dir-registry.ts'
@@ -107,8 +108,8 @@ export class LogRegistry {
   }
 
   /**
-   * Finishes interrupted moves and deletions. Call it after the last {@link addDir}: a move leaves
-   * directories in two log dirs.
+   * Finishes interrupted moves and deletions, and removes blank `…-stray` directories. Call it after
+   * the last {@link addDir}: a move leaves directories in two log dirs.
    */
   async finishInterruptedChanges(): Promise<void> {
     const isNameInUse = (name: string): boolean => this.#logDirOf(name) !== undefined
@@ -132,6 +133,12 @@ export class LogRegistry {
       )
     }
     this.#dirsToDelete.clear()
+    for (const dir of this.#namesByDir.keys()) {
+      for (const name of dir.strays) {
+        const isSetAside = parseSuffixedDirName(name)?.suffix === 'stray'
+        if (isSetAside && (await removeIfBlank(dir, name))) dir.removeStray(name)
+      }
+    }
   }
 
   /**
@@ -486,6 +493,7 @@ export class LogRegistry {
         throw new LogError('INVALID', message)
       }
       const newName = await this.#renameToStray(dir, topicPartition, found)
+      if (newName === null) continue
       const message = `Renamed ${dir.path}/${found} to ${newName}: it has the name of a new partition, but is not a replica of this node`
       dir.telemetry.log('warn', 'log.stray', message)
     }
@@ -498,9 +506,14 @@ export class LogRegistry {
   }
 
   /**
-   * Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name.
+   * Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name,
+   * or null if the directory had nothing to keep, and is gone.
    */
-  async #renameToStray(dir: LogDir, topicPartition: TopicPartition, name: string): Promise<string> {
+  async #renameToStray(
+    dir: LogDir,
+    topicPartition: TopicPartition,
+    name: string,
+  ): Promise<string | null> {
     this.#namesByDir.get(dir)?.add(name)
     // First remove checkpoint entries with offsets above 0. Without their directory they would look
     // like a lost partition.
@@ -511,7 +524,9 @@ export class LogRegistry {
     dir.addStray(newName)
     await this.#releaseName(dir, name)
     await dir.checkpoints.remove(name)
-    return newName
+    if (!(await removeIfBlank(dir, newName))) return newName
+    dir.removeStray(newName)
+    return null
   }
 
   /**

@@ -2,6 +2,7 @@
  * Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed
  * where they are in the way.
  */
+import { dirname } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -106,6 +107,55 @@ test('a stray log without a topic id is renamed at once, so that a new topic can
   realDisk.removeFile(`${path}/t-0/partition.metadata`)
   await reopenAsStranger()
   expect(names()).toEqual([expect.stringMatching(STRAY)])
+})
+
+const ZEROS = '\0'.repeat(300_000)
+const ID = `version: 0\ntopic_id: ${topicId}`
+
+describe.each([
+  ['nothing', false, {}],
+  ['an empty topic id', false, { 'partition.metadata': '' }],
+  [
+    'an empty log',
+    false,
+    { 'partition.metadata': ID, [SEGMENT]: '', 'leader-epoch-checkpoint': '0\n0\n' },
+  ],
+  ['zeros and an index', false, { [SEGMENT]: ZEROS, '00000000000000000000.index': 'entry' }],
+  ['one byte after many zeros', true, { [SEGMENT]: `${ZEROS}x` }],
+  ['bytes in a later segment', true, { [SEGMENT]: '', '00000000000000000007.log': 'x' }],
+  ['a segment that is being swapped', true, { [SEGMENT]: '', [`${SEGMENT}.swap`]: 'x' }],
+  [
+    'an empty log that begins later',
+    true,
+    { 'partition.metadata': ID, '00000000000000000007.log': '' },
+  ],
+  ["a user's empty file", true, { [SEGMENT]: '', 'notes.txt': '' }],
+  ['a directory', true, { [`${SEGMENT}/inner`]: 'x' }],
+])('a directory with %s is kept: %s', (_, isKept, files) => {
+  function write(name: string): void {
+    realDisk.makeDirectory(`${path}/${name}`)
+    for (const [file, text] of Object.entries<string>(files)) {
+      realDisk.makeDirectory(dirname(`${path}/${name}/${file}`))
+      realDisk.writeFile(`${path}/${name}/${file}`, Buffer.from(text))
+    }
+  }
+  const kept = isKept ? [expect.stringMatching(/^t-1\..*-stray$/)] : []
+
+  test('when a new partition needs its name', async () => {
+    write('t-1')
+    realDisk.removeFile(`${path}/.kafka_cleanshutdown`)
+    const opened = await openManager(path)
+    manager = opened.manager
+    await manager.openOrCreate('t', 1, freshUuid(), SMALL)
+    expect([names(), manager.dirs[0]?.strays]).toEqual([['t-0', 't-1', ...kept], kept])
+    if (!isKept) expect(opened.telemetry.lines.map(({ event }) => event)).not.toContain('log.stray')
+  })
+
+  test('when an earlier run has set it aside', async () => {
+    write(`t-1.${'a'.repeat(32)}-stray`)
+    await reopen()
+    expect([names(), manager.dirs[0]?.strays]).toEqual([['t-0', ...kept], kept])
+  })
 })
 
 test('a directory that only has the name of a partition is not renamed', async () => {
@@ -235,7 +285,7 @@ function shortNames(lengthMax: number): Disk {
 test('a directory name that is too long is shortened or refused, and the log dir stays online', async () => {
   const topic = 't'.repeat(120)
   await reopen({ disk: shortNames(143) })
-  await manager.openOrCreate(topic, 0, freshUuid(), SMALL)
+  ;(await manager.openOrCreate(topic, 0, freshUuid(), SMALL)).append(batch(), EPOCH)
   await manager.close()
   await reopenAsStranger({ disk: shortNames(143) })
   await manager.openOrCreate(topic, 0, freshUuid(), SMALL)

@@ -12,7 +12,7 @@ const COPY_CHUNK_BYTES = 1024 * 1024
  * those that recovery truncates from a log that may have been restored from a backup, and committed
  * records that a follower has to truncate. They go into a `…-stray` directory (Kafka's suffix for a
  * directory that is not one of the broker's replicas) next to the partition's directory. The node
- * never reads or deletes that directory.
+ * never serves that directory, and deletes it only if it is blank.
  */
 export class QuarantineDir {
   readonly #log: LogState

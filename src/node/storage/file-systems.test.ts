@@ -60,7 +60,7 @@ describe('where letter case is ignored', () => {
   test('a stray with another spelling is set aside', async () => {
     const node = standalone({}, MAC)
     await node.start()
-    node.disk.makeDirectory('/a/t-0')
+    node.restore('/a/t-0', new Map([['notes.txt', Buffer.from('mine')]]))
     await node.create('T', [1])
     expect(await node.produce('T')).toBe(0)
     expect(foldersOf(node).sort()).toEqual(['T-0', expect.stringMatching(/^t-0\..*-stray$/)])

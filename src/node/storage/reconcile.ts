@@ -93,7 +93,19 @@ export function removeDeletedTopics({ io, logs, lastRun }: NodeCore): void {
 }
 
 export function reportStrays({ io, logs }: NodeCore): void {
-  const strays = logs.dirs.flatMap(({ path, strays: names }) => names.map((it) => `${path}/${it}`))
+  // A power cut can leave a new partition's directory empty. If its topic is gone by now, nothing
+  // tells it from a user's folder: it stays, and is not worth a warning.
+  const isEmpty = (path: string): boolean => {
+    try {
+      return io.disk.list(path).length === 0
+    } catch (error) {
+      ignoreDiskTrouble(error)
+      return false
+    }
+  }
+  const strays = logs.dirs
+    .flatMap(({ path, strays: names }) => names.map((it) => `${path}/${it}`))
+    .filter((path) => !isEmpty(path))
   if (strays.length === 0) return
   const message = `Left alone ${strays.length} partition directories that are no replicas of this node, and are neither read nor removed: ${someOf(strays)}. 'highwater log strays' lists and deletes them`
   io.telemetry.log('warn', 'log.stray', message, { count: strays.length })

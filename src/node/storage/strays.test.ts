@@ -105,3 +105,32 @@ test.each([8, 30])(
     expect(await deleted(node)).toEqual([])
   },
 )
+
+test.for([0.3, 0.7])(
+  'a power cut before the first flush of new partitions leaves nothing to warn of, if %s of the unflushed changes survive',
+  async (keepChance) => {
+    const [one, two] = await cluster(['broker,controller', 'broker'])
+    await one.start({}, [two])
+    await one.create('t', ...Array.from({ length: 20 }, () => [1, 2]))
+    await one.pass(2_000)
+    two.machine.powerCut(keepChance)
+    two.machine.powerOn()
+    for (let start = 0; start < 2; start++) {
+      await one.pass(10_000)
+      await two.start()
+      expect(await one.produce('t', 19)).toBe(start)
+      expect(two.warnings).toEqual([])
+      await two.stop()
+    }
+    expect(findStrays(two.machine.process('after').io.disk, ['/a'])).toEqual([])
+  },
+)
+
+test('an empty directory of an unknown topic stays, without a warning', async () => {
+  const node = standalone()
+  await node.start()
+  await node.stop()
+  node.disk.makeDirectory('/a/gone-0')
+  await node.start()
+  expect([node.warnings, node.disk.exists('/a/gone-0')]).toEqual([[], true])
+})
