@@ -3,9 +3,11 @@ import { DiskHealth } from './disk-health.ts'
 import type { DiskReport, DiskSample } from './disk-health.ts'
 
 const QUICK = { oldestWaitMs: 0, probeWaitMs: 0, probeMs: 2, timeoutMultiplier: 1 }
-const SOUND: DiskReport = { flushMs: 2, longestWaitMs: 5, isSick: false }
+const SOUND: DiskReport = { flushMs: 2, longestWaitMs: 5, recentProbeMs: -1, isSick: false }
 const SLOW = { probeMs: 300 }
 const HANGING = { oldestWaitMs: 2_500, probeWaitMs: 2_000 }
+const STUCK = { oldestWaitMs: 5_000, probeWaitMs: 4_500 }
+const HAS_HUNG = { flushMs: 1_500, longestWaitMs: 20_000, recentProbeMs: 2_000 }
 
 function disk() {
   const health = new DiskHealth(2_150)
@@ -20,7 +22,8 @@ function disk() {
       health.observe({ ...QUICK, ...sample, atMs: (atMs += 500) }, [{ ...SOUND, ...peer }])
     return health.verdict?.cause ?? null
   }
-  return { run, report: () => health.report({ ...QUICK, atMs }) }
+  const rest = (seconds: number): void => void (atMs += 1000 * seconds)
+  return { run, rest, report: () => health.report({ ...QUICK, atMs }) }
 }
 
 test.for([
@@ -36,6 +39,23 @@ test.for([
   ['hangs', 'hanging', 1, HANGING, {}],
   ['hangs together with its peer', null, 1, HANGING, { flushMs: 1_000 }],
   ['stalls as its peer did lately', null, 1, HANGING, { longestWaitMs: 2_000 }],
+  ['hangs for long beside a peer that has hung, and answers', 'hanging', 1, STUCK, HAS_HUNG],
+  ['stalls briefly beside that peer', null, 1, { ...STUCK, probeWaitMs: 4_000 }, HAS_HUNG],
+  [
+    'hangs beside a peer that has just recovered',
+    null,
+    1,
+    STUCK,
+    { ...HAS_HUNG, recentProbeMs: 20_000 },
+  ],
+  [
+    'hangs for long, and its peer for 5 s',
+    null,
+    1,
+    { oldestWaitMs: 20_000, probeWaitMs: 20_000 },
+    { ...HAS_HUNG, recentProbeMs: 5_000 },
+  ],
+  ['hangs beside a peer of 0.6 that has hung', null, 1, STUCK, { ...HAS_HUNG, recentProbeMs: -1 }],
   ['works on one large flush', null, 60, { oldestWaitMs: 20_000 }, {}],
   ['never ends one operation', 'hanging', 1, { oldestWaitMs: 70_000 }, {}],
 ] as const)('a disk that %s gets the verdict %s', ([, cause, seconds, sample, peer]) => {
@@ -65,6 +85,27 @@ test('disks that an overload slows in turns are no better than each other', () =
   peer.run(10, SLOW, { flushMs: -1 })
   peer.run(10)
   expect(disk().run(10, SLOW, peer.report())).toBeNull()
+})
+
+test('a disk reports its longest probe of the last seconds, if it was probed throughout', () => {
+  const { run, rest, report } = disk()
+  const after = (seconds: number, sample = {}): number => {
+    run(seconds, sample)
+    return report().recentProbeMs
+  }
+  expect([after(2), after(3), after(1, STUCK), after(2, SLOW), after(2, SLOW)]).toEqual([
+    -1, 2, 4_500, 4_500, 300,
+  ])
+  rest(5)
+  expect(after(1)).toBe(-1)
+})
+
+test('a slow disk takes replicas from one that hangs, but is no reason for an election', () => {
+  const health = new DiskHealth(2_150)
+  health.observe({ ...QUICK, ...STUCK, atMs: 0 }, [])
+  const slow = { ...SOUND, ...HAS_HUNG }
+  expect([health.isWorseThan(slow), health.isWorseThanVoter(slow)]).toEqual([true, false])
+  expect(health.isWorseThanVoter({ ...slow, recentProbeMs: 5 })).toBe(true)
 })
 
 test('a disk is not slow just because one of two peers is quick', () => {

@@ -18,6 +18,15 @@ const HISTORY_MS = 30_000
 const OVERLOADED_MS = 1_000
 /** An operation hangs after this many timeouts, even if probes pass it. */
 const LONE_HANG_TIMEOUTS = 30
+/**
+ * A probe that is stuck for this many timeouts has outlasted the turns of an overload. Then a peer's
+ * past and its speed no longer matter.
+ */
+const LONG_HANG_TIMEOUTS = 2
+/** Its probes of the last so many timeouts do. That is less, as it begins them only when asked. */
+const RECENT_PROBE_TIMEOUTS = 1.5
+/** Samples that are further apart say nothing about the time between them. */
+const SAMPLE_GAP_MS_MAX = 3 * HEARTBEAT_MS
 /** How long a disk must be well. Each relapse doubles it. */
 const WELL_MS = 30_000
 const WELL_MS_MAX = 16 * 60_000
@@ -43,6 +52,8 @@ export interface DiskReport {
   readonly flushMs: number
   /** The longest recent wait of any operation. */
   readonly longestWaitMs: number
+  /** The longest probe of the last few seconds; -1 if they were not all probed, or from 0.6. */
+  readonly recentProbeMs: number
   /** It hangs or is slow, whatever its peers do. */
   readonly isSick: boolean
 }
@@ -110,15 +121,28 @@ export class DiskHealth {
   }
 
   /** True if this disk hangs or is slow now, and the peer's is known to be much better. */
-  isWorseThan({ flushMs, longestWaitMs }: DiskReport): boolean {
+  isWorseThan({ flushMs, longestWaitMs, recentProbeMs }: DiskReport): boolean {
     const last = this.#samples.at(-1)
     if (this.#symptom === null || last === undefined || flushMs < 0) return false
-    if (this.#symptom === 'hanging')
+    if (this.#symptom === 'hanging') {
+      if (this.#hangsAlone(last, recentProbeMs)) return true
       return SLOW_FACTOR * flushMs <= this.#timeoutMs && 2 * longestWaitMs <= last.oldestWaitMs
+    }
     const ownLongestMs = Math.max(...this.#samples.map((it) => it.oldestWaitMs))
     if (longestWaitMs >= OVERLOADED_MS && 2 * longestWaitMs > ownLongestMs) return false
     const timesMs = this.#since(last.atMs - RECENT_MS).map((it) => this.#flushMsOf(it))
     return SLOW_FACTOR * flushMs <= (timesMs.sort((a, b) => a - b)[timesMs.length >> 1] ?? 0)
+  }
+
+  /**
+   * Like {@link isWorseThan}, for a voter that would help to elect another controller. An election
+   * takes several flushes in a row, and fails on a slow disk. A controller whose own disk hangs can
+   * still commit on the others.
+   */
+  isWorseThanVoter(peer: DiskReport): boolean {
+    const isTooSlow =
+      this.#symptom === 'hanging' && SLOW_FACTOR * peer.recentProbeMs > this.#timeoutMs
+    return !isTooSlow && this.isWorseThan(peer)
   }
 
   report(now: DiskSample): DiskReport {
@@ -131,8 +155,30 @@ export class DiskHealth {
     return {
       flushMs: now.probeMs === null ? -1 : Math.ceil(flushMs),
       longestWaitMs: Math.min(Math.ceil(longestWaitMs), 2 ** 31 - 1),
+      recentProbeMs: Math.min(Math.ceil(this.#recentProbeMs(now)), 2 ** 31 - 1),
       isSick: this.#symptom !== null,
     }
+  }
+
+  /** True if this disk has hung for long, while the peer's has answered its probes. */
+  #hangsAlone({ probeWaitMs, timeoutMultiplier }: DiskSample, recentProbeMs: number): boolean {
+    const longMs = LONG_HANG_TIMEOUTS * this.#timeoutMs
+    if (probeWaitMs < longMs * timeoutMultiplier || recentProbeMs < 0) return false
+    return recentProbeMs <= Math.min(probeWaitMs / 2, longMs)
+  }
+
+  /** See {@link DiskReport.recentProbeMs}. */
+  #recentProbeMs(now: DiskSample): number {
+    const spanMs = Math.min(RECENT_PROBE_TIMEOUTS * this.#timeoutMs, HISTORY_MS / 2)
+    let longestMs = 0
+    let laterMs = now.atMs
+    for (const { atMs, probeMs, probeWaitMs } of [now, ...this.#samples.toReversed()]) {
+      if (laterMs - atMs > SAMPLE_GAP_MS_MAX) break
+      longestMs = Math.max(longestMs, probeMs ?? 0, probeWaitMs)
+      if (now.atMs - atMs >= spanMs) return longestMs
+      laterMs = atMs
+    }
+    return -1
   }
 
   #symptomOf(sample: DiskSample): DiskVerdict['cause'] | null {

@@ -1,11 +1,19 @@
 import { expect, test } from 'vitest'
+import { directoryIds } from '../metadata/index.ts'
 import type { MetadataDelta } from '../metadata/index.ts'
 import { Probation } from './probation.ts'
 
 const EPOCH = 7
 
-function changeIsr(probation: Probation, from: number[], to: number[], nowMs: number): void {
-  const partitions = [{ partition: { replicas: [1, 2], isr: to }, before: { isr: from } }]
+function changeIsr(
+  probation: Probation,
+  from: number[],
+  to: number[],
+  nowMs: number,
+  directory = 'real',
+): void {
+  const partition = { replicas: [1, 2], isr: to, directories: [directory, 'real'] }
+  const partitions = [{ partition, before: { isr: from } }]
   const delta = {
     before: { cluster: { broker: () => ({ epoch: EPOCH }) } },
     topics: { partitions },
@@ -33,6 +41,16 @@ test('it doubles with each relapse up to a minute, and is forgotten after five',
     return serve(leftAt(seconds * 1000 + 1, probation))
   })
   expect(servedMs).toEqual([5_000, 10_000, 20_000, 40_000, 60_000, 60_000, 5_000])
+})
+
+test.for([
+  ['HANGING', 0],
+  ['SLOW', 0],
+  ['FULL', 5_000],
+] as const)('a replica that has stepped aside as %s is on probation for %s ms', ([id, forMs]) => {
+  const probation = new Probation()
+  changeIsr(probation, [1, 2], [2], 0, directoryIds[id])
+  expect(serve(probation)).toBe(forMs)
 })
 
 test('it begins again when the broker falls silent, unless it is over', () => {

@@ -2,6 +2,7 @@
  * Damps flapping: a broker that has left an in-sync set must fetch steadily for a while before it
  * joins one again, and each relapse doubles that time. Pure.
  */
+import { asideCauseOf } from '../metadata/index.ts'
 import type { MetadataDelta } from '../metadata/index.ts'
 
 const PROBATION_MS = 5_000
@@ -37,7 +38,11 @@ export class Probation {
         const [was, is] = [before.isr.includes(id), partition.isr.includes(id)]
         const penalty = this.#penalties.get(id)
         if (is && !was && penalty !== undefined) penalty.hasRejoined = true
-        if (was && !is) this.#begin(id, cluster.broker(id)?.epoch ?? -1, nowMs)
+        if (!was || is) continue
+        // A replica that has left for a hanging or slow disk decides itself when it comes back.
+        const cause = asideCauseOf(partition, id)
+        if (cause !== 'hanging' && cause !== 'slow')
+          this.#begin(id, cluster.broker(id)?.epoch ?? -1, nowMs)
       }
     }
   }

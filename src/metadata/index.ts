@@ -137,6 +137,7 @@ export type { AsideCause } from './image/partition.ts'
 export {
   asideCauseOf,
   asideCauseOfDirectory,
+  blocksCatchingUp,
   replicasAwaitedBy,
   replicasToRemain,
   directoryIds,

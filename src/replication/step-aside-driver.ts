@@ -9,14 +9,19 @@
  * - A full disk shows when an append fails, so a replica without new records stays. It reports its
  *   real log dir again at once, because it cannot catch up without space.
  * - A replica on a hanging or slow disk may well catch up. So it stays aside until the disk is well,
- *   or the others need it.
+ *   or the others need it. They need a second copy, unless this disk hangs right now.
  */
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import type { DiskVerdict, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
-import { asideCauseOf, replicasAwaitedBy, replicasToRemain } from '../metadata/index.ts'
+import {
+  asideCauseOf,
+  blocksCatchingUp,
+  replicasAwaitedBy,
+  replicasToRemain,
+} from '../metadata/index.ts'
 import type {
   AsideCause,
   BrokerSettings,
@@ -132,7 +137,7 @@ export class StepAside {
     const disk = this.#sickDiskOf(topic, image)
     if (disk === null || image.leader < 0) return false
     const sound = this.#compareWithIsr(disk, image).filter((other) => other !== 'sick')
-    return disk.hangsNow || sound.length >= this.#replicasToRemain(disk.cause, topic, image)
+    return disk.hangsNow || sound.length >= this.#replicasToRemain(disk, topic, image)
   }
 
   /** Drops the state of a replica that is no longer on this node. */
@@ -152,7 +157,14 @@ export class StepAside {
     // That broker is dead, or runs software which would let this replica rejoin at once.
     if (others.includes('unknown')) return null
     const better = others.filter((other) => other === 'better')
-    return better.length >= this.#replicasToRemain(disk.cause, name, image) ? disk.cause : null
+    if (better.length >= this.#replicasToRemain(disk, name, image)) return disk.cause
+    // The controller answers this report with another leader, and keeps the replica in the ISR.
+    const { minInsyncReplicas } = this.#env.effectiveConfigOf(name, image)
+    const handsOver =
+      disk.hangsNow &&
+      better.length === others.length &&
+      blocksCatchingUp(image, this.#env.nodeId, minInsyncReplicas)
+    return handsOver ? 'hanging' : null
   }
 
   #sickDiskOf(topic: string, { index }: PartitionImage): SickDisk | null {
@@ -164,10 +176,12 @@ export class StepAside {
     return others.map((id) => disk.compare(id, directories[replicas.indexOf(id)]))
   }
 
-  #replicasToRemain(cause: AsideCause, topic: string, image: PartitionImage): number {
+  #replicasToRemain({ cause, hangsNow }: SickDisk, topic: string, image: PartitionImage): number {
     // A slow disk may stay slow for ever, and a move to it must end.
     if (cause === 'slow' && replicasAwaitedBy(image).includes(this.#env.nodeId)) return Infinity
-    return replicasToRemain(cause, this.#env.effectiveConfigOf(topic, image).minInsyncReplicas)
+    const { minInsyncReplicas } = this.#env.effectiveConfigOf(topic, image)
+    // A disk that has hung and answers again is at worst slow.
+    return replicasToRemain(hangsNow ? 'hanging' : 'slow', minInsyncReplicas)
   }
 
   #leaveIsr(topicId: Uuid, index: number, progress: string): void {
@@ -197,7 +211,8 @@ export class StepAside {
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined) return null
     if (image.leader < 0 || !image.isr.includes(env.nodeId)) return null
-    return image.isr.length > this.#replicasToRemain('full', topic.name, image) ? image : null
+    const { minInsyncReplicas } = env.effectiveConfigOf(topic.name, image)
+    return image.isr.length > replicasToRemain('full', minInsyncReplicas) ? image : null
   }
 
   /** Returns a key that changes when the replica's log end or leader epoch changes. */

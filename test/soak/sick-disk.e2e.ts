@@ -2,6 +2,7 @@
 import { test } from 'vitest'
 
 import { saturateVolumes } from './saturated-volumes.ts'
+import { SECOND_FAULTS, sickDiskTwice } from './sick-disk-twice.ts'
 import { FAULTS, ROLES, sickDisk } from './sick-disk.ts'
 
 for (const role of ROLES) {
@@ -11,6 +12,12 @@ for (const role of ROLES) {
       annotate,
     }) => sickDisk({ role, fault }, annotate))
   }
+}
+
+for (const second of SECOND_FAULTS) {
+  test(`writes go on soon when a second fault follows the hang of a volume: ${second}`, ({
+    annotate,
+  }) => sickDiskTwice({ second }, annotate))
 }
 
 test('ten minutes of a load that saturates three equal volumes change no leader', ({ annotate }) =>

@@ -58,8 +58,8 @@ export const sick: Simulation<SickProfile> = {
 }
 
 export async function runStory(plan: StoryPlan, trace: Trace): Promise<Outcome> {
-  const { seed, sickness, hitsController } = plan
-  const { play, properties = {} }: Story = STORIES[plan.story]
+  const { seed, hitsController } = plan
+  const { play, properties = {}, sickness = plan.sickness }: Story = STORIES[plan.story]
   const scene = new SickScene({ nodes: 3, hasDefaultTimeouts: true, seed, trace, properties })
   const script = async (): Promise<void> => {
     await scene.begin()

@@ -29,6 +29,8 @@ export class SickScene extends Scene {
   /** How often each partition has lost an in-sync replica or changed its leader. */
   readonly moves = new Map<string, number>()
   readonly #acknowledged = new Map<string, string[]>()
+  /** When the last acknowledged write of each partition was sent, and the last quick one. */
+  readonly #lastSentMs = new Map<string, number>()
   readonly #lastQuickMs = new Map<string, number>()
   readonly #writers: Promise<void>[] = []
   #isWriting = true
@@ -103,10 +105,12 @@ export class SickScene extends Scene {
 
   /** Waits until each of these partitions has acknowledged a new write at the usual speed. */
   expectQuickWrites(withinMs: number, concerns: (it: Placed) => boolean): Promise<void> {
-    const startMs = this.world.nowMs
-    const isSlow = ({ name }: Placed): boolean =>
-      (this.#lastQuickMs.get(name) ?? Infinity) < startMs
-    return this.expectNone('slow writes', withinMs, (it) => concerns(it) && isSlow(it))
+    return this.#expectNewer('slow writes', this.#lastQuickMs, withinMs, concerns)
+  }
+
+  /** The same, at any speed. */
+  expectWrites(withinMs: number, concerns: (it: Placed) => boolean): Promise<void> {
+    return this.#expectNewer('no writes', this.#lastSentMs, withinMs, concerns)
   }
 
   /** Stops the writers, and looks for all that was acknowledged. */
@@ -125,10 +129,22 @@ export class SickScene extends Scene {
       if (lastProblem !== null) throw new Violation('ended', `node ${id}: ${lastProblem.message}`)
   }
 
+  #expectNewer(
+    rule: string,
+    timesMs: ReadonlyMap<string, number>,
+    withinMs: number,
+    concerns: (it: Placed) => boolean,
+  ): Promise<void> {
+    const startMs = this.world.nowMs
+    const isOld = ({ name }: Placed): boolean => (timesMs.get(name) ?? Infinity) < startMs
+    return this.expectNone(rule, withinMs, (it) => concerns(it) && isOld(it))
+  }
+
   async #write(to: Placed): Promise<void> {
     const router = this.newRouter()
     const values: string[] = []
     this.#acknowledged.set(to.name, values)
+    this.#lastSentMs.set(to.name, -Infinity)
     this.#lastQuickMs.set(to.name, -Infinity)
     while (this.#isWriting) {
       const [value, sentMs] = [String(values.length), this.world.nowMs]
@@ -144,6 +160,7 @@ export class SickScene extends Scene {
       })
       expectOneOf('Produce', errorCode)
       values.push(value)
+      this.#lastSentMs.set(to.name, sentMs)
       if (this.world.nowMs - sentMs < QUICK_MS) this.#lastQuickMs.set(to.name, sentMs)
       await router.client.sleep(WRITE_EVERY_MS)
     }

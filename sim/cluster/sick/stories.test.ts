@@ -4,17 +4,20 @@ import { Trace } from '../../index.ts'
 import { runStory } from './index.ts'
 import type { StoryPlan } from './index.ts'
 import { STORIES } from './stories.ts'
+import type { Story } from './stories.ts'
 
 type Row = readonly [StoryPlan['story'], StoryPlan['sickness']]
 
-const ALL = (Object.keys(STORIES) as Row[0][]).flatMap((story): Row[] => [
-  [story, 'hanging'],
-  [story, 'slow'],
-])
+const ALL = (Object.keys(STORIES) as Row[0][]).flatMap((story) => {
+  const { sickness }: Story = STORIES[story]
+  return (sickness ? [sickness] : (['hanging', 'slow'] as const)).map((it): Row => [story, it])
+})
 const TYPICAL: Row[] = [
   ['a sick data dir', 'hanging'],
   ['one sick disk', 'slow'],
   ['overloaded disks', 'slow'],
+  ['stalls, and then a death', 'hanging'],
+  ['a hang beside a slow disk', 'hanging'],
 ]
 
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(

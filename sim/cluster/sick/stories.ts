@@ -18,6 +18,8 @@ export interface Cast {
 }
 
 export interface Story {
+  /** Replaces the one that the seed has drawn. */
+  readonly sickness?: Sickness
   readonly properties?: Readonly<Record<string, string>>
   readonly play: (cast: Cast) => Promise<void>
 }
@@ -26,6 +28,7 @@ const ASIDE_MS = { hanging: 7_000, slow: 15_000 }
 /** Shorter than `replica.lag.time.max.ms`, so that Kafka's rule removes nobody. */
 const SICK_MS = 25_000
 const WELL_MS = 30_000
+const STALL_MS = 4_000
 const SECOND_DIR = '/second'
 const TWO_DIRS = { 'log.dirs': `${LOG_DIR},${SECOND_DIR}` }
 
@@ -51,6 +54,12 @@ export const STORIES = {
   'the others need it': { play: isNeeded },
   'one after the other': { play: oneAfterTheOther },
   sigterm: { play: sigterm },
+  'stalls, and then a death': { sickness: 'hanging', play: stallsAndDeath },
+  'a stall, and then slow': { sickness: 'hanging', play: stallAndSlow },
+  'a hang, and then another': { sickness: 'hanging', play: (cast) => twoHangs(cast, false) },
+  'a hang beside a slow disk': { sickness: 'hanging', play: (cast) => twoHangs(cast, true) },
+  'one dir, and then the other': { sickness: 'hanging', properties: TWO_DIRS, play: twoDirs },
+  'overloaded in turns': { sickness: 'hanging', play: overloadedInTurns },
 } satisfies Record<string, Story>
 
 /** Makes a disk sick, and waits until just those replicas have left that may. Returns them. */
@@ -83,8 +92,11 @@ async function stepsAsideAndReturns(cast: Cast, dir: string): Promise<void> {
   await expectCurrentMetadata(cast)
   await deleteRecords(scene, scene.partitions.find(leaves))
   if (scene.world.nowMs > wellMs) throw new Violation('held up', 'a request waited for the disk')
+  await scene.sleep(wellMs - scene.world.nowMs)
+  await scene.expectNone('no second copy', 8_000, (it) => leaves(it) && it.isr.length < 2)
   await scene.sleep(wellMs + WELL_MS - 2_000 - scene.world.nowMs)
-  await scene.expectNone('back too early', 0, (it) => leaves(it) && it.isr.includes(sick.id))
+  const isSpare = (it: Placed): boolean => leaves(it) && it.replicas.length > 2
+  await scene.expectNone('back too early', 0, (it) => isSpare(it) && it.isr.includes(sick.id))
   await scene.expectNone('not back', 12_000, (it) => it.isr.length < it.replicas.length)
   await scene.expectNone('should have stayed', 0, (it) => !leaves(it) && scene.moves.has(it.name))
 }
@@ -236,6 +248,71 @@ async function oneAfterTheOther(cast: Cast): Promise<void> {
       topic === 'flushed' && leader !== other.id && !isr.includes(sick.id),
   )
   await scene.expectQuickWrites(30_000, ({ topic }) => topic === 'flushed')
+}
+
+/** A pair of replicas is complete again soon after each stall, so it survives the other's death. */
+async function stallsAndDeath({ scene, sick, other }: Cast): Promise<void> {
+  for (let count = scene.world.prng('stalls').int(1, 4); count > 0; count--) {
+    sicken(sick, LOG_DIR, 'hanging', STALL_MS)
+    await scene.sleep(STALL_MS + 10_000)
+  }
+  other.kill()
+  await scene.expectWrites(10_000, ({ replicas, minIsr }) => replicas.length > minIsr)
+  other.start()
+}
+
+/** The second replica of a pair comes back although its disk is slow, and stays. */
+async function stallAndSlow({ scene, sick }: Cast): Promise<void> {
+  const isPair = ({ topic }: Placed): boolean => topic === 'pair'
+  sicken(sick, LOG_DIR, 'hanging', STALL_MS)
+  await scene.sleep(STALL_MS)
+  sicken(sick, LOG_DIR, 'slow', 30_000, 100)
+  await scene.expectNone('not back', 8_000, (it) => isPair(it) && it.isr.length < 2)
+  scene.moves.clear()
+  await scene.sleep(20_000)
+  await scene.expectNone('flapping', 0, (it) => isPair(it) && scene.moves.has(it.name))
+}
+
+/** A disk that has hung, and may still be slow, takes over from one that hangs now. */
+async function twoHangs(cast: Cast, staysSlow: boolean): Promise<void> {
+  const { scene, sick } = cast
+  const prng = scene.world.prng('two hangs')
+  const wellMs = scene.world.nowMs + 20_000
+  await stepsAside(cast, LOG_DIR, 20_000)
+  await scene.sleep(wellMs - scene.world.nowMs)
+  // A probe makes three calls, so it takes 500 ms.
+  if (staysSlow) sicken(sick, LOG_DIR, 'slow', 40_000, 170)
+  await scene.sleep(prng.int(2_000, 10_000))
+  const next = prng.pick(scene.cluster.nodes.filter((it) => it !== sick))
+  // Nobody can take over from the only replica in sync.
+  const alone = new Set(scene.partitions.flatMap(({ isr, name }) => (isr.length < 2 ? name : [])))
+  sicken(next, LOG_DIR, 'hanging', SICK_MS)
+  // Writes that were under way when the hang began prove nothing.
+  await scene.sleep(1_000)
+  await scene.expectWrites(11_000, (it) => it.replicas.length > it.minIsr && !alone.has(it.name))
+}
+
+/** The metadata log's dir is well again, but not yet for long, when the data dir hangs. */
+async function twoDirs(cast: Cast): Promise<void> {
+  const { scene, sick } = cast
+  sicken(sick, LOG_DIR, 'hanging', STALL_MS)
+  await scene.sleep(STALL_MS + 10_000)
+  await stepsAside(cast, SECOND_DIR)
+}
+
+/** All disks stall together, and then each in its turn while the others are quick. */
+async function overloadedInTurns(cast: Cast): Promise<void> {
+  const { scene } = cast
+  const { nodes } = scene.cluster
+  const prng = scene.world.prng('in turns')
+  for (const node of nodes) sicken(node, LOG_DIR, 'hanging', STALL_MS)
+  await scene.sleep(STALL_MS + 2_000)
+  for (const node of [...nodes, ...nodes]) {
+    const forMs = prng.int(2_500, STALL_MS)
+    sicken(node, LOG_DIR, 'hanging', forMs)
+    await scene.sleep(forMs)
+  }
+  await expectNoMoves(cast, 5_000)
 }
 
 /** The signal comes before or after the verdict. The process ends only when its disk lets it. */

@@ -109,6 +109,8 @@ import { oldOnlyVoterLeads } from './old-only-voter-leads.ts'
 import { copyKeepsOldAddresses } from './copy-keeps-old-addresses.ts'
 import { hangingLogKeepsOldMetadata } from './hanging-log-keeps-old-metadata.ts'
 import { sickDiskKeepsLeading } from './sick-disk-keeps-leading.ts'
+import { earlierHangBlocksTheNext } from './earlier-hang-blocks-the-next.ts'
+import { wellReplicaStaysAside } from './well-replica-stays-aside.ts'
 import { electionTimeoutNeverGrows } from './election-timeout-never-grows.ts'
 import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
@@ -249,6 +251,8 @@ export const exhibits: readonly Exhibit[] = [
   doubtFailsAppendedRecords,
   electionTimeoutNeverGrows,
   hangingLogKeepsOldMetadata,
+  wellReplicaStaysAside,
+  earlierHangBlocksTheNext,
   sickDiskKeepsLeading,
   copyKeepsOldAddresses,
   oldOnlyVoterLeads,

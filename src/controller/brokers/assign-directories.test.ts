@@ -164,4 +164,26 @@ describe('a replica that steps aside', () => {
         : { isr, directories },
     )
   })
+
+  it.for([
+    { id: HANGING, isr: [1, 2], min: 2, leader: 2 },
+    { id: SLOW, isr: [1, 2], min: 2, leader: 1 },
+    { id: HANGING, isr: [1, 2], min: 2, silent: 2, leader: 1 },
+    { id: HANGING, isr: [1], min: 2, leader: 1 },
+    { id: HANGING, isr: [1, 2, 3], min: 3, leader: 1 },
+  ])('and must stay in sync gives up the lead only so that another can catch up: %j', (row) => {
+    const { id, isr, min, silent, leader } = row
+    const directories = [1, 2, 3].map(directoryOf)
+    const before = withTopic(clusterOf(3), 'orders', TOPIC_ID, [
+      { replicas: [1, 2, 3], isr, leader: 1, directories },
+    ])
+    const topics = [{ topicId: TOPIC_ID, partitions: [{ partitionIndex: 0 }] }]
+    const { records } = assignReplicasToDirs(
+      before,
+      { brokerId: 1, brokerEpoch: 10, directories: [{ id, topics }] },
+      { ...contextOf({ 'min.insync.replicas': `${min}` }), isAlive: (other) => other !== silent },
+    )
+    const after = applyRecords(before, records).topics.partition(TOPIC_ID, 0)
+    expect(after).toMatchObject({ leader, isr, directories })
+  })
 })

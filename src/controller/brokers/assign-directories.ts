@@ -4,11 +4,13 @@
  *
  * Beyond Apache Kafka: a replica that steps aside reports a reserved directory id. The broker may
  * have decided that on older metadata, so the controller ignores it unless the others can do without
- * the replica now.
+ * the replica now. A leader whose disk hangs then still gives up the lead, if that lets another
+ * replica catch up.
  */
 import { partitionKey } from '../../base/index.ts'
 import {
   asideCauseOfDirectory,
+  blocksCatchingUp,
   directoryIds,
   hasDirectory,
   isDirectoryOnline,
@@ -103,7 +105,13 @@ function assignOne(
   const partition = topic.partitions[index]
   if (partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (!partition.replicas.includes(brokerId)) return errorCodes.NOT_LEADER_OR_FOLLOWER
-  if (!isAllowed(image, assigned, partition, rulesOf(topic).minInSyncReplicas)) return null
+  const { minInSyncReplicas } = rulesOf(topic)
+  if (!isAllowed(image, assigned, partition, minInSyncReplicas)) {
+    // These rules elect another leader, and the ISR stays.
+    return handsOver(image, assigned, partition, minInSyncReplicas)
+      ? changePartition(topicId, partition, {}, rulesOf(topic))
+      : null
+  }
   const target = {
     directories: new Map([[brokerId, id]]),
     ...(isOnline ? {} : { isr: partition.isr.filter((other) => other !== brokerId) }),
@@ -133,4 +141,20 @@ function isAllowed(
   const canTakeOver = (other: number): boolean =>
     cause === 'full' || (isAlive(other) && isDirectoryOnline(cluster, partition, other))
   return others.length >= replicasToRemain(cause, minInSyncReplicas) && others.every(canTakeOver)
+}
+
+/** True for a leader whose disk hangs, and that must stay in sync until another replica has joined. */
+function handsOver(
+  { cluster }: MetadataImage,
+  { brokerId, id, isAlive }: Assigned,
+  partition: PartitionImage,
+  minInSyncReplicas: number,
+): boolean {
+  const canLead = (other: number): boolean =>
+    isAlive(other) && cluster.isActive(other) && isDirectoryOnline(cluster, partition, other)
+  return (
+    asideCauseOfDirectory(id) === 'hanging' &&
+    blocksCatchingUp(partition, brokerId, minInSyncReplicas) &&
+    partition.isr.every((other) => other === brokerId || canLead(other))
+  )
 }

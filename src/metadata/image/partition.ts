@@ -105,6 +105,21 @@ export function replicasToRemain(cause: AsideCause, minInsyncReplicas: number): 
   return Math.max(minInsyncReplicas, cause === 'slow' ? 2 : 1)
 }
 
+/**
+ * True if this broker leads, and could step aside for a hanging disk only after another replica has
+ * caught up. That one cannot read from a hanging disk, so another in-sync replica should lead.
+ */
+export function blocksCatchingUp(
+  { leader, isr, replicas }: PartitionImage,
+  brokerId: number,
+  minInsyncReplicas: number,
+): boolean {
+  const remaining = replicasToRemain('hanging', minInsyncReplicas)
+  return (
+    leader === brokerId && isr.length > 1 && isr.length <= remaining && replicas.length > remaining
+  )
+}
+
 const NO_LEADER_CHANGE = -2
 
 const brokerLists = new SharedValues<readonly number[]>()

@@ -102,10 +102,17 @@ export class SickDisks {
     await Promise.all(this.#probes.map(({ idle }) => idle))
   }
 
-  /** A node whose metadata log hangs gives up the replicas of all its log dirs. */
+  /**
+   * A node whose metadata log hangs gives up the replicas of all its log dirs. Once that hang is
+   * over, it must not hide what another log dir does now.
+   */
   #decidingProbeOf(logDir: string): DiskProbe | undefined {
-    if (this.#ofMetadata?.health.verdict?.cause === 'hanging') return this.#ofMetadata
-    return this.#probes.find(({ dir }) => dir.path === logDir && dir.failure === null)
+    const own = this.#probes.find(({ dir }) => dir.path === logDir && dir.failure === null)
+    const metadata = this.#ofMetadata?.health
+    if (metadata?.verdict?.cause !== 'hanging') return own
+    const isSickNow =
+      own !== undefined && own.health.verdict !== null && own.health.symptom !== null
+    return isSickNow && metadata.symptom !== 'hanging' ? own : this.#ofMetadata
   }
 
   #tick(): void {
@@ -160,7 +167,7 @@ export class SickDisks {
     quorum.keepAlive()
     if (!isSick) return
     const isBetter = (id: number): boolean =>
-      this.#peers.of(id)?.some((it) => it.holdsMetadata && health.isWorseThan(it)) === true
+      this.#peers.of(id)?.some((it) => it.holdsMetadata && health.isWorseThanVoter(it)) === true
     quorum.stepAside(quorum.peers.map(({ id }) => id).filter(isBetter))
   }
 

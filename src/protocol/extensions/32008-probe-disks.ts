@@ -2,7 +2,7 @@
  * ProbeDisks: a node that suspects its own disk asks how fast another node's disks are. That node
  * measures them for the next seconds, and answers at once with what it knows so far.
  */
-import { array, bool, int16, int32, message, uuid } from '../../wire/index.ts'
+import { array, bool, field, int16, int32, message, uuid } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const ProbeDisksRequest = message(
@@ -21,6 +21,7 @@ export const ProbeDisksResponse = message(
       flushMs: int32,
       longestWaitMs: int32,
       isSick: bool,
+      recentProbeMs: field(int32, { tag: 0, default: -1 }),
     }),
   },
 )

@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const earlierHangBlocksTheNext: Exhibit = {
+  name: 'earlier-hang-blocks-the-next',
+  title: 'A disk that has hung lately is no better than one that hangs now, so nobody steps aside',
+  source: 'Highwater 0.6',
+  profile: 'sick',
+  needs: ({ plan }) => plan?.story === 'a hang, and then another',
+  complaint: /^no writes:/,
+  seeds: 5,
+  patches: [
+    {
+      file: 'src/liveness/disk-health.ts',
+      find: 'if (this.#hangsAlone(last, recentProbeMs)) return true',
+      replace: '',
+    },
+  ],
+}
