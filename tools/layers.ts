@@ -92,6 +92,8 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'base',
       'io',
       'records',
+      'log',
+      'store',
       'protocol',
       'metadata',
       'security',

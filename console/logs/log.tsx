@@ -1,4 +1,4 @@
-/** One replicated log: whether its state machine has stopped and why, its readers, snapshots and changes. */
+/** One replicated log: whether its state machine has stopped and why, its readers, snapshots and changes. `store.tsx` adds a store's rows. */
 import { useState } from 'preact/hooks'
 import { Dialog, ParamInput } from '../parts/controls.tsx'
 import { Table } from '../parts/table.tsx'
@@ -11,7 +11,9 @@ import { count, duration, number, size } from '../state/format.ts'
 import { session, useLive } from '../state/live.ts'
 import { setParams, useNumberParam, useParam } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
+import { Figures } from './figures.tsx'
 import { toneOf } from './logs.tsx'
+import { StoreContents, StoreLead, useStoreReading } from './store.tsx'
 
 const PAGE_CHANGES = 20
 
@@ -32,7 +34,7 @@ export function LogPanel() {
 }
 
 function Details(detail: LogDetail) {
-  const { log, start, end, stop } = detail
+  const { log, start, end, state, stop } = detail
   const hidden = useStore(session)?.noMessages
   const query = { log, from: useNumberParam('from'), limit: PAGE_CHANGES }
   const answer = useAnswer(
@@ -40,19 +42,31 @@ function Details(detail: LogDetail) {
     hidden === null ? query : null,
     `${start} ${end} ${stop?.atMs} ${detail.growth.length}`,
   )
+  const hasRows = isStore(detail) && hidden === null && state !== 'moved' && state !== 'incomplete'
+  const reading = useStoreReading(log, hasRows)
+  const ofStore = state === 'ok' && reading.value
   return (
     <>
-      <Summary {...detail} cause={answer.value?.cause} />
-      <Figures {...detail} />
+      {ofStore ? (
+        <StoreLead log={log} answer={ofStore} />
+      ) : (
+        <Summary {...detail} cause={answer.value?.cause} />
+      )}
+      {hasRows && <StoreContents reading={reading} />}
+      {hasRows && <h2>Its log</h2>}
+      <LogFigures {...detail} />
       <Unknown reasons={[...new Set([...detail.unknown, ...(answer.value?.unknown ?? [])])]} />
       <Growth {...detail} cause={answer.value?.snapshotCause} />
       <div class="columns">
         <Readers {...detail} />
         <Snapshots {...detail} />
       </div>
-      <h2>Changes</h2>
+      <h2>{isStore(detail) ? 'Transactions' : 'Changes'}</h2>
       {hidden ? (
-        <p class="soft">This console cannot show them, or the text of an error: {hidden}.</p>
+        <p class="soft">
+          This console cannot show them, {isStore(detail) && 'the tables, '}or the text of an error:{' '}
+          {hidden}.
+        </p>
       ) : (
         <Loaded live={answer}>{(it) => <Changes {...detail} rows={it?.changes ?? []} />}</Loaded>
       )}
@@ -67,9 +81,10 @@ function Details(detail: LogDetail) {
 function Summary(detail: LogDetail & { cause: string | null | undefined }) {
   const { log, start, end, state, stop, problem, cause } = detail
   if (stop === null || state !== 'stopped') {
+    const kind = isStore(detail) ? 'The log of store' : 'Log'
     return (
-      <Lead title={`Log ${log} has ${count(end - start, 'record')}.`} tone={toneOf(detail)}>
-        <p>{problem ?? 'No state machine reports a stop'}.</p>
+      <Lead title={`${kind} ${log} has ${count(end - start, 'record')}.`} tone={toneOf(detail)}>
+        <p>{problem ?? `No ${isStore(detail) ? 'instance' : 'state machine'} reports a stop`}.</p>
       </Lead>
     )
   }
@@ -93,28 +108,15 @@ function Summary(detail: LogDetail & { cause: string | null | undefined }) {
 /** The versions above it are reserved for stores. */
 const MACHINE_VERSION_MAX = 9e15
 
-function versionText(version: number | null) {
-  return (version ?? 0) > MACHINE_VERSION_MAX ? 'store' : number(version)
+function isStore({ version }: { version: number | null }): boolean {
+  return (version ?? 0) > MACHINE_VERSION_MAX
 }
 
-function Figures({ start, end, sizeBytes, version }: LogDetail) {
-  const figures = {
-    Start: number(start),
-    End: number(end),
-    Size: size(sizeBytes),
-    Version: versionText(version),
-  }
+function LogFigures(detail: LogDetail) {
+  const { start, end, sizeBytes, version } = detail
+  const Version = isStore(detail) ? 'store' : number(version)
   return (
-    <dl class="figures">
-      {Object.entries(figures).map(([title, figure]) => (
-        <div key={title}>
-          <dt>{title}</dt>
-          <dd>
-            <strong>{figure}</strong>
-          </dd>
-        </div>
-      ))}
-    </dl>
+    <Figures figures={{ Start: number(start), End: number(end), Size: size(sizeBytes), Version }} />
   )
 }
 
@@ -133,17 +135,18 @@ function Growth({ growth, cause }: LogDetail & { cause: string | null | undefine
   )
 }
 
-function Readers({ readers }: LogDetail) {
+function Readers(detail: LogDetail) {
+  const title = isStore(detail) ? 'Subscribers' : 'Named readers'
   return (
     <section>
-      <h2>Named readers</h2>
+      <h2>{title}</h2>
       <Table
-        label="Named readers"
-        rows={readers ?? []}
+        label={title}
+        rows={detail.readers ?? []}
         empty="None."
         columns={[
           [
-            'Reader',
+            isStore(detail) ? 'Subscriber' : 'Reader',
             ({ name, isLost }) => (isLost ? <Mark tone="bad">{name} has lost changes</Mark> : name),
             'name',
           ],
@@ -175,7 +178,15 @@ function Snapshots({ snapshots, keepChangesMs }: LogDetail) {
   )
 }
 
-function Changes({ rows, start, end, stop }: LogDetail & { rows: readonly LogChange[] }) {
+/** As `highwater log describe` prints it. */
+function transactionsText({ summary, kind, value }: LogChange): string {
+  const text = summary?.replaceAll('\n', '; ') ?? value?.text ?? ''
+  return excerpt(kind === 'change' ? text : `(${kind}) ${text}`)
+}
+
+function Changes(detail: LogDetail & { rows: readonly LogChange[] }) {
+  const { rows, start, end, stop } = detail
+  const ofStore = isStore(detail)
   const [opened, setOpened] = useState<LogChange | null>(null)
   const first = rows[0]?.offset ?? end
   const next = first + rows.length
@@ -203,21 +214,30 @@ function Changes({ rows, start, end, stop }: LogDetail & { rows: readonly LogCha
         </button>
       </div>
       <Table
-        label="Changes"
+        label={ofStore ? 'Transactions' : 'Changes'}
         rows={rows.toReversed()}
         keyOf={(it) => it.offset}
+        classOf={() => (ofStore ? 'transaction' : '')}
         empty={`No change here. The log ends at offset ${number(end)}.`}
         columns={[
           ['Offset', opener, 'name'],
-          ['Kind', kindOf, 'word'],
+          (!ofStore || stop !== null) && ['Kind', kindOf, 'word'],
           ['Time', (it) => <Time ms={it.timestampMs} />],
-          ['Version', (it) => versionText(it.version), 'number'],
-          ['Value', (it) => excerpt(it.value?.text ?? '–'), 'clip'],
+          !ofStore && ['Version', (it) => number(it.version), 'number'],
+          ofStore
+            ? ['Change', transactionsText, 'clip']
+            : ['Value', (it) => excerpt(it.value?.text ?? '–'), 'clip'],
         ]}
         isStacked
       />
       {opened && (
         <Dialog title={`Offset ${number(opened.offset)}`} isWide onClose={() => setOpened(null)}>
+          {opened.summary && (
+            <>
+              <pre tabIndex={0}>{opened.summary}</pre>
+              <h3>As it is stored</h3>
+            </>
+          )}
           <WholeValue value={opened.value} />
         </Dialog>
       )}

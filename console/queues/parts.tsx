@@ -13,8 +13,8 @@ export function rateText(row: JobQueueRow, name: 'incoming' | 'finished'): strin
 }
 
 /** As much of a text as one line of a table can show. */
-export function excerpt(text: string): string {
-  return text.length > EXCERPT_CHARS ? `${text.slice(0, EXCERPT_CHARS)}…` : text
+export function excerpt(text: string, length = EXCERPT_CHARS): string {
+  return text.length > length ? `${text.slice(0, length)}…` : text
 }
 
 export function WholeValue({ value }: { value: JobValue | null }) {

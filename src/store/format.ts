@@ -30,8 +30,8 @@ export interface StoreRecord<Transaction = Effects> {
   readonly storeId?: string
   readonly dropAnswers?: true
   readonly keepIdsMs?: number
-  /** The writer's setting, for those who look at the store. It changes no state. */
-  readonly sizeBytesMax?: number
+  /** The size before this record, and the writer's limit. It changes no state, and is for operators. */
+  readonly fill?: readonly [sizeBytes: number, sizeBytesMax: number]
   /** At least so much time has passed since the last record with this field was stored. */
   readonly elapsedMs?: number
   readonly transactions?: readonly Transaction[]

@@ -90,7 +90,7 @@ export class Transactor {
         const { position, revision } = this.#context.machine.state
         const record = {
           after: position,
-          sizeBytesMax: this.#context.settings.sizeBytesMax,
+          fill: this.#fill(),
           ...fields,
         }
         if (await this.#appender.append(record, revision)) return
@@ -183,7 +183,7 @@ export class Transactor {
     const { runningMs, elapsedMs } = this.#stopwatch
     const record = {
       after: position,
-      sizeBytesMax: this.#context.settings.sizeBytesMax,
+      fill: this.#fill(),
       keepIdsMs: this.#context.settings.keepIdsMs,
       ...(runningMs >= this.#advanceAfterMs && { elapsedMs }),
       transactions,
@@ -242,6 +242,10 @@ export class Transactor {
     this.#hasWarnedOfSetOption = true
     const message = `tx.set takes no options, so a ttl has no effect, and the rows of ${this.#context.settings.label} never expire. Store a deadline, and delete what is due: ${manualPage('docs/guides/store.md', 'Expire keys after a time (TTL)')}`
     this.#context.report({ level: 'warn', event: 'log.option.unknown', message })
+  }
+
+  #fill(): readonly [number, number] {
+    return [this.#context.machine.state.sizeBytes, this.#context.settings.sizeBytesMax]
   }
 
   #warnIfFilling(sizeBytes: number): void {

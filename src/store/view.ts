@@ -174,7 +174,7 @@ function isRange(options: CountOptions): boolean {
   return hasOnlyKnown && [prefix, after, before].every((it) => typeof it === 'string')
 }
 
-function rangeOf({ prefix = '', after, before }: CountOptions): KeyRange {
+export function rangeOf({ prefix = '', after, before }: CountOptions): KeyRange {
   const first = after === undefined || after < prefix ? prefix : `${after}\0`
   const end = endOfPrefix(prefix)
   return { first, end: before !== undefined && (end === undefined || before < end) ? before : end }

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as embedded from '../../src/embedded/index.ts'
-import type { AnyStore } from '../../src/embedded/index.ts'
+import type { AnyStore, Outbox } from '../../src/embedded/index.ts'
 import { openStore } from '../../src/replicated/package/index.ts'
 import { highwater } from '../harness/cli.ts'
 import { temporaryFolder } from '../harness/processes.ts'
@@ -49,6 +49,7 @@ async function checkCommands(store: AnyStore<Tables>, run: Run): Promise<void> {
   const tables = /TABLE +ROWS +SIZE\naccounts +3 +235 B\nnotes +1 +19.6 KiB\n/
   const { stdout: described } = await run('log describe @')
   expect(described).toMatch(tables)
+  expect(described).toContain('0 % of its sizeBytesMax of 256 MiB')
   expect(described).toContain('set notes "long" "xxx')
   expect((await run('store list @')).stdout).toMatch(tables)
   expect(await jsonOf('log describe @')).toMatchObject({ store: await jsonOf('store list @') })
@@ -66,6 +67,9 @@ async function checkCommands(store: AnyStore<Tables>, run: Run): Promise<void> {
     rows: [{ key: 'adam', value: { cents: 4 } }],
     hasMore: false,
   })
+  expect((await run('store list @ accounts --reverse --before bob')).stdout).toMatch(
+    /^KEY.*\nadam .*\nada .*\n$/,
+  )
   const lines = (await run('store export @')).stdout.trimEnd().split('\n')
   expect(lines.map((it) => (JSON.parse(it) as typeof ada).key).join()).toBe('ada,adam,bob,long')
   expect((await run('store export @ notes')).stdout).toBe(`${lines[3]}\n`)
@@ -126,14 +130,50 @@ test('keys and values with markup, control characters and other scripts stay tex
   expect(listed + exported + asJson + one + described + stderr).not.toMatch(CONTROL)
 })
 
+test('an outbox shows what waits, and stays listed when it is empty', async () => {
+  const path = join(temporaryFolder('store'), 'shop')
+  const run = (verb: string, ...args: string[]) => highwater([...verb.split(' '), path, ...args])
+  const options = { tables: [], outboxes: { mails: {}, calls: {} } }
+  const shop = await embedded.openStore<{ mails: Outbox<string>; calls: Outbox<null> }>(
+    path,
+    options,
+  )
+  const sentFromMs = Date.now()
+  const id = await shop.transact((tx) => tx.send('mails', 'hello'))
+  const discarded = await shop.transact((tx) => tx.send('calls', null))
+  await shop.discard('calls', discarded)
+  const [waiting] = shop.read((view) => view.list('mails'))
+  await shop.close()
+
+  const { stdout } = await run('log describe')
+  expect(stdout).toContain('Tables: none has rows')
+  const [, oldest = ''] = /\ncalls +0 +0 B +-\nmails +1 +\d+ B +(\S+)\n/.exec(stdout) ?? []
+  expect(Date.parse(oldest)).toBeGreaterThanOrEqual(sentFromMs)
+  expect(Date.parse(oldest)).toBeLessThanOrEqual(Date.now())
+  expect(stdout).toContain(`Z  send mails ${id} "hello"\n`)
+  expect(stdout).toContain(`Z  remove calls ${discarded}\n`)
+  expect(JSON.parse((await run('store export')).stdout)).toEqual({ table: 'mails', ...waiting })
+  expect((await run('store get', 'mails', id)).stdout).toBe('"hello"\n')
+  expect(await run('store list', 'calls')).toMatchObject({
+    stdout: 'KEY  SENT  VALUE\n',
+    stderr: '',
+  })
+
+  const later = await embedded.openStore(path, { tables: ['calls'], onEvent() {} })
+  await later.transact((tx) => tx.set('calls', 'key', 1))
+  await later.close()
+  expect((await run('store get', 'calls', 'key')).stdout).toBe('1\n')
+  expect((await run('store list')).stdout).toMatch(/\ncalls +1 [^]*\noutbox:calls +0 /)
+})
+
 test('a missing row, table or store, and a wrong option, are each named', async () => {
   const { path, store, run } = await openWallet()
   await store.transact((tx) => tx.set('accounts', 'ada', { cents: 1 }))
   const outcomes = {
     'store get @ accounts bob': [1, "the table 'accounts' has no such key"],
-    'store get @ acounts ada': [1, "the table 'acounts' has no rows. These have: accounts"],
-    'store list @ acounts': [0, 'These have: accounts'],
-    'store export @ acounts': [0, 'These have: accounts'],
+    'store get @ acounts ada': [1, "the table 'acounts' has no rows. The store has accounts"],
+    'store list @ acounts': [0, 'The store has accounts'],
+    'store export @ acounts': [0, 'The store has accounts'],
     'store list @ --prefix a': [2, 'without a table'],
     'store list @ accounts --limit 10001': [2, 'allowed are 1 to 10000'],
   } as const

@@ -1,13 +1,9 @@
 /** The console's routes for job queues, on a simulated node and with the rights of its users. */
 import { expect, test } from 'vitest'
-import { Cluster } from '../../src/console/core/cluster.ts'
-import { bind } from '../../src/console/core/endpoint.ts'
-import type { Changes, MessageCalls, Views } from '../../src/console/contract/index.ts'
-import { changes, messageCalls, views } from '../../src/console/worker/routes.ts'
-import type { FetchJson } from '../../src/io/index.ts'
 import { FinalError } from '../../src/queue/index.ts'
-import { ADMIN_PORT, QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { backEndOf } from './back-end.fixture.ts'
 
 // Simulated time does not wait for the import that telling a queue's format needs.
 await import('../../src/replicated/inspect/index.ts')
@@ -26,40 +22,9 @@ function inWorld(check: (world: QueueWorld) => Promise<void>) {
   }
 }
 
-/** The console's back end for one user, or for the super user. Each call is about `mails` by default. */
+/** Each call is about `mails` by default. */
 function consoleOf(world: QueueWorld, user?: string) {
-  const fetchJson: FetchJson = () => Promise.reject(new Error('It must use the Kafka port'))
-  const address = { host: 'm1', port: ADMIN_PORT }
-  const link = { address, tls: null, sasl: null, secret: '' }
-  const cluster = new Cluster(
-    { ...world.io, fetchJson },
-    {
-      session: {
-        nodeId: 1,
-        noChanges: null,
-        noMessages: null,
-        hasRegistry: false,
-        startAgain: null,
-      },
-      kafka: [address],
-      http: address,
-      registryUrl: null,
-      user: { principal: `User:${user ?? 'ANONYMOUS'}`, clientHost: '127.0.0.1', link },
-    },
-  )
-  const caller =
-    <Table extends Record<keyof Table, { value: unknown }>>(table: Parameters<typeof bind>[0]) =>
-    <Name extends keyof Table & string>(name: Name, query: object = {}) => {
-      const run = bind(table, name, { ...DEFAULTS, ...query })
-      const { signal } = new AbortController()
-      const answer = cluster.withClient((client) => run({ cluster, client, signal }))
-      return answer as Promise<Table[Name]['value']>
-    }
-  return {
-    view: caller<Views>(views),
-    read: caller<MessageCalls>(messageCalls),
-    change: caller<Changes>(changes),
-  }
+  return backEndOf(world, DEFAULTS, user)
 }
 
 /** Leaves `mails` without a worker, with the dead letter `bad`, two waiting jobs and two delayed ones. */

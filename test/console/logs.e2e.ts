@@ -1,6 +1,8 @@
 /** The pages of the replicated logs. */
 import assert from 'node:assert/strict'
-import { openStateMachine } from '../../src/replicated/package/index.ts'
+import { onTestFinished } from 'vitest'
+import type { Outbox } from '../../src/store/index.ts'
+import { openStateMachine, openStore } from '../../src/replicated/package/index.ts'
 import { soon } from './browser.ts'
 import { securedTest as test } from './sites.fixture.ts'
 
@@ -60,4 +62,61 @@ test('a stopped state machine is found from the overview, with its cause and cha
   await admin.assertAccessible()
   await (await openStateMachine('shop', { ...options, skip: [25] })).close()
   await soon(async () => assert.equal((await admin.cells('Logs'))[0]?.[1], 'ok'))
+})
+
+test("a store's page has its fill level, tables, outboxes and transactions, and finds rows, which stay text", async ({
+  secured,
+  site,
+  admin,
+}) => {
+  const key = '<img src=x onerror=alert(1)>\u202e\n東京'
+  const store = await openStore<{ notes: unknown; users: unknown; mails: Outbox<string> }>(
+    'inbox',
+    {
+      brokers: site.cluster.bootstrap,
+      tables: ['notes', 'users'],
+      outboxes: { mails: {} },
+      sizeBytesMax: 6_000,
+      onEvent() {},
+    },
+  )
+  onTestFinished(() => store.close())
+  await store.transact((tx) => {
+    for (let index = 0; index < 60; index++) tx.set('users', `user-${index}`, index)
+    tx.set('notes', key, `${ITEM}\u009b`)
+  })
+  const id = await store.transact((tx) => tx.send('mails', 'hello'))
+
+  await admin.go('log?log=inbox')
+  await admin.sees('Store inbox has 61 rows in 2 tables.')
+  await admin.sees('78 %')
+  assert.deepEqual((await admin.cells('Tables'))[1], ['users', '60', '4.3 KiB'])
+  assert.deepEqual((await admin.cells('Outboxes'))[0]?.slice(0, 2), ['mails', '1'])
+  const sent = `send mails ${id} "hello"`
+  assert.equal((await admin.cells('Transactions'))[0]?.[2], sent)
+  assert.ok((await site.cli('log', 'describe', 'inbox')).includes(`Z  ${sent}\n`))
+  await admin.sees('50 of 62 shown')
+  await admin.assertAccessible()
+
+  await admin.type('Key contains', '東京')
+  const shownKey = String.raw`"<img src=x onerror=alert(1)>\u202e\n東京"`
+  const row = [shownKey, 'notes', String.raw`"${ITEM}\u009b"`, '17 B']
+  await soon(async () => assert.deepEqual(await admin.cells('Rows'), [row]))
+  await admin.use(shownKey)
+  await admin.page.getByRole('dialog').getByText(ITEM).waitFor()
+  await admin.press('Escape')
+  await admin.use('mails')
+  await soon(async () => assert.equal((await admin.cells('Rows'))[0]?.[0], id))
+
+  await store.transact((tx) => tx.set('notes', 'long', 'x'.repeat(500)))
+  await admin.use('Read again')
+  await admin.sees(/It is 8\d % full/)
+
+  const clerk = await secured.addUser('porter', ['DESCRIBE TOPIC inbox', 'READ TOPIC inbox.meta'])
+  await clerk.go('log?log=inbox')
+  await clerk.sees('TOPIC_AUTHORIZATION_FAILED')
+  assert.doesNotMatch(await clerk.page.innerText('body'), /user-1|notes/)
+  const reader = await secured.addUser('viewer', ['READ TOPIC inbox', 'READ TOPIC inbox.meta'])
+  await reader.go('log?log=inbox&q=user-59')
+  await reader.sees('Store inbox has 62 rows')
 })

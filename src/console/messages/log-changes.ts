@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
+import { describeStoreRecord } from '../../store/description/index.ts'
 import type { LogCalls } from '../contract/index.ts'
 import { natural, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -11,6 +12,7 @@ export const logChanges: Endpoint<LogCalls['logChanges']> = {
     const { stop, snapshotFailure, changes, unknown } = await describeLog(client, owner, {
       from,
       count,
+      summarize: describeStoreRecord,
     })
     return {
       cause: stop?.message ?? null,

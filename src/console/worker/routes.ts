@@ -12,6 +12,7 @@ import type { Changes, MessageCalls, Questions, Views } from '../contract/index.
 import { lines, ranges, record, scan } from '../messages/calls.ts'
 import { describeJob, jobs, schedules } from '../messages/jobs.ts'
 import { logChanges } from '../messages/log-changes.ts'
+import { store } from '../messages/store.ts'
 import { registryBrokers } from '../schemas/brokers.ts'
 import { schemaCalls } from '../schemas/calls.ts'
 import { events } from '../views/events.ts'
@@ -82,6 +83,7 @@ export const messageCalls: Endpoints<MessageCalls> = {
   job: describeJob,
   schedules,
   logChanges,
+  store,
 }
 
 export const changes: Endpoints<Changes> = {

@@ -36,6 +36,7 @@ describe.each([
       await setAll(store, 30, { name: 'Zoë' })
       await store.transact(add('ada', 5), { id: 'first', request: null })
       await store.erase()
+      expect((await read(place)).summarize().sizeBytesMax).toBeNull()
       await store.transact((tx) => tx.delete('things', '12'))
       await store.transact(add('ada', 2))
       const { end } = store.log
@@ -45,6 +46,7 @@ describe.each([
       expect(contents.summarize()).toMatchObject({
         end,
         sizeBytes,
+        sizeBytesMax: 256 * KIB * KIB,
         idCount,
         idBytes: 161,
         tables: [
@@ -52,14 +54,19 @@ describe.each([
           { name: 'things', rowCount: 29, sizeBytes: sizeBytes - 161 - 68 },
         ],
       })
-      expect([contents.textOf('cents', 'ada'), contents.textOf('things', '12')]).toEqual([
+      expect([contents.rowAt('cents', 'ada')?.text, contents.rowAt('things', '12')?.text]).toEqual([
         '7',
         undefined,
       ])
-      for (const range of [{}, { prefix: '1' }, { after: '27' }, { prefix: '2', after: '1' }]) {
+      for (const range of [
+        {},
+        { prefix: '1' },
+        { after: '27' },
+        { prefix: '2', after: '1', before: '27', reverse: true },
+      ]) {
         const listed = store.read((view) => view.list('things', range))
         expect([...contents.rowsOf('things', range)]).toEqual(
-          listed.map(({ key, value }) => [key, JSON.stringify(value)]),
+          listed.map(({ key, value }) => ({ key, text: JSON.stringify(value), message: null })),
         )
       }
       await store.sync()
@@ -74,7 +81,7 @@ describe.each([
       const limits = { sizeBytesMax: 16 * KIB }
       const refusal = 'its rows and ids have more than 16 KiB. Look elsewhere'
       await setAll(store, 200, 0)
-      expect((await read(place, limits)).tableNames).toEqual(['things'])
+      expect((await read(place, limits)).names).toEqual(['things'])
       await expect(read(place, { replayBytesMax: KIB })).rejects.toThrow('since the last snapshot')
       for (let id = 0; id < 30; id++) await store.transact(() => {}, { id: `${id}`, request: null })
       await expect(read(place, limits)).rejects.toThrow(refusal)
@@ -112,7 +119,7 @@ test(
       return snapshot
     }
     const source = { name: 'log', newestSnapshot, records: (at: number) => log.iterate(at) }
-    expect((await loadStore(source, UNLIMITED)).textOf('cents', 'ada')).toBe('2')
+    expect((await loadStore(source, UNLIMITED)).rowAt('cents', 'ada')?.text).toBe('2')
     expect(attempts).toBe(2)
   }),
 )

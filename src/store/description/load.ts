@@ -3,13 +3,12 @@ import { formatSize } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
 import { AppliedState, defineBuiltIn } from '../../machine/index.ts'
 import type { LogRecord, StateAt } from '../../machine/index.ts'
-import { parseRecord } from '../format.ts'
 import { rulesOf } from '../host.ts'
 import { settingsOf } from '../settings.ts'
 import { freezeState, stateDecoder } from '../snapshot.ts'
 import type { StoreState } from '../state.ts'
 import { StoreContents } from './contents.ts'
-import { isStoreVersion } from './store-records.ts'
+import { fillOf, isStoreVersion } from './store-records.ts'
 
 /** A busy writer can delete the records after a snapshot while that is being loaded. */
 const ATTEMPTS_MAX = 5
@@ -91,11 +90,9 @@ class Loading {
 
   /** The `sizeBytesMax` of the instance that wrote this record. */
   async #limitNamedAt(offset: number): Promise<number | null> {
-    // A store's first record is its upgrade, so nobody has written yet.
-    if (offset === 0) return null
     try {
-      for await (const { value } of this.#source.records(offset))
-        return parseRecord(value).sizeBytesMax ?? null
+      for await (const record of this.#source.records(offset))
+        return fillOf(record)?.sizeBytesMax ?? null
     } catch (error) {
       if (!isDeleted(error)) throw error
     }

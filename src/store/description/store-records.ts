@@ -3,6 +3,7 @@ import { STORE_VERSION, versionOf } from '../../machine/index.ts'
 import type { LogRecord } from '../../machine/index.ts'
 import { parseRecord } from '../format.ts'
 import type { ParsedTransaction } from '../format.ts'
+import { outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
 
 export function isStoreVersion(version: number | null): boolean {
   return version !== null && version >= STORE_VERSION
@@ -12,8 +13,10 @@ export function isStoreVersion(version: number | null): boolean {
 export function describeStoreRecord(record: LogRecord): string | null {
   if (versionOf(record) !== STORE_VERSION) return null
   try {
-    const { transactions, storeId, dropAnswers, elapsedMs } = parseRecord(record.value)
+    const { transactions, storeId, dropAnswers, elapsedMs, lease } = parseRecord(record.value)
     if (transactions !== undefined) return transactions.map(describeTransaction).join('\n')
+    if (lease !== undefined)
+      return `(an instance ${lease.holds ? 'asks for or renews' : 'releases'} the lease of ${lease.outbox})`
     if (storeId !== undefined) return '(the store is created)'
     if (dropAnswers) return '(the answers are dropped)'
     return elapsedMs === undefined ? '(instances take turns)' : `(ids age by ${elapsedMs} ms)`
@@ -24,13 +27,27 @@ export function describeStoreRecord(record: LogRecord): string | null {
   }
 }
 
+/** How full the store was before this record, as its writer has noted. Null if it has no such note. */
+export function fillOf(record: LogRecord): { sizeBytes: number; sizeBytesMax: number } | null {
+  const fill = versionOf(record) === STORE_VERSION ? parseRecord(record.value).fill : undefined
+  return fill === undefined ? null : { sizeBytes: fill[0], sizeBytesMax: fill[1] }
+}
+
 function describeTransaction({ writes = [], events = [], refusal }: ParsedTransaction): string {
   const { stringify } = JSON
   if (refusal !== undefined) return `refuse ${stringify(refusal)}`
-  const rows = writes.map(([table, key, value]) =>
-    value === undefined
-      ? `delete ${table} ${stringify(key)}`
-      : `set ${table} ${stringify(key)} ${stringify(value)}`,
-  )
+  const rows = writes.filter(([table]) => table !== SEQUENCES_TABLE).map(describeWrite)
   return [...rows, ...events.map((it) => `emit ${stringify(it)}`)].join(', ') || '(only an answer)'
+}
+
+function describeWrite([table, key, value]: NonNullable<ParsedTransaction['writes']>[number]) {
+  const text = JSON.stringify(value) as string | undefined
+  const outbox = outboxOf(table)
+  if (outbox === null)
+    return text === undefined
+      ? `delete ${table} ${JSON.stringify(key)}`
+      : `set ${table} ${JSON.stringify(key)} ${text}`
+  const { id } = parseMessageKey(key)
+  // The log does not say whether a message was handled or discarded.
+  return text === undefined ? `remove ${outbox} ${id}` : `send ${outbox} ${id} ${text}`
 }

@@ -76,6 +76,7 @@ const CALLS = [
     job: 'the state and the history of a job',
     logChanges:
       "a replicated log's changes, and the error with which its state machine has stopped",
+    store: "a store's tables and outboxes, and the rows whose keys contain a text",
     schedules: "a job queue's schedules",
     schema: 'a schema of the registry',
     subjects: "the registry's subjects that match a search",

@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import type { RowText, StoreContents } from '../../../store/description/index.ts'
+import type { ShownRow, StoreContents } from '../../../store/description/index.ts'
 import { examples, note, withCluster } from '../../command-kit.ts'
 import type { ClusterOptions } from '../../command-kit.ts'
 import { printLines } from '../../print-lines.ts'
@@ -18,7 +18,7 @@ export function register(store: Command): void {
     .command('export')
     .description('Print all rows of a store, or of some tables, as JSON lines')
     .argument('<store>', STORE_HELP)
-    .argument('[table...]', 'the tables (default: all)')
+    .argument('[table...]', 'the tables or outboxes (default: all)')
   withCluster(command)
     .addOption(
       new Option('--format <format>', 'an export is always JSON').choices(['json']).default('json'),
@@ -26,17 +26,19 @@ export function register(store: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, named: string[], options: ClusterOptions) => {
       const contents = await readStore(name, options)
-      const { tableNames } = contents
-      const tables = named.length > 0 ? new Set(named) : tableNames
-      for (const table of tables) if (!tableNames.includes(table)) note(noRowsText(contents, table))
+      const { names } = contents
+      const tables = named.length > 0 ? new Set(named) : names
+      for (const table of tables) if (!names.includes(table)) note(noRowsText(contents, table))
       await printLines(linesOf(contents, tables), (line) => line)
     })
 }
 
-export function rowAsJson(table: string, [key, text]: RowText): string {
-  return `{"table":${JSON.stringify(table)},"key":${JSON.stringify(key)},"value":${text}}`
+/** The value's JSON is passed on as it is stored. */
+export function rowAsJson({ key, text, message }: ShownRow, table?: string): string {
+  const head = JSON.stringify({ table, key, id: message?.id, sequence: message?.sequence })
+  return `${head.slice(0, -1)},"value":${text}}`
 }
 
 function* linesOf(contents: StoreContents, tables: Iterable<string>): Generator<string, void> {
-  for (const table of tables) for (const row of contents.rowsOf(table)) yield rowAsJson(table, row)
+  for (const table of tables) for (const row of contents.rowsOf(table)) yield rowAsJson(row, table)
 }

@@ -11,8 +11,11 @@ export function register(store: Command): void {
     .command('get')
     .description("Print a row's value. The exit code is 1 if there is no such row")
     .argument('<store>', STORE_HELP)
-    .argument('<table>', 'a table')
-    .argument('<key>', "the row's whole key; write -- before one that begins with a dash")
+    .argument('<table>', 'a table or an outbox')
+    .argument(
+      '<key>',
+      "the row's whole key, or a message's id; write -- before one that begins with a dash",
+    )
   withCommon(command)
     .addHelpText(
       'after',
@@ -24,14 +27,14 @@ export function register(store: Command): void {
     .action((name: string, table: string, key: string, options: CommonOptions) =>
       tellingFailure(options, async () => {
         const contents = await readStore(name, options)
-        const text = contents.textOf(table, key)
-        if (text === undefined) {
-          const reason = contents.tableNames.includes(table)
+        const row = contents.rowAt(table, key)
+        if (row === undefined) {
+          const reason = contents.names.includes(table)
             ? `the table '${table}' has no such key`
             : noRowsText(contents, table)
           throw new LogError('NOT_FOUND', `Cannot find the row ${JSON.stringify(key)}: ${reason}`)
         }
-        printText(options.format === 'json' ? rowAsJson(table, [key, text]) : indentJson(text))
+        printText(options.format === 'json' ? rowAsJson(row, table) : indentJson(row.text))
       }),
     )
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
-import { formatSize } from '../../../base/index.ts'
-import type { KeyRange, RowText, StoreContents } from '../../../store/description/index.ts'
+import { formatSize, isoTime } from '../../../base/index.ts'
+import { keyText, startOf } from '../../../store/description/index.ts'
+import type { RowRange, ShownRow, StoreContents } from '../../../store/description/index.ts'
 import {
   countArgument,
   examples,
@@ -14,10 +15,11 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { writeOut } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
+import { rowAsJson } from './export.ts'
 import { noRowsText, readStore, STORE_HELP } from './read.ts'
 import { printSummary } from './summary.ts'
 
-interface ListOptions extends CommonOptions, KeyRange {
+interface ListOptions extends CommonOptions, RowRange {
   readonly limit?: number
 }
 
@@ -25,24 +27,28 @@ const LIMIT_DEFAULT = 100
 const LIMIT_MAX = 10_000
 const KEY_CHARS = 100
 const VALUE_CHARS = 200
-const ROW_OPTIONS = ['prefix', 'after', 'limit'] as const
-/** Any other key is quoted, so that no two look the same, and none forges a column. */
-const PLAIN_KEY = /^(?!-$)[^\s"\\\p{C}]+$/u
+const ROW_OPTIONS = ['prefix', 'after', 'before', 'reverse', 'limit'] as const
 
-const COLUMNS: readonly Column<RowText>[] = [
-  { title: 'key', cell: ([key]) => excerpt(keyText(key), KEY_CHARS) },
-  { title: 'value', cell: ([, text]) => excerpt(text, VALUE_CHARS) },
-]
+const KEY: Column<ShownRow> = { title: 'key', cell: ({ key }) => excerpt(keyText(key), KEY_CHARS) }
+const SENT: Column<ShownRow> = {
+  title: 'sent',
+  cell: (it) => it.message && isoTime(it.message.sentAtMs),
+}
+const VALUE: Column<ShownRow> = { title: 'value', cell: ({ text }) => excerpt(text, VALUE_CHARS) }
 
 export function register(store: Command): void {
   const command = store
     .command('list')
     .alias('ls')
-    .description("List a store's tables, or the rows of one in the order of their keys")
+    .description(
+      "List a store's tables and outboxes, or the rows of one in the order of their keys",
+    )
     .argument('<store>', STORE_HELP)
-    .argument('[table]', 'the table whose rows to list')
+    .argument('[table]', 'the table or outbox whose rows to list')
     .option('--prefix <text>', 'only the keys that begin with this')
     .option('--after <key>', 'only the keys after this one')
+    .option('--before <key>', 'only the keys before this one')
+    .option('--reverse', 'the highest key first')
     .option(
       '--limit <count>',
       `at most so many rows, up to ${LIMIT_MAX} (default: ${LIMIT_DEFAULT})`,
@@ -54,6 +60,7 @@ export function register(store: Command): void {
       examples(
         'highwater store list ./wallet',
         'highwater store list ./wallet accounts --prefix ad',
+        'highwater store list ./wallet receipts --reverse --limit 10',
         'highwater store list wallet accounts --after ada --limit 10 --format json',
       ),
     )
@@ -80,30 +87,26 @@ function checkOptions(table: string | undefined, options: ListOptions): void {
 
 async function listRows(contents: StoreContents, table: string, options: ListOptions) {
   const { limit = LIMIT_DEFAULT } = options
-  const rows: RowText[] = []
+  const rows: ShownRow[] = []
   for (const row of contents.rowsOf(table, options)) if (rows.push(row) > limit) break
   const hasMore = rows.splice(limit).length > 0
-  if (!contents.tableNames.includes(table)) note(noRowsText(contents, table))
+  if (!contents.names.includes(table)) note(noRowsText(contents, table))
   if (options.format === 'json') return printAsJson(rows, hasMore)
-  await printTable(COLUMNS, rows)
-  const last = excerpt(keyText(rows.at(-1)?.[0] ?? ''), KEY_CHARS)
-  if (hasMore) note(`more rows follow ${last}. Use --after, --limit or 'highwater store export'`)
+  await printTable(contents.isOutbox(table) ? [KEY, SENT, VALUE] : [KEY, VALUE], rows)
+  const last = excerpt(keyText(rows.at(-1)?.key ?? ''), KEY_CHARS)
+  const next = options.reverse ? '--before' : '--after'
+  if (hasMore) note(`more rows follow ${last}. Use ${next}, --limit or 'highwater store export'`)
 }
 
 /** In pieces, because all values together may be too long for one string. */
-async function printAsJson(rows: readonly RowText[], hasMore: boolean): Promise<void> {
+async function printAsJson(rows: readonly ShownRow[], hasMore: boolean): Promise<void> {
   await writeOut('{"rows":[')
-  for (const [index, [key, text]] of rows.entries())
-    await writeOut(`${index > 0 ? ',' : ''}{"key":${JSON.stringify(key)},"value":${text}}`)
+  for (const [index, row] of rows.entries())
+    await writeOut(`${index > 0 ? ',' : ''}${rowAsJson(row)}`)
   await writeOut(`],"hasMore":${hasMore}}\n`)
-}
-
-function keyText(key: string): string {
-  return PLAIN_KEY.test(key) ? key : JSON.stringify(key)
 }
 
 function excerpt(text: string, length: number): string {
   if (text.length <= length) return text
-  const start = text.slice(0, length).replace(/\p{Surrogate}$/u, '')
-  return `${start} ... (${formatSize(Buffer.byteLength(text))})`
+  return `${startOf(text, length)} ... (${formatSize(Buffer.byteLength(text))})`
 }

@@ -34,8 +34,8 @@ export function readInCluster(client: ClusterClient, name: string): Promise<Stor
 }
 
 /** A store does not know its empty tables, so it cannot tell one from a misspelt name. */
-export function noRowsText({ tableNames }: StoreContents, table: string): string {
-  const others = tableNames.length > 0 ? `These have: ${someOf(tableNames)}` : 'No table has any'
+export function noRowsText({ names }: StoreContents, table: string): string {
+  const others = names.length > 0 ? `The store has ${someOf(names)}` : 'No table has any'
   return oneLine(`the table '${table}' has no rows. ${others}`)
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterClient } from '../../../client/index.ts'
 import { LogError } from '../../../log/index.ts'
-import { loadStore } from '../../../store/description/index.ts'
+import { fillOf, loadStore } from '../../../store/description/index.ts'
 import type { LoadLimits, StoreContents } from '../../../store/description/index.ts'
 import { recordsOf } from '../../partition/reader.ts'
 import { sync } from '../../partition/sync.ts'
@@ -10,6 +10,8 @@ import { findLog, incomplete, stateOf } from '../logs.ts'
 
 /** Small, because all batches of a response are decompressed at once. */
 const FETCH_BYTES = 128 * 1024
+/** Records with a fill level alternate with a few that pass turns and leases between instances. */
+const FILL_SEARCH_RECORDS = 20
 
 /**
  * The rows after every transaction that was answered before the call. It writes nothing, and needs
@@ -38,6 +40,18 @@ export async function readStoreInCluster(
       },
       limits,
     )
+  })
+}
+
+/** How full a store was before its last write. It loads no row. Null if unknown. Rejects with LogError. */
+export function readFillInCluster(client: ClusterClient, name: string) {
+  return inspectLog(client, name, async ({ records }) => {
+    const { start, end } = records
+    const first = Math.max(start, end - FILL_SEARCH_RECORDS)
+    let fill: ReturnType<typeof fillOf> = null
+    for await (const record of recordsOf(records, first, end, FETCH_BYTES))
+      fill = fillOf(record) ?? fill
+    return fill
   })
 }
 

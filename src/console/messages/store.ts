@@ -1,0 +1,114 @@
+/**
+ * A store's tables and rows. Each call loads the store with its user's rights, and keeps nothing. The
+ * thread loads one store at a time and only up to a size, so that no number of calls fills the node.
+ */
+import * as v from 'valibot'
+import { Semaphore } from '../../base/index.ts'
+import type { Clock } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import { readFillInCluster, readStoreInCluster } from '../../replicated/inspect/store/index.ts'
+import { keyText, startOf } from '../../store/description/index.ts'
+import type { ShownRow, StoreContents } from '../../store/description/index.ts'
+import type { LogCalls, StoreQuery, StoreRow, StoreShown } from '../contract/index.ts'
+import { BadRequest, firstOf, matches, rowLimit, topicName } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+
+const MIB = 1024 * 1024
+const LIMITS = {
+  sizeBytesMax: 32 * MIB,
+  replayBytesMax: 128 * MIB,
+  advice: 'The console loads no more, to spare its node',
+}
+const CALLS_MAX = 16
+/** One user whose reads are slow, as under a quota, must not keep the others waiting. */
+const LOAD_MS_MAX = 30_000
+const TABLES_MAX = 1_000
+const KEY_LENGTH_MAX = 500
+/** Of one value, and of all values in an answer. */
+const VALUE_LENGTH = { max: 16 * 1024, totalMax: MIB }
+
+/** By the clock, which stands for the thread. */
+const lines = new WeakMap<Clock, { readonly turn: Semaphore; calls: number }>()
+
+export const store: Endpoint<LogCalls['store']> = {
+  query: v.object({ log: topicName, table: v.string(), search: v.string(), limit: rowLimit }),
+  run: (context, query) =>
+    inTurn(context, async (signal) => {
+      const { client, cluster } = context
+      try {
+        const contents = await readStoreInCluster(client, query.log, { ...LIMITS, signal })
+        return { shown: show(contents, query, cluster.io.clock.wallMs()), tooLarge: null }
+      } catch (error) {
+        if (!(error instanceof LogError && error.code === 'TOO_LARGE')) throw error
+        const fill = await readFillInCluster(client, query.log)
+        return { shown: null, tooLarge: { reason: error.message, fill } }
+      }
+    }),
+}
+
+/** Runs `work` when no other runs. Its signal fires when the browser has left, or its time is over. */
+async function inTurn<T>(context: Context, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { clock } = context.cluster.io
+  const line = lines.get(clock) ?? { turn: new Semaphore(1), calls: 0 }
+  lines.set(clock, line)
+  if (line.calls >= CALLS_MAX)
+    throw new BadRequest(`Cannot load the store now: ${CALLS_MAX} other requests wait. Try again`)
+  line.calls += 1
+  await line.turn.acquire()
+  const overdue = new AbortController()
+  const timer = clock.after(LOAD_MS_MAX, () =>
+    overdue.abort(new Error(`Cannot load the store: it takes more than ${LOAD_MS_MAX / 1000} s`)),
+  )
+  try {
+    context.signal.throwIfAborted()
+    return await work(AbortSignal.any([context.signal, overdue.signal]))
+  } finally {
+    timer.cancel()
+    line.calls -= 1
+    line.turn.release()
+  }
+}
+
+function show(contents: StoreContents, query: StoreQuery, readAtMs: number): StoreShown {
+  const { tables, outboxes, ...summary } = contents.summarize()
+  return {
+    ...summary,
+    readAtMs,
+    rowCount: tables.reduce((sum, { rowCount }) => sum + rowCount, 0),
+    tables: firstOf(tables, TABLES_MAX),
+    outboxes: firstOf(outboxes, TABLES_MAX),
+    found: search(contents, query),
+  }
+}
+
+/** The rows whose keys contain the text. Those with exactly that key come first. */
+function search(contents: StoreContents, query: StoreQuery): StoreShown['found'] {
+  const { table, search: text, limit } = query
+  const names = table === '' ? contents.names : [table]
+  const valueLength = Math.min(VALUE_LENGTH.max, Math.floor(VALUE_LENGTH.totalMax / limit))
+  const found = { rows: [] as StoreRow[], total: 0 }
+  const add = (name: string, row: ShownRow): void => {
+    if (++found.total <= limit) found.rows.push(rowOf(name, row, valueLength))
+  }
+  const isExact = ({ key, message }: ShownRow): boolean =>
+    text !== '' && (key === text || message?.id === text)
+  for (const name of text === '' ? [] : names) {
+    const row = contents.rowAt(name, text)
+    if (row !== undefined) add(name, row)
+  }
+  for (const name of names)
+    for (const row of contents.rowsOf(name))
+      if (!isExact(row) && matches(row.key, text)) add(name, row)
+  return found
+}
+
+function rowOf(table: string, { key, text, message }: ShownRow, valueLength: number): StoreRow {
+  const keyStart = startOf(message?.id ?? key, KEY_LENGTH_MAX)
+  const start = startOf(text, valueLength)
+  return {
+    table,
+    key: `${keyText(keyStart)}${key.length > KEY_LENGTH_MAX ? '…' : ''}`,
+    value: { text: start, sizeBytes: Buffer.byteLength(text), isCut: start.length < text.length },
+    sentAtMs: message?.sentAtMs ?? null,
+  }
+}

@@ -1,0 +1,47 @@
+/** Calls the console's endpoints in simulated time, without its thread and its HTTP port. */
+import { Cluster } from '../../src/console/core/cluster.ts'
+import { bind } from '../../src/console/core/endpoint.ts'
+import type { Changes, MessageCalls, Views } from '../../src/console/contract/index.ts'
+import { changes, messageCalls, views } from '../../src/console/worker/routes.ts'
+import type { FetchJson } from '../../src/io/index.ts'
+import { ADMIN_PORT } from '../../src/queue/queue-world.fixture.ts'
+import type { QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+
+/** The console's back end for one user, or for the super user. `defaults` are part of each query. */
+export function backEndOf(world: QueueWorld, defaults: object, user?: string) {
+  const fetchJson: FetchJson = () => Promise.reject(new Error('It must use the Kafka port'))
+  const address = { host: 'm1', port: ADMIN_PORT }
+  const link = { address, tls: null, sasl: null, secret: '' }
+  const cluster = new Cluster(
+    { ...world.io, fetchJson },
+    {
+      session: {
+        nodeId: 1,
+        noChanges: null,
+        noMessages: null,
+        hasRegistry: false,
+        startAgain: null,
+      },
+      kafka: [address],
+      http: address,
+      registryUrl: null,
+      user: { principal: `User:${user ?? 'ANONYMOUS'}`, clientHost: '127.0.0.1', link },
+    },
+  )
+  const caller =
+    <Table extends Record<keyof Table, { value: unknown }>>(table: Parameters<typeof bind>[0]) =>
+    <Name extends keyof Table & string>(
+      name: Name,
+      query: object = {},
+      { signal } = new AbortController(),
+    ) => {
+      const run = bind(table, name, { ...defaults, ...query })
+      const answer = cluster.withClient((client) => run({ cluster, client, signal }))
+      return answer as Promise<Table[Name]['value']>
+    }
+  return {
+    view: caller<Views>(views),
+    read: caller<MessageCalls>(messageCalls),
+    change: caller<Changes>(changes),
+  }
+}

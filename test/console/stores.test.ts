@@ -1,0 +1,125 @@
+/** The console's route for stores, on a simulated node and with the rights of its users. */
+import { afterEach, expect, test, vi } from 'vitest'
+import { openReplicatedStore } from '../../src/replicated/index.ts'
+import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
+import { Snapshots } from '../../src/replicated/storage/snapshots.ts'
+import { StoreState } from '../../src/store/state.ts'
+import { backEndOf } from './back-end.fixture.ts'
+
+const DEFAULTS = { log: 'shop', table: '', search: '', limit: 50, from: null }
+const MIB = 1024 * 1024
+
+afterEach(() => void vi.restoreAllMocks())
+
+async function openShop(world: RightsWorld) {
+  const shop = await openReplicatedStore(world.client(), 'shop', {
+    tables: ['users', 'orders'],
+    snapshotBytes: Infinity,
+  })
+  await shop.transact((tx) => {
+    for (const key of ['Canada', 'ada', 'bob']) tx.set('users', key, { name: key })
+    tx.set('orders', 'ada/1', 'x'.repeat(20_000))
+  })
+  return shop
+}
+
+test(
+  'a search finds the keys that contain its text, the exact one first, and cuts what is long',
+  RightsWorld.with(async (world) => {
+    await openShop(world)
+    const { read } = backEndOf(world, DEFAULTS)
+    const find = async (query: object) => {
+      const { rows = [], total } = (await read('store', query)).shown?.found ?? {}
+      return [...rows.map(({ table, key }) => `${table} ${key}`), total]
+    }
+    expect(await find({ search: 'ada' })).toEqual(['users ada', 'orders ada/1', 'users Canada', 3])
+    expect(await find({ search: 'ADA', table: 'users', limit: 1 })).toEqual(['users Canada', 2])
+    expect(await find({ table: 'nothing' })).toEqual([0])
+
+    const { shown } = await read('store', { limit: 1000 })
+    expect(shown).toMatchObject({ rowCount: 4, tables: { total: 2 } })
+    expect(shown?.found.rows[0]?.value).toEqual({
+      text: `"${'x'.repeat(1047)}`,
+      sizeBytes: 20_002,
+      isCut: true,
+    })
+    const { changes } = await read('logChanges')
+    expect(changes.at(-1)?.summary).toContain('set users "bob" {"name":"bob"}')
+  }),
+)
+
+test(
+  'a user sees rows only with READ on both topics, also just after another has seen them',
+  RightsWorld.with(async (world) => {
+    await (await openShop(world)).snapshot()
+    const alice = backEndOf(world, DEFAULTS, 'alice')
+    for (const readable of [[], ['shop'], ['shop.meta']]) {
+      const visible = onTopics('DESCRIBE DESCRIBE_CONFIGS WRITE', 'shop', 'shop.meta')
+      await world.allowOnly([...visible, ...onTopics('READ', ...readable)])
+      await backEndOf(world, DEFAULTS).read('store')
+      await expect(alice.read('store')).rejects.toMatchObject({ code: 'NOT_ALLOWED' })
+    }
+    await world.allowOnly(onTopics('READ', 'shop', 'shop.meta'))
+    expect((await alice.read('store')).shown?.rowCount).toBe(4)
+  }),
+)
+
+test(
+  'calls load one store at a time, those beyond 16 are refused, and one that was given up loads nothing',
+  RightsWorld.with(async (world) => {
+    await openShop(world)
+    const steps: string[] = []
+    const load = vi.spyOn(Snapshots.prototype, 'load').mockImplementation(async () => {
+      steps.push('begins')
+      await world.sleep(100)
+      steps.push('ends')
+      return null
+    })
+    const leaving = new AbortController()
+    const calls = Array.from({ length: 20 }, (_, index) =>
+      backEndOf(world, DEFAULTS)
+        .read('store', {}, index === 5 ? leaving : undefined)
+        .then(
+          ({ shown }) => shown?.rowCount,
+          ({ message }: Error) => message,
+        ),
+    )
+    leaving.abort(new Error('left'))
+    const answers = await Promise.all(calls)
+    expect(answers.slice(4, 7)).toEqual([4, 'left', 4])
+    expect(answers.slice(15, 17)).toEqual([4, expect.stringContaining('16 other requests wait')])
+    expect(steps).toEqual(Array.from({ length: 15 }, () => ['begins', 'ends']).flat())
+
+    load.mockImplementationOnce(() => world.sleep(31_000).then(() => null))
+    const { read } = backEndOf(world, DEFAULTS)
+    await expect(read('store')).rejects.toThrow('more than 30 s')
+    expect((await read('store')).shown?.rowCount).toBe(4)
+  }),
+)
+
+test(
+  'a store above 32 MiB is refused: at that size during a replay, and at once if its snapshot shows it',
+  { tags: 'ci' },
+  RightsWorld.with(async (world) => {
+    const shop = await openShop(world)
+    for (let index = 0; index < 80; index++)
+      await shop.transact((tx) => tx.set('orders', `${index}`, 'x'.repeat(MIB / 2)))
+    const { read } = backEndOf(world, DEFAULTS)
+    const apply = vi.spyOn(StoreState.prototype, 'apply')
+    expect((await read('store')).tooLarge?.reason).toContain(
+      'its rows and ids have more than 32 MiB',
+    )
+    expect((apply.mock.contexts.at(-1) as StoreState).sizeBytes).toBeLessThan(33 * MIB)
+
+    await shop.snapshot()
+    const load = vi.spyOn(Snapshots.prototype, 'load')
+    expect((await read('store')).tooLarge?.reason).toContain('its snapshot has more than 32 MiB')
+    expect(load).not.toHaveBeenCalled()
+    const { sizeBytes, sizeBytesMax } = shop.stats()
+    await shop.transact((tx) => tx.delete('users', 'bob'))
+    expect((await read('store')).tooLarge?.fill).toEqual({ sizeBytes, sizeBytesMax })
+    // As if the snapshot had been stored just after the console has listed them.
+    vi.spyOn(Snapshots.prototype, 'list').mockResolvedValue([])
+    expect((await read('store')).tooLarge?.reason).toContain('its snapshot has more than 32 MiB')
+  }),
+)
