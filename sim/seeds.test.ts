@@ -55,11 +55,17 @@ const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
   'changes stored after an error, upgrades and snapshots that a running copy took, ' +
   'deposed leaders'
-const STORE_COMMON = 'transactions, refusals, repeats, deliveries, projections that went on'
+const STORE_COMMON =
+  'transactions, refusals, repeats, deliveries, projections that went on, handled messages'
 const STORE_RARE =
   'repeated refusals, functions that failed, ID_REUSED errors, ANSWER_ERASED errors, ' +
   'STORE_FULL errors, ABORTED errors, ids used again after their expiry, jumps of a clock, ' +
-  'reported handlers, erasures, full disks, openings of a trimmed log'
+  'reported handlers, erasures, full disks, openings of a trimmed log, ' +
+  'runs of done that were stored, discards, discards that came too late, ' +
+  'handlers that ended after their signal, log.outbox.failed events, ' +
+  'log.outbox.unfinished events, log.outbox.orphaned events, log.outbox.aborted events'
+const TAKEOVERS =
+  'stories of kill, stories of pause, stories of close, stories of fail, handlers beside a paused holder'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'
@@ -80,11 +86,15 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),
   replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE, MACHINE]),
   embedded: byDepth([], [], [MACHINE]),
-  'embedded-store': byDepth([STORE_COMMON], [STORE_COMMON], [STORE_COMMON, STORE_RARE]),
+  'embedded-store': byDepth(
+    [STORE_COMMON],
+    [STORE_COMMON],
+    [STORE_COMMON, STORE_RARE, 'stories of forget'],
+  ),
   'replicated-store': byDepth(
     [],
     [STORE_COMMON],
-    [STORE_COMMON, STORE_RARE, 'functions that ran again'],
+    [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again'],
   ),
   join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),

@@ -31,6 +31,7 @@ export async function runEmbeddedStore(
   const { volume } = machine
   const counts: Record<string, number> = {}
   const scene = new StoreScene(world, plan, {
+    isShared: false,
     open: ({ io }, settings) =>
       openStore(PATH, { ...settings, io, segmentBytes, compression, journalBytes, blockingFlush }),
     explains: ({ code }) =>

@@ -1,9 +1,11 @@
 /** What must work once the faults have ended, on either log. */
 import { present } from '../../src/base/index.ts'
 import type { Poller } from '../poller.ts'
+import { OUTBOXES } from './messages.ts'
 import { DAY_MS } from './profile.ts'
 import type { Program } from './program.ts'
 import type { StoreScene } from './scene.ts'
+import { playStory } from './stories.ts'
 
 const WRITE = { ending: 'write', event: 'last' } as const
 
@@ -23,7 +25,10 @@ export async function checkEnding(
         async () => program.isResting && program.attempt(WRITE),
       )
   }
+  const drain = (): Promise<void> =>
+    poller.until('empty outboxes', () => programs.every((it) => it.waitingCount() === 0))
   for (const program of programs) program.shallRest = true
+  scene.deploy = 'handles'
   await writeInEach('after the faults')
   cutPower()
   first.process.kill()
@@ -32,6 +37,13 @@ export async function checkEnding(
     await checkFullDisks(scene, first, poller)
     await writeInEach('once the disks have room')
   }
+  await drain()
+  if (plan.story !== null) {
+    await playStory(plan.story, scene, programs, poller)
+    await writeInEach('after the story')
+    await drain()
+  }
+  model.checkDiscards()
   await poller.until('the subscriber', () => scene.handledDepth === model.depth)
   await poller.until('the projections', () =>
     programs.every(({ projection }) => projection.depth === model.depth),
@@ -42,14 +54,15 @@ export async function checkEnding(
 }
 
 /** What stores nothing needs no room. */
-async function checkFullDisks(
-  { host, plan, world }: StoreScene,
-  program: Program,
-  poller: Poller,
-): Promise<void> {
+async function checkFullDisks(scene: StoreScene, program: Program, poller: Poller): Promise<void> {
+  const { host, plan, world } = scene
   const prng = world.prng('full disks')
   const repeated = { ...WRITE, id: 'before the disks are full' }
   await poller.retry('a transaction with an id', () => program.attempt(repeated))
+  // The handlers of these messages return while the disks fill up.
+  scene.direct = () => ({ forMs: prng.pick([20, 200]) })
+  const sends = Array.from({ length: plan.sendChance > 0 ? 8 : 0 }, () => prng.pick(OUTBOXES))
+  await poller.retry('a transaction that sends', () => program.attempt({ ...WRITE, sends }))
   world.note('nemesis: the disks are full')
   host.limitDisks(prng.pick([0, 10_000]))
   // It fits the smallest segment, and cannot be compressed.
@@ -60,5 +73,6 @@ async function checkFullDisks(
   if (plan.keepIdsMs === DAY_MS && plan.sizeBytesMax > 2 ** 20)
     await poller.retry('a repeat on full disks', () => program.attempt(repeated))
   host.limitDisks(Infinity)
+  scene.direct = null
   host.count('full disks')
 }

@@ -3,21 +3,25 @@
  * So any view names the run whose rows it must show, and the runs form a tree. Once a program is told
  * of a run, that one and its ancestors are durable, and all durable runs must lie on one path.
  */
-import { isDeepStrictEqual } from 'node:util'
-import type { StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
-import { Violation } from '../violation.ts'
+import type { Outbox, StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
+import { check, checkEqual } from './checks.ts'
+import { checkNoneIsBack, Messages } from './messages.ts'
+import type { Message, Note, OutboxName } from './messages.ts'
 import type { StorePlan } from './profile.ts'
 
 export type Value = { readonly parts: readonly string[] }
-export type Tables = { rows: Value; meta: number }
+export type Tables = { rows: Value; meta: number; mails: Outbox<Note>; payouts: Outbox<Note> }
 export type Rows = ReadonlyMap<string, Value>
 
-/** A call of `transact`. */
+/** A call of `transact`, or one run of `done`. */
 export interface Call {
   readonly id: string | undefined
   readonly request: number
   /** What was durable when it began. */
   readonly depthMin: number
+  readonly startMs: number
+  /** The message for which `done` runs. */
+  readonly finishes?: Message
   lastRun?: Run
   /** Its error has said so. */
   isNotStored?: boolean
@@ -28,6 +32,10 @@ export interface State {
   /** How many transactions have led to it. */
   readonly depth: number
   readonly rows: Rows
+  /** Of all outboxes, the oldest first. Some may have vanished since: see `messages.ts`. */
+  readonly waiting: readonly Message[]
+  /** The last sequence of each outbox that has had a message. */
+  readonly sequences: ReadonlyMap<OutboxName, number>
 }
 
 /** One run of a call's function, and the state after it. */
@@ -38,46 +46,59 @@ export interface Run extends State {
   readonly ending: 'write' | 'look' | 'refuse' | 'throw' | 'INVALID' | 'TOO_LARGE'
   readonly writes: ReadonlyMap<string, Value | undefined>
   readonly events: readonly string[]
+  /** The outboxes of its program. */
+  readonly declared: readonly OutboxName[]
+  /** The messages that waited when it began. */
+  readonly found: readonly Message[]
+  readonly sent: readonly Message[]
 }
 
 /** All numbers have as many digits, so that `head` never grows. */
-const EMPTY: State = { number: 100_000, depth: 0, rows: new Map() }
+const EMPTY: State = {
+  number: 100_000,
+  depth: 0,
+  rows: new Map(),
+  waiting: [],
+  sequences: new Map(),
+}
 /** As the documentation of `sizeBytesMax` counts. */
 const ROW_BYTES = 64
 const ID_BYTES = 160
 /** An erasure frees these of an id, with its answer. */
 const REQUEST_BYTES = 23
 
-export function check(isTrue: boolean, checker: string, problem: string): asserts isTrue {
-  if (!isTrue) throw new Violation(checker, problem)
-}
-
-export function checkEqual(checker: string, found: unknown, wanted: unknown): void {
-  if (!isDeepStrictEqual(found, wanted))
-    throw new Violation(checker, `found ${JSON.stringify(found)}, wanted ${JSON.stringify(wanted)}`)
-}
-
 export function listOf(rows: Rows): { key: string; value: Value }[] {
   return [...rows].map(([key, value]) => ({ key, value })).sort((a, b) => (a.key < b.key ? -1 : 1))
 }
 
-export function sizeOf({ rows, depth, number }: State): number {
-  const all = [...listOf(rows), ...(depth > 0 ? [{ key: 'head', value: number }] : [])]
+/** Of the rows, the messages, and the row in which each outbox keeps its last sequence. */
+function sizeOf({ rows, depth, number, sequences }: State, waiting: readonly Message[]): number {
+  const all = [
+    ...listOf(rows),
+    ...(depth > 0 ? [{ key: 'head', value: number }] : []),
+    ...waiting,
+    ...[...sequences].map(([key, value]) => ({ key, value })),
+  ]
   return all.reduce(
     (sum, it) => sum + it.key.length + JSON.stringify(it.value).length + ROW_BYTES,
     0,
   )
 }
 
+export function grows(run: Run): boolean {
+  return run.ending === 'write' && sizeOf(run, run.waiting) > sizeOf(run.base, run.found)
+}
+
 export class Model {
   /** An erasure that drops answers has begun. */
   mayLackAnswers = false
+  readonly messages = new Messages()
   readonly #plan: StorePlan
   readonly #count: (what: string) => void
   readonly #runs: Run[] = []
   /** By depth. */
   readonly #durable: State[] = [EMPTY]
-  readonly #positions: string[] = []
+  readonly #depthsByPosition = new Map<string, number>()
   /** The runs that are known to have decided their calls. */
   readonly #decisions = new Set<Run>()
 
@@ -88,6 +109,10 @@ export class Model {
 
   get depth(): number {
     return this.#durable.length - 1
+  }
+
+  get runs(): readonly Run[] {
+    return this.#runs
   }
 
   add(draft: Omit<Run, 'number' | 'depth'>): Run {
@@ -140,20 +165,36 @@ export class Model {
     return state
   }
 
-  measured(state: State, { sizeBytes, idCount, rowCount }: StoreStats): void {
-    checkEqual('size', rowCount, state.rows.size + Math.min(state.depth, 1))
-    const answerBytes = sizeBytes - sizeOf(state) - idCount * ID_BYTES
+  /** @param found the messages that wait. Only those of the `declared` outboxes were looked at */
+  measured(
+    state: State,
+    found: readonly Message[],
+    declared: readonly OutboxName[],
+    { sizeBytes, idCount, rowCount }: StoreStats,
+  ): void {
+    const sure = found.filter((it) => declared.includes(it.outbox) || !this.messages.mayVanish(it))
+    const messageCount = rowCount - state.rows.size - Math.min(state.depth, 1)
+    const isCounted = messageCount >= sure.length && messageCount <= found.length
+    check(isCounted, 'size', `${messageCount} rows are left for ${found.length} messages`)
+    const answerBytes = (waiting: readonly Message[]): number =>
+      sizeBytes - sizeOf(state, waiting) - idCount * ID_BYTES
     const isPossible =
-      answerBytes >= (this.mayLackAnswers ? -REQUEST_BYTES * idCount : 0) &&
-      answerBytes <= 20 * idCount
-    check(isPossible, 'size', `${answerBytes} bytes are left for ${idCount} answers`)
-    check(sizeOf(state) <= this.#plan.sizeBytesMax, 'size', 'the rows exceed the limit')
+      answerBytes(sure) >= (this.mayLackAnswers ? -REQUEST_BYTES * idCount : 0) &&
+      answerBytes(found) <= 20 * idCount
+    check(isPossible, 'size', `${answerBytes(found)} bytes are left for ${idCount} answers`)
   }
 
+  /** A durable state has one position, and one more for each message that vanishes from it. */
   positioned(depth: number, position: string): void {
-    checkEqual('position', position, (this.#positions[depth] ??= position))
-    const isUnique = this.#positions.indexOf(position) === this.#positions.lastIndexOf(position)
-    check(isUnique, 'position', `two transactions have ${position}`)
+    const depths = this.#depthsByPosition
+    const known = depths.get(position)
+    if (known !== undefined)
+      return check(known === depth, 'position', `two transactions have ${position}`)
+    const waiting = this.#durable[depth]?.waiting ?? []
+    const otherCount = [...depths.values()].filter((it) => it === depth).length
+    const isPossible = otherCount <= waiting.length - this.#lasting(waiting).length
+    check(isPossible, 'position', `transaction ${depth} has ${position}, and another one`)
+    depths.set(position, depth)
   }
 
   /** A program was told of this state, so it must never be lost. */
@@ -164,6 +205,7 @@ export class Model {
       const run = this.run(number)
       this.decided(run)
       this.#durable.push(run)
+      if (run.call.finishes) this.#count('runs of done that were stored')
     }
     const other = this.#durable[depth]
     check(
@@ -180,6 +222,12 @@ export class Model {
     this.seen(run.base, call.depthMin)
     check(call.lastRun === run, 'ran again', `${number} is stored`)
     check(!call.isNotStored, 'refused transaction', `${number} is stored`)
+    checkNoneIsBack(
+      run.found.filter(({ outbox }) => run.declared.includes(outbox)),
+      call.startMs,
+    )
+    const fits = sizeOf(run, this.#lasting(run.waiting)) <= this.#plan.sizeBytesMax
+    check(fits || !grows(run) || !!call.finishes, 'size', `${number} exceeds the limit`)
     for (const other of this.earlierRuns(call).filter((it) => this.#decisions.has(it))) {
       const gapMs = Math.abs(run.atMs - other.atMs)
       const problem = `${other.number} and ${number} have decided ${call.id} within ${gapMs} ms`
@@ -193,5 +241,13 @@ export class Model {
     const run = call.lastRun
     check(!run || !this.#decisions.has(run), 'refused transaction', `${run?.number} is stored`)
     call.isNotStored = true
+  }
+
+  checkDiscards(): void {
+    this.messages.checkDiscards(this.#durable.slice(1).map(({ number }) => this.run(number)))
+  }
+
+  #lasting(messages: readonly Message[]): Message[] {
+    return messages.filter((it) => !this.messages.mayVanish(it))
   }
 }

@@ -9,6 +9,9 @@ import type { ProfileBounds } from '../seeds.ts'
 
 export const DAY_MS = 86_400_000
 
+/** What happens to an outbox after the faults: see `stories.ts`. */
+export type Story = 'kill' | 'pause' | 'close' | 'fail' | 'forget'
+
 export interface StorePlan {
   /** In each program. */
   readonly callers: number
@@ -24,6 +27,11 @@ export interface StorePlan {
   readonly fillsDisks: boolean
   /** All programs write one database, and not one each. */
   readonly sharesProjection: boolean
+  /** That a function which writes sends a message, and then another. */
+  readonly sendChance: number
+  /** Of the outbox whose order does not matter. */
+  readonly concurrency: number
+  readonly story: Story | null
 }
 
 export interface EmbeddedStoreProfile extends EmbeddedProfile {
@@ -35,10 +43,10 @@ export interface ReplicatedStoreProfile extends ReplicatedProfile {
 }
 
 /** @param gapMs the mean time between two calls of a program */
-function drawPlan(seed: number, gapMs: number): StorePlan {
+function drawPlan(seed: number, gapMs: number, stories: readonly (Story | null)[]): StorePlan {
   const prng = new World({ seed }).prng('store plan')
   const callers = prng.pick([1, 2, 4])
-  return {
+  const plan = {
     callers,
     thinkMs: 2 * gapMs * callers,
     keepIdsMs: prng.pick([1_000, 1_000, 2_500, DAY_MS]),
@@ -48,14 +56,19 @@ function drawPlan(seed: number, gapMs: number): StorePlan {
     hasWrongClock: prng.chance(0.5),
     fillsDisks: prng.chance(0.25),
     sharesProjection: prng.chance(0.4),
+    sendChance: prng.pick([0, 0.1, 0.2, 0.3, 0.4]),
+    concurrency: prng.pick([2, 3, 50]),
   }
+  // A full store would refuse the story's messages.
+  return { ...plan, story: plan.sizeBytesMax > 2 ** 20 ? prng.pick(stories) : null }
 }
 
 /** Its faults lie further apart than the log's, so that ids grow old between them. */
 export function drawEmbeddedStore(seed: number, bounds: ProfileBounds = {}): EmbeddedStoreProfile {
   const log = drawEmbedded(seed, bounds)
   const [fromMs, toMs] = log.faultGapMs
-  return { ...log, machine: null, faultGapMs: [fromMs, 5 * toMs], store: drawPlan(seed, 100) }
+  const store = drawPlan(seed, 100, ['forget', null, null, null, null])
+  return { ...log, machine: null, faultGapMs: [fromMs, 5 * toMs], store }
 }
 
 export function drawReplicatedStore(
@@ -63,7 +76,7 @@ export function drawReplicatedStore(
   bounds: ProfileBounds = {},
 ): ReplicatedStoreProfile {
   const profile = drawReplicated(seed, bounds)
-  const store = drawPlan(seed, 400)
+  const store = drawPlan(seed, 400, ['kill', 'pause', 'pause', 'close', 'fail', null, null, null])
   return {
     ...profile,
     nodes: profile.nodes.map((node) => ({

@@ -1,20 +1,25 @@
 /** A user's program on either log. It starts again after each crash, and opens its store again and again. */
+import { present } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
 import { LogError } from '../../src/embedded/index.ts'
 import type { LogEvent } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
-import { check } from './model.ts'
+import { check } from './checks.ts'
+import { Handlers } from './handlers.ts'
+import { checkNoneIsBack } from './messages.ts'
+import type { Message } from './messages.ts'
 import { DAY_MS } from './profile.ts'
 import type { Store, StoreScene } from './scene.ts'
 import { declaredSubscriber, Projection } from './subscribers.ts'
-import { drawOrder, transact } from './transactions.ts'
+import { checkRanges, drawOrder, transact } from './transactions.ts'
 import type { Order } from './transactions.ts'
 
 const JUMPS_MS = [900, 3_000, 2 * DAY_MS, 365 * DAY_MS].flatMap((it) => [it, -it])
 
 interface Opening {
   readonly store: Store
+  readonly handlers: Handlers
   /** What this instance has shown or answered. */
   depth: number
   shallClose: boolean
@@ -46,11 +51,23 @@ export class Program {
   }
 
   get isResting(): boolean {
-    return this.#opening?.isResting === true
+    return this.#opening?.isResting === true && this.#opening.handlers.isWanted
   }
 
   get store(): Store | undefined {
     return this.#opening?.store
+  }
+
+  /** How many messages wait in its view of the store. Null if it has none now. */
+  waitingCount(): number | null {
+    const opening = this.#opening
+    if (opening === null || opening.shallClose || !this.isResting) return null
+    return this.#read(opening).length
+  }
+
+  /** Closes its store, and opens it again. */
+  reopen(): void {
+    if (this.#opening !== null) this.#opening.shallClose = true
   }
 
   /** Tries one transaction. Resolves with false if a fault has prevented its answer. */
@@ -93,35 +110,39 @@ export class Program {
     // A deploy may leave the subscriber out. The log must then keep its transactions.
     const hasSubscriber = depth === 0 || this.shallRest || this.#prng.chance(0.85)
     const bank = declaredSubscriber(scene, clock, this.#prng, erases || snapshotBytes < 2 ** 20)
+    const handlers = new Handlers(scene, this.process, this.#prng)
+    const startMs = scene.world.nowMs
     const store = await scene.host.open(this.process, {
       tables: ['rows', 'meta'],
       subscribers: hasSubscriber ? { bank } : {},
+      outboxes: handlers.settings,
       keepIdsMs,
       sizeBytesMax,
       snapshotBytes,
-      onEvent: (event) => this.#checkEvent(event),
+      onEvent: (event) => this.#checkEvent(event, handlers),
     })
-    const opening = { store, depth, shallClose: false, isResting: false }
+    handlers.store = store
+    const opening = { store, handlers, depth, shallClose: false, isResting: false }
     try {
       this.#note('has opened the store')
-      this.#read(opening)
+      checkNoneIsBack(this.#read(opening), startMs)
       if (store.log.start > 0) scene.host.count('openings of a trimmed log')
       await this.projection.follow(store, clock)
       this.#opening = opening
       const calling = Array.from({ length: callers }, () => this.#keepCalling(opening))
       // It may close in the middle of the other calls.
       await Promise.race(calling)
-      if (opening.shallClose) calling.push(store.close())
+      if (opening.shallClose) calling.push(handlers.close(store))
       await Promise.all(calling)
       opening.shallClose ||= !hasSubscriber
       opening.isResting = true
-      while (!opening.shallClose) await sleep(clock, 200)
+      while (!opening.shallClose && handlers.isWanted) await sleep(clock, 200)
     } catch (error) {
       this.#explain(error)
     }
     opening.shallClose = true
     this.#opening = null
-    await store.close()
+    await handlers.close(store)
   }
 
   async #keepCalling(opening: Opening): Promise<void> {
@@ -162,22 +183,59 @@ export class Program {
       opening.depth = Math.max(opening.depth, depth)
     } else if (dice > 0.2) {
       await this.#transact(opening, { ...drawOrder(this.#scene, prng), signal })
+      // Most messages wait only for a moment after their transaction.
+      if (!opening.shallClose && prng.chance(0.12)) await this.#discard(opening)
     }
     this.#read(opening)
   }
 
   async #transact(opening: Opening, order: Order): Promise<void> {
-    const run = await transact(this.#scene, opening.store, this.#prng, order)
+    const author = { prng: this.#prng, outboxes: opening.handlers.declared }
+    const run = await transact(this.#scene, opening.store, author, order)
     if (run === null) return
     opening.depth = Math.max(opening.depth, run.ending === 'write' ? run.depth : run.base.depth)
     this.#scene.host.onConfirmed()
   }
 
-  #read(opening: Opening): void {
+  async #discard(opening: Opening): Promise<void> {
+    const { model, world, host } = this.#scene
+    const waiting = this.#read(opening)
+    if (waiting.length === 0) return
+    const { outbox, id } = this.#prng.pick(waiting)
+    // Of several with one id, the oldest goes.
+    const message = present(
+      waiting.find((it) => it.id === id),
+      'It waits',
+    )
+    const discards = model.messages.discardsOf(id)
+    this.#note(`discards ${id}`)
+    discards.possible += 1
+    const wasThere = await opening.store.discard(outbox, id).catch((error: unknown) => {
+      if (error instanceof LogError && !error.mayBeStored) discards.possible -= 1
+      throw error
+    })
+    if (wasThere) discards.confirmed += 1
+    else discards.possible -= 1
+    host.count(wasThere ? 'discards' : 'discards that came too late')
+    message.goneMs ??= world.nowMs
+    check(!this.#read(opening).includes(message), 'discard', `${id} still waits`)
+  }
+
+  /** Checks all that it can see. Returns the messages that wait in the outboxes that it declares. */
+  #read(opening: Opening): Message[] {
     const { model } = this.#scene
-    const state = opening.store.read((view) => model.read(view, opening.depth))
-    model.measured(state, opening.store.stats())
+    const {
+      store,
+      handlers: { declared },
+    } = opening
+    const { state, found } = store.read((view) => {
+      const state = model.read(view, opening.depth)
+      checkRanges(view, state.rows, this.#prng)
+      return { state, found: model.messages.found(view, declared, state.waiting) }
+    })
+    model.measured(state, found, declared, store.stats())
     opening.depth = state.depth
+    return found.filter(({ outbox }) => declared.includes(outbox))
   }
 
   /** Throws the error again unless the run explains it. */
@@ -195,13 +253,14 @@ export class Program {
     if (opening && code === 'FAILED') opening.shallClose = true
   }
 
-  #checkEvent({ event, message }: LogEvent): void {
+  #checkEvent({ event, message }: LogEvent, handlers: Handlers): void {
     // A stack would make the trace depend on the checkout.
     this.#note(`${event}: ${message.split('\n', 1)[0]}`)
     if (event === 'log.subscriber.failed') this.#scene.host.count('reported handlers')
-    this.#scene.failing(() =>
-      check(!event.startsWith('log.machine.'), 'error', `${event}: ${message}`),
-    )
+    this.#scene.failing(() => {
+      check(!event.startsWith('log.machine.'), 'error', `${event}: ${message}`)
+      handlers.onEvent({ event, message })
+    })
   }
 
   #note(what: string): void {

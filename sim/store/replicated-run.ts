@@ -22,6 +22,7 @@ export class ReplicatedStoreScenario extends Scenario<ClusterScene<ReplicatedSto
   readonly #prng = this.world.prng('store run')
   readonly #programs: Program[] = []
   readonly #store = new StoreScene(this.world, this.profile.store, {
+    isShared: true,
     open: (process, settings) =>
       openReplicatedStore(clientOn(process, this.profile), LOG_NAME, {
         ...settings,

@@ -2,6 +2,7 @@ import type { AnyStore, LogError, LogEvent } from '../../src/embedded/index.ts'
 import type { StoreSettings } from '../../src/store/index.ts'
 import type { SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
+import type { Attempt, Conduct, Deploy, Handlers } from './handlers.ts'
 import { Model } from './model.ts'
 import type { Tables } from './model.ts'
 import type { StorePlan } from './profile.ts'
@@ -11,6 +12,8 @@ export type Settings = StoreSettings<Tables, string> & { onEvent: (event: LogEve
 
 /** What differs between the two logs. */
 export interface Host {
+  /** Several instances share the store, so one can lose an outbox. */
+  readonly isShared: boolean
   open(process: SimProcess, settings: Settings): Promise<Store>
   /** True if the faults of this seed can cause that error. */
   explains(error: LogError): boolean
@@ -32,6 +35,13 @@ export class StoreScene {
   handledDepth = 0
   /** The id of each event, by what it must depend on. */
   readonly eventIds = new Map<string, string>()
+  /** The handlers of outboxes that may still run, in any instance. */
+  readonly running = new Set<Attempt>()
+  overdueCount = 0
+  /** Once it is set, all programs are deployed so, and neither their handlers nor `done` fail by chance. */
+  deploy: Deploy | null = null
+  /** Lets a story decide what each handler does. */
+  direct: ((handlers: Handlers) => Conduct) | null = null
 
   constructor(world: World, plan: StorePlan, host: Host) {
     this.world = world

@@ -4,9 +4,14 @@ import { LogError } from '../../src/embedded/index.ts'
 import type { StoredTransaction, Subscriber } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { Clock } from '../../src/io/index.ts'
-import { check, checkEqual } from './model.ts'
+import { check, checkEqual } from './checks.ts'
 import type { Run, Tables } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
+
+/** True for a transaction that has only deleted a message. Subscribers get it for its position. */
+function isEmpty({ writes, events }: StoredTransaction<Tables, string>): boolean {
+  return writes.length + events.length === 0
+}
 
 function runOf({ model, eventIds }: StoreScene, stored: StoredTransaction<Tables, string>): Run {
   const run = model.run(stored.writes.find(({ table }) => table === 'meta')?.value)
@@ -20,7 +25,7 @@ function runOf({ model, eventIds }: StoreScene, stored: StoredTransaction<Tables
     writes
       .filter(([key, value]) => value !== undefined || run.base.rows.has(key))
       .sort(([a], [b]) => (a < b ? -1 : 1))
-  const rows = stored.writes.filter(({ table }) => table === 'rows')
+  const rows = stored.writes.filter(({ table }) => table !== 'meta')
   checkEqual(
     'delivery',
     changesOf(rows.map(({ key, value }) => [key, value])),
@@ -62,6 +67,7 @@ export function declaredSubscriber(
   let nextDepth: number | undefined
   let isRunning = false
   return async (stored) => {
+    if (isEmpty(stored)) return maybeFail(scene, clock, prng)
     const depth = scene.failing(() => {
       const { depth } = runOf(scene, stored)
       check(
@@ -132,10 +138,13 @@ export class Projection {
   }
 
   #apply(stored: StoredTransaction<Tables, string>): void {
-    const { depth } = runOf(this.#scene, stored)
-    if (this.#scene.plan.sharesProjection && depth <= this.depth)
+    const scene = this.#scene
+    const depth = isEmpty(stored) ? this.depth : runOf(scene, stored).depth
+    if (scene.plan.sharesProjection && depth <= this.depth && stored.previous !== this.#position)
       throw new Error('Another instance was first')
-    checkEqual('projection', depth, this.depth + 1)
+    checkEqual('projection', stored.previous, this.#position)
+    if (isEmpty(stored)) scene.model.positioned(depth, stored.position)
+    else checkEqual('projection', depth, this.depth + 1)
     this.depth = depth
     this.#position = stored.position
   }

@@ -1,9 +1,13 @@
 /** Random transactions, and the checks of their answers. No two runs of a function do the same. */
+import { present } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
 import { LogError, TransactionError } from '../../src/embedded/index.ts'
-import type { Transaction } from '../../src/embedded/index.ts'
+import type { TableReader, Transaction } from '../../src/embedded/index.ts'
 import { Violation } from '../violation.ts'
-import { check, checkEqual, listOf, sizeOf } from './model.ts'
+import { check, checkEqual } from './checks.ts'
+import { rowsOf } from './messages.ts'
+import type { Message, OutboxName } from './messages.ts'
+import { grows, listOf } from './model.ts'
 import type { Call, Rows, Run, Tables, Value } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
 
@@ -32,6 +36,15 @@ export interface Order {
   readonly ending?: Run['ending']
   /** It emits only this, and only deletes rows. So it needs room on the disk, but none in the store. */
   readonly event?: string
+  /** With `event`: the outboxes to which it sends all the same. */
+  readonly sends?: readonly OutboxName[]
+}
+
+/** The program that runs a function. */
+export interface Author {
+  readonly prng: Prng
+  /** Those that it declares. */
+  readonly outboxes: readonly OutboxName[]
 }
 
 /** A new id, a recent one, an old one or none. */
@@ -49,18 +62,18 @@ export function drawOrder(scene: StoreScene, prng: Prng): Order {
 export async function transact(
   scene: StoreScene,
   store: Store,
-  prng: Prng,
+  author: Author,
   order: Order,
 ): Promise<Run | null> {
   const { id, request = 0, signal } = order
   const { model } = scene
-  const call: Call = { id, request, depthMin: model.depth }
-  const fields = prng.chance(0.5)
+  const call: Call = { id, request, depthMin: model.depth, startMs: scene.world.nowMs }
+  const fields = author.prng.chance(0.5)
     ? { request, to: [{ a: 1, b: 2 }] }
     : { to: [{ b: 2, a: 1 }], request }
   try {
     const result = await store.transact(
-      (tx) => scene.failing(() => work(scene, tx, prng, call, order)),
+      (tx) => scene.failing(() => work(scene, tx, author, call, order)),
       { signal, ...(id !== undefined && { id, request: fields }) },
     )
     return answered(scene, call, model.run(result.run), false)
@@ -74,19 +87,30 @@ export async function transact(
   }
 }
 
-function work(
-  { model, world }: StoreScene,
+/** The function of a transaction, and of `done`. */
+export function work(
+  scene: StoreScene,
   tx: Transaction<Tables, string>,
-  prng: Prng,
+  { prng, outboxes: declared }: Author,
   call: Call,
   order: Order,
 ): { run: number } {
+  const { model, world, plan } = scene
   const base = model.stateOf(tx)
+  const found = model.messages.found(tx, declared, base.waiting, call.finishes)
+  if (call.finishes) checkFinished(call.finishes, found)
   const ending = order.ending ?? drawEnding(prng)
   const rows = new Map(base.rows)
   const writes = new Map<string, Value | undefined>()
   const events: string[] = []
-  const { number } = model.add({ call, base, atMs: world.nowMs, ending, rows, writes, events })
+  const boxes: Boxes = {
+    waiting: found.filter((it) => it !== call.finishes),
+    sequences: new Map(base.sequences),
+    sent: [],
+  }
+  const draft = { call, base, atMs: world.nowMs, ending, rows, writes, events, declared, found }
+  const run = model.add({ ...draft, ...boxes })
+  const { number } = run
   world.note(`program: ${number} with ${call.id} follows ${base.number}: ${ending}`)
   if (ending === 'look') return { run: number }
 
@@ -103,11 +127,14 @@ function work(
       tx.delete('rows', key)
     }
     writes.set(key, rows.get(key))
-    checkOwnWrites(tx, rows, prng)
+    checkRanges(tx, rows, prng)
   }
   if (order.event !== undefined) events.push(order.event)
   else while (prng.chance(0.4)) events.push(`event ${events.length} of ${number}`)
   for (const event of events) tx.emit(event)
+  for (const outbox of order.sends ?? []) send(scene, tx, run, boxes, outbox)
+  while (order.event === undefined && declared.length > 0 && prng.chance(plan.sendChance))
+    send(scene, tx, run, boxes, prng.pick(declared))
 
   if (ending === 'refuse') tx.refuse(String(number))
   if (ending === 'throw') throw THROWN
@@ -115,19 +142,68 @@ function work(
   return { run: ending === 'INVALID' ? NaN : number }
 }
 
+/** What a run changes in the outboxes. */
+interface Boxes {
+  readonly waiting: Message[]
+  readonly sequences: Map<OutboxName, number>
+  readonly sent: Message[]
+}
+
+function checkFinished(message: Message, found: readonly Message[]): void {
+  const { id, outbox } = message
+  check(found.includes(message), 'done twice', `done runs for ${id}, which no longer waits`)
+  const isFirst = found.find((it) => it.outbox === outbox) === message
+  check(isFirst || outbox !== 'mails', 'message order', `done runs for ${id} before an earlier one`)
+}
+
+function send(
+  { model }: StoreScene,
+  tx: Transaction<Tables, string>,
+  { number, call }: Run,
+  { waiting, sequences, sent }: Boxes,
+  outbox: OutboxName,
+): void {
+  const value = { run: number, index: sent.length }
+  const id = tx.send(outbox, value)
+  const origin =
+    call.finishes?.id ?? (call.id === undefined ? number : `${call.id} ${call.request}`)
+  model.messages.identified(id, `${origin} ${outbox} ${rowsOf(sent, outbox).length}`)
+  const [newest] = tx.list(outbox, { reverse: true, limit: 1 })
+  checkEqual('messages', [newest?.id, newest?.value], [id, value])
+  const { key, sequence } = present(newest, 'It has an id')
+  const last = sequences.get(outbox) ?? 0
+  check(
+    Number.isSafeInteger(sequence) && sequence > last,
+    'sequence',
+    `${sequence} follows ${last}`,
+  )
+  sequences.set(outbox, sequence)
+  const message = { outbox, key, id, sequence, value }
+  waiting.push(message)
+  sent.push(message)
+}
+
 function drawEnding(prng: Prng): Run['ending'] {
   if (prng.chance(0.003)) return 'TOO_LARGE'
   return prng.chance(0.65) ? 'write' : prng.pick(OTHER_ENDINGS)
 }
 
-function checkOwnWrites(tx: Transaction<Tables, string>, rows: Rows, prng: Prng): void {
+/** Checks a random `get`, `list` and `count`. */
+export function checkRanges(view: TableReader<Tables>, rows: Rows, prng: Prng): void {
   const key = prng.pick(KEYS)
-  checkEqual('rows', tx.get('rows', key), rows.get(key))
+  checkEqual('rows', view.get('rows', key), rows.get(key))
   const prefix = prng.pick(['', '', 'a', 'a/', key])
   const after = prng.chance(0.5) ? prng.pick(KEYS) : undefined
   const limit = prng.pick([undefined, 1, 3])
-  const wanted = listOf(rows).filter((it) => it.key.startsWith(prefix) && it.key > (after ?? ''))
-  checkEqual('rows', tx.list('rows', { prefix, after, limit }), wanted.slice(0, limit))
+  const before = prng.chance(0.4) ? prng.pick(KEYS) : undefined
+  const reverse = prng.chance(0.5)
+  const wanted = listOf(rows).filter(
+    (it) => it.key.startsWith(prefix) && it.key > (after ?? '') && it.key < (before ?? '~'),
+  )
+  if (reverse) wanted.reverse()
+  const range = { prefix, after, before }
+  checkEqual('rows', view.list('rows', { ...range, limit, reverse }), wanted.slice(0, limit))
+  checkEqual('count', [view.count('rows', range), view.count('rows')], [wanted.length, rows.size])
 }
 
 function answered(
@@ -161,12 +237,11 @@ function failed({ model, host, plan }: StoreScene, call: Call, error: unknown): 
   if (error instanceof TransactionError) {
     const { code } = error
     const earlier = model.earlierRuns(call)
-    const grows =
-      run && (call.id !== undefined || (run.ending === 'write' && sizeOf(run) > sizeOf(run.base)))
+    const needsRoom = run !== undefined && (call.id !== undefined || grows(run))
     const isExplained =
       (code === 'ID_REUSED' && earlier.some((it) => it.call.request !== call.request)) ||
       (code === 'ANSWER_ERASED' && model.mayLackAnswers && earlier.length > 0) ||
-      (code === 'STORE_FULL' && plan.sizeBytesMax < 2 ** 20 && grows === true)
+      (code === 'STORE_FULL' && plan.sizeBytesMax < 2 ** 20 && needsRoom)
     check(isExplained, 'answer', `nothing explains ${code} for ${run?.number} with ${call.id}`)
     host.count(`${code} errors`)
     return model.notStored(call)
