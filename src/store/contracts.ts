@@ -164,7 +164,7 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
     value: Frozen<Tables[Table]>,
   ): void
   /** Removes the row, if there is one. */
-  delete<Table extends keyof Tables & string>(table: Table, key: RowKey<Tables, Table>): void
+  delete<Table extends string>(table: Table & keyof Tables, key: RowKey<Tables, Table>): void
   /**
    * Adds a JSON value to an outbox, and returns the message's id. Its handler gets it once this
    * transaction is durable. It cannot be cancelled. Throws LogError INVALID for an unknown outbox.
