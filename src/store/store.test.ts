@@ -7,7 +7,7 @@ import { ReplicatedMachine } from '../replicated/index.ts'
 import { actAsApacheKafka, LIST } from '../replicated/log-world.fixture.ts'
 import { Reader } from '../replicated/partition/reader.ts'
 import { NodeConnection } from '../rpc/index.ts'
-import { add, answerOf, centsOf, onBothLogs, replicated } from './store-world.fixture.ts'
+import { add, answerOf, centsOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { TestStore, Tx } from './store-world.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -507,3 +507,33 @@ describe('the instances of a replicated store', () => {
     }),
   )
 })
+
+test(
+  'set warns once of a ttl, and stores the row',
+  embedded(async ({ open, world, events }) => {
+    const store = await open()
+    await store.transact((tx) => tx.set('cents', 'a', 1))
+    expect(events()).toEqual([])
+    for (const ttl of [{ ttl: 5 }, 5])
+      await store.transact((tx) =>
+        tx.set(...(['cents', 'a', 2, ttl] as unknown as ['cents', 'a', 2])),
+      )
+    expect([centsOf(store, 'a'), events()]).toEqual([2, ['log.option.unknown']])
+    expect(world.events.at(-1)?.message).toContain('Expire keys after a time')
+  }),
+)
+
+test(
+  'a count or a reversed list that has seen writes of its batch is not answered if they fail',
+  embedded(async ({ open }) => {
+    const store = await open()
+    onNextCommit(() => Promise.reject(new LogError('NO_SPACE', 'no', undefined, false)))
+    const calls = [
+      store.transact(add('a', 1)),
+      store.transact((tx) => tx.count('cents')),
+      store.transact((tx) => tx.count('cents', { prefix: 'a' })),
+      store.transact((tx) => tx.list('cents', { reverse: true }).length),
+    ]
+    expect(await Promise.all(calls.map(answerOf))).toEqual(['NO_SPACE', 0, 0, 0])
+  }),
+)

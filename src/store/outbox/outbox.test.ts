@@ -456,6 +456,7 @@ test.each<[object, string]>([
   [{ outboxes: { mails: handle } }, 'its options are function, need an object'],
   [{ outboxes: { mails: { handler: handle } } }, "it has no option 'handler'"],
   [{ outboxes: { mails: { handle: undefined } } }, 'handle is undefined'],
+  [{ outboxes: { mails: { *handle() {} } } }, 'handle is a generator'],
   [{ outboxes: { mails: { done: handle } } }, 'handle is undefined'],
   [{ outboxes: { mails: { handle, done: async () => {} } } }, 'must be synchronous'],
   [{ outboxes: { mails: { handle, concurrency: 0 } } }, 'concurrency is 0'],

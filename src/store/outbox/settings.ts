@@ -32,6 +32,9 @@ export function handlerOf(name: string, unchecked: unknown): Handler | null {
   if (handle === undefined && Object.keys(options).length === 0) return null
   if (typeof handle !== 'function')
     throw invalid(action, `handle is ${typeof handle}, need a function. Pass {} to only send`)
+  // Its call would return before any of its code has run, and the message would be deleted.
+  if (String(Reflect.get(handle, Symbol.toStringTag)).endsWith('GeneratorFunction'))
+    throw invalid(action, 'handle is a generator, need a plain or an async function')
   if (typeof done !== 'function') throw invalid(action, `done is ${typeof done}, need a function`)
   if (Reflect.get(done, Symbol.toStringTag) !== undefined)
     throw invalid(action, 'done runs in a transaction, and must be synchronous. Await in handle')
