@@ -9,17 +9,17 @@ import { Run } from './transaction.ts'
 import type { Request, RunContext } from './transaction.ts'
 import { valueOf } from './values.ts'
 
-/** A full store takes a deletion, although its id and its answer need this much more than it frees. */
+/** A full store accepts a deletion even if its id and its answer take this much more than it frees. */
 const DELETION_GROWTH_BYTES_MAX = 1024
 
 export interface Outcome {
   /**
-   * What must hold before the caller may hear it.
+   * What must be true before the caller may get this outcome.
    *
-   * - own: the batch is stored, which has this transaction or the first with its id.
-   * - others: the batch is stored, because it has read the writes of others.
-   * - state: the state on which it ran was current at some moment of the call.
-   * - nothing: it repeats a durable answer.
+   * - own: the batch is stored. It contains this transaction, or the first one with its id.
+   * - others: the batch is stored. The function has read writes of earlier transactions in it.
+   * - state: the state on which the function ran was current at some moment of the call.
+   * - nothing: the outcome repeats an answer that is durable already.
    */
   readonly restsOn: 'own' | 'others' | 'state' | 'nothing'
   readonly isError: boolean
@@ -86,7 +86,7 @@ export class Batch implements RunContext {
     }
   }
 
-  /** Throws TransactionError STORE_FULL. */
+  /** Adds the run's effects to the record. Throws TransactionError STORE_FULL. */
   #add(run: Run, { hashes, removal }: Request): void {
     const { writes, events, refusal, answerText } = run
     const { label, sizeBytesMax } = this.settings
@@ -112,7 +112,7 @@ export class Batch implements RunContext {
   }
 }
 
-/** Null unless the state has the answer to this very request. */
+/** The stored answer if the state has one for this id and this request, and otherwise null. */
 export function knownOutcome({ answers }: StoreState, { hashes }: Request): Outcome | null {
   const answer = hashes === null ? undefined : answers.get(hashes.id)
   return hashes !== null && answer?.startsWith(hashes.request)

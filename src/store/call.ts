@@ -13,7 +13,7 @@ import { checkFunction } from './view.ts'
 const TRANSACT_OPTIONS: OptionNames<TransactOptions> = { id: true, request: true, signal: true }
 const CONTEXT_OPTIONS = { requireManualDestroy: true }
 
-/** Not imported, because a plain log does not need it. */
+/** Loaded at the first call, so that a program without a store does not pay for it. */
 let Context: typeof AsyncResource | undefined
 
 export class Call implements Request {
@@ -21,15 +21,15 @@ export class Call implements Request {
   readonly hashes: Request['hashes']
   readonly removal: Removal | null
   readonly deadlineMs: number
-  /** Null while it waits for a run. */
+  /** Null until its function has run, and again if that run does not count. */
   outcome: Outcome | null = null
-  /** The state has all that was confirmed before the call. */
+  /** A `sync` has ended since the call, so the state has all that was confirmed before it. */
   isSynced = false
   /** It gets a record of its own, because a shared one was too large for the log. */
   isAlone = false
   isSettled = false
   readonly #answer = Promise.withResolvers<unknown>()
-  /** The caller's, so that the function never sees the AsyncLocalStorage of another request. */
+  /** The caller's async context. The function runs in it, and so sees its own AsyncLocalStorage. */
   readonly #context: AsyncResource
   readonly #stopListening: (() => void) | null = null
 
@@ -59,7 +59,7 @@ export class Call implements Request {
   }
 
   runIn(batch: Batch, veto: Error | null): void {
-    // The function itself may fire the signal.
+    // If the function itself fires the signal, the caller must hear that it may be stored.
     this.outcome = UNDECIDED
     this.outcome = this.#context.runInAsyncScope(() => batch.decide(this, veto))
     if (this.outcome.restsOn === 'nothing') this.answer()

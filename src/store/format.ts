@@ -104,17 +104,17 @@ export function splitAnswer(answer: string): { request: string; isRefusal: boole
   }
 }
 
-/** Only such a transaction has a position, and reaches the subscribers. */
+/** Whether it has a write or an event. Only then has it a position, and reaches the subscribers. */
 export function isVisible({ writes, events }: Effects | ParsedTransaction): boolean {
   return (writes?.length ?? 0) + (events?.length ?? 0) > 0
 }
 
-/** Those of one history sort as strings. After a restore, another writer has that offset. */
+/** Positions sort as strings. The writer tells apart two records that have one offset after a restore. */
 export function positionOf(offset: number, index: number, writer: string): string {
   return `${String(offset).padStart(16, '0')}-${String(index).padStart(5, '0')}-${writer}`
 }
 
-/** NaN for what is no position. */
+/** The offset of a position's record, or NaN if the argument is no position. */
 export function offsetOf(position: unknown): number {
   return typeof position === 'string' ? Number(POSITION.exec(position)?.[1]) : NaN
 }
@@ -125,7 +125,7 @@ export function hashesOf(id: unknown, request: unknown): { id: string; request: 
   const requestText = canonicalTextOf(request)
   const digest = sha256(idText, 'base64url')
   return {
-    // One long slice would keep the whole digest in memory.
+    // V8 makes a long slice a view that keeps the whole digest in memory. Short ones are copied.
     id: [digest.slice(0, HASH_LENGTH / 2), digest.slice(HASH_LENGTH / 2, HASH_LENGTH)].join(''),
     request: sha256(`${idText},${requestText}`, 'base64url').slice(0, HASH_LENGTH),
   }

@@ -23,7 +23,7 @@ export const STORE_OPTIONS: OptionNames<StoreSettings<AnyTables>> = {
 }
 
 export interface Settings {
-  /** Its path or quoted name. */
+  /** The store's path, or on a cluster its name in quotes. */
   readonly name: string
   /** Such as "the store ./wallet". */
   readonly label: string

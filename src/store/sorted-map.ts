@@ -8,7 +8,7 @@ export interface Leaf<Value> {
 }
 
 export class SortedMap<Value> {
-  /** Only the sole leaf can be empty. */
+  /** No leaf is empty, except the only one of an empty map. */
   readonly #leaves: Leaf<Value>[] = [{ keys: [], values: [] }]
   /** Bound `i` is the highest key that leaf `i` may have. The last leaf has none. */
   readonly #bounds: string[] = []
@@ -24,7 +24,7 @@ export class SortedMap<Value> {
     return keys[index] === key ? values[index] : undefined
   }
 
-  /** Undefined removes the key. Returns the former value. */
+  /** Sets the value, or with undefined removes the key. Returns the former value. */
   put(key: string, value: Value | undefined): Value | undefined {
     const leafIndex = this.#leafOf(key)
     const { keys, values } = this.#leaves[leafIndex] as Leaf<Value>
@@ -77,7 +77,7 @@ export class SortedMap<Value> {
     return undefined
   }
 
-  /** Of the keys from `first` on that lie below `end`. It adds up leaves, and visits no entry. */
+  /** Counts the keys from `first` on that lie below `end`, by adding up the sizes of leaves. */
   count(first: string, end: string | undefined): number {
     if (end === undefined && first === '') return this.size
     if (end !== undefined && end <= first) return 0

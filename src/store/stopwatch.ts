@@ -1,6 +1,9 @@
 /**
- * Measures the time since this instance has seen the store's time advance. That record was stored
- * before, and the next one is conditional, so no two instances count the same interval.
+ * Measures how far this instance may advance the store's time, by which ids expire.
+ *
+ * It restarts when the instance applies a record that advances that time. The interval so begins after
+ * that record was stored, and the next advance counts only if no other has come between. So no two
+ * instances count the same interval.
  */
 import type { Clock } from '../io/index.ts'
 
@@ -14,12 +17,12 @@ export class Stopwatch {
     this.restart()
   }
 
-  /** Decides only when to write. */
+  /** By the monotonic clock alone. It decides when an advance is due, and is never stored. */
   get runningMs(): number {
     return this.#clock.monotonicMs() - this.#monotonicMs
   }
 
-  /** What both clocks confirm, so one that jumps can only delay an expiry. */
+  /** The lesser of what the two clocks show, so a clock that jumps can only delay an expiry. */
   get elapsedMs(): number {
     return Math.max(0, Math.floor(Math.min(this.runningMs, this.#clock.wallMs() - this.#wallMs)))
   }

@@ -69,7 +69,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
       if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
     }
     const parts = await host.open(rulesOf(host.settings, onApplied, [...leases.values()]))
-    // Those who waited during the replay may be long gone.
+    // The writers that the replay has shown as waiting for their turn may have ended long ago.
     line.length = 0
     const context: StoreContext = {
       ...host,
@@ -93,7 +93,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
     work: (tx: Transaction<AnyTables>) => Result,
     options: TransactOptions = {},
   ): Promise<Frozen<Result>> {
-    // It throws, because nobody can await a rejection there.
+    // This throws and does not reject, because a transaction's function cannot await.
     refuseInTransaction('transact')
     try {
       this.#checkOpen()
@@ -182,7 +182,8 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { machine, retention, settings, io } = this.#context
     const isNew = (): boolean => machine.state.storeId === ''
     if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
-    // Not as an option of the machine, which stores it before it knows whose log this is.
+    // Subscribers may lag without limit. As an option of the machine, this would be stored before
+    // the machine has checked that the log is a store's.
     if (!settings.isReadOnly)
       await retention?.configureAround({ readerLagMax: Infinity }, async () => {})
     if (isNew()) {

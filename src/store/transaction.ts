@@ -20,7 +20,7 @@ import { checkOutbox, Rows } from './view.ts'
 import type { AnyTables, Entries, KeyRange } from './view.ts'
 
 const TRANSACTION_BYTES_MAX = 1024 * 1024
-/** The punctuation around a write. */
+/** The brackets, quotes and commas that a write adds to a record. */
 const WRITE_BYTES = 9
 
 export type Work = (tx: Transaction<AnyTables>) => unknown
@@ -54,7 +54,7 @@ export interface RunContext {
   readonly state: StoreState
   readonly settings: StoreHost['settings']
   readonly io: StoreHost['io']
-  /** The writes that are not durable yet. They never enter the state from here. */
+  /** The batch's writes, by table. The state gets them only when their stored record is applied. */
   readonly pending: Map<string, SortedMap<PendingWrite>>
   /** By table: how many rows the pending writes add, less those that they delete. */
   readonly addedRowCounts: Map<string, number>
@@ -79,7 +79,7 @@ export class Run extends Rows {
   /** The JSON of the result, or of the refusal's reason. Empty for undefined. */
   answerText = ''
   refusal: TransactionError | null = null
-  /** Its outcome holds only if the earlier transactions of its batch are stored. */
+  /** It has read a write of an earlier transaction of its batch, so it counts only if that is stored. */
   hasReadPending = false
   sizeBytes = 0
   readonly #context: RunContext
@@ -95,7 +95,7 @@ export class Run extends Rows {
     this.#context = context
   }
 
-  /** Throws what fails the transaction, which a refusal does not. Call {@link discard} then. */
+  /** Runs the function, and keeps a refusal in `refusal`. If it throws, call {@link discard}. */
   execute({ work, hashes, removal }: Request): void {
     this.#origin = hashes?.request
     if (removal !== null) {
@@ -135,7 +135,7 @@ export class Run extends Rows {
     this.sizeBytes = this.events.length = 0
   }
 
-  /** The first failure counts. So a function cannot turn a bug into a remembered refusal. */
+  /** Throws the run's first error. So a function that catches one cannot go on to refuse or to commit. */
   fail(error: unknown): never {
     throw (this.#failure ??= error)
   }
@@ -223,7 +223,7 @@ export class Run extends Rows {
   #set(table: string, key: string, value: unknown, options: unknown): void {
     const text = textOf(value, 'set the row')
     this.checkRow(table, key)
-    // A refusal would break released programs.
+    // Options are only reported, because a refusal would break programs that pass a ttl today.
     if (options !== undefined) this.#context.onSetOption()
     this.#write(table, key, text)
   }

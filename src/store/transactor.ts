@@ -16,14 +16,14 @@ import type { Stopwatch } from './stopwatch.ts'
 import { storedSubscribers } from './subscribers.ts'
 import type { Removal, RemovalOutcome, Work } from './transaction.ts'
 
-/** A batch takes no further call beyond these. */
+/** A batch takes no further call once it has this many, or this many bytes. */
 const BATCH_CALLS = 1024
 const BATCH_BYTES = 256 * 1024
-/** How often the store's time advances: with a record that is written anyway, and by one of its own. */
+/** How often the store's time advances: with a batch's record, or while idle with a record of its own. */
 const ADVANCE_MS = { busy: 1000, idleMin: 250, idleMax: 60_000 }
-/** A full cluster retries a record until its timeout. Batches go on after this, and risk a conflict. */
+/** How long batches wait for one of the store's own records, which a full cluster would retry for long. */
 const CHORE_WAIT_MS = 1000
-/** Shares of `sizeBytesMax`: where a warning comes, and below which it may come again. */
+/** Fractions of `sizeBytesMax`: a warning comes above the first, and again once it was below the second. */
 const FILLING = { warns: 0.8, resets: 0.7 }
 
 type Fields = Pick<StoreRecord, 'storeId' | 'dropAnswers' | 'elapsedMs'>
@@ -34,9 +34,9 @@ export class Transactor {
   readonly #stopwatch: Stopwatch
   readonly #timer: Timer | null = null
   readonly #waiting = new Fifo<Call>()
-  /** Calls whose run was void. They come first. */
+  /** Calls that must run again, as after a conflict. They go before those in `#waiting`. */
   readonly #again: Call[] = []
-  /** The store's own records, which go between the batches. None rejects. */
+  /** Each writes one of the store's own records, between two batches. None rejects. */
   readonly #chores: Array<() => Promise<void>> = []
   #draining: Promise<void> | null = null
   /** The first record always advances the time, so that short-lived programs age the ids too. */
@@ -45,7 +45,7 @@ export class Transactor {
   #isAdvancing = false
   #hasWarned = false
   #hasWarnedOfSetOption = false
-  /** Set by a bug of the store. */
+  /** Set after an unexpected error in the store's own code. All later calls reject with it. */
   #failure: LogError | null = null
 
   constructor(context: StoreContext, line: string[], stopwatch: Stopwatch) {
@@ -69,7 +69,8 @@ export class Transactor {
       call.reject(notStored(error))
     }
     if (call.outcome !== null) {
-      // A repeat waits for no batch, so it works in an outage. But a caller's loop must let others run.
+      // A repeat waits for no batch, so it works in an outage. It still takes one turn of the event
+      // loop, or a caller that repeats in a loop would starve all else.
       call.answer()
       return Promise.allSettled([call.promise, nextTurn(io.clock)]).then(() => call.promise)
     }
@@ -114,7 +115,7 @@ export class Transactor {
     if (this.#isAdvancing || !isDue()) return
     this.#isAdvancing = true
     const { machine } = this.#context
-    // If it fails, ids only last longer.
+    // If the record cannot be stored, no harm is done: ids last longer.
     void this.write(() =>
       isDue() && machine.state.answers.count > 0 ? { elapsedMs: stopwatch.elapsedMs } : null,
     )
@@ -125,7 +126,7 @@ export class Transactor {
   async #drain(): Promise<void> {
     const { io, timeoutMs } = this.#context
     do {
-      // Callers that the last batch has woken get to join the next.
+      // Waiting one turn lets the callers that the last batch has answered join this one.
       await nextTurn(io.clock)
       await this.#runBatch()
       const chore = this.#chores.shift()?.()
@@ -154,7 +155,7 @@ export class Transactor {
     this.#again.unshift(...again)
   }
 
-  /** Moves the calls that it runs to `calls`. */
+  /** Runs waiting calls in a new batch, and moves them to `calls`. */
   #decide(calls: Call[]): Batch {
     const { settings, io, timeoutMs } = this.#context
     const batch = new Batch(this.#context, storedSubscribers(this.#context).length > 0)
@@ -171,13 +172,13 @@ export class Transactor {
     return batch
   }
 
-  /** Another instance may have added the first one. */
+  /** `emit` was refused for lack of a subscriber. This asks whether another instance has added one. */
   async #findsSubscriber(): Promise<boolean> {
     await this.#context.retention?.list()
     return storedSubscribers(this.#context).length > 0
   }
 
-  /** The calls that it leaves unsettled run again. */
+  /** Stores the batch and answers its calls. Those that it leaves unanswered run again. */
   async #store(batch: Batch, calls: readonly Call[]): Promise<void> {
     const { position, revision, transactions } = batch
     const { runningMs, elapsedMs } = this.#stopwatch
@@ -220,7 +221,7 @@ export class Transactor {
     }
   }
 
-  /** A commit's LogError never comes here, so none of these calls is stored. */
+  /** Fails a batch before or without a commit, so none of its calls is stored. */
   #rejectAll(calls: readonly Call[], cause: unknown): void {
     const { settings, io } = this.#context
     const message = `Cannot go on with ${settings.label}: ${String(cause)}`
@@ -229,7 +230,8 @@ export class Transactor {
         ? notStored(cause)
         : (this.#failure = new LogError('FAILED', message, cause))
     for (const call of calls) call.reject(error)
-    // No batch can be made if the machine has stopped. In an outage, a backlog does not wait in turns.
+    // Without `calls` the machine has stopped, and all waiting calls fail. Otherwise those beyond
+    // their deadline do, so that in an outage each batch of a backlog does not wait anew.
     const nowMs = calls.length === 0 ? Infinity : io.clock.monotonicMs()
     for (const call of this.#again) if (call.deadlineMs <= nowMs) call.reject(error)
     if (calls.length === 0) this.#again.length = 0

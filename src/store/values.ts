@@ -2,7 +2,7 @@
 import { classOf, isRootPrototype, located, refusedPrimitive } from '../machine/index.ts'
 import { invalid } from './errors.ts'
 
-/** What was stored must load again on any stack. This also ends a cycle. */
+/** Limits the recursion, so that a stored value loads with any size of stack. It also finds cycles. */
 const DEPTH_MAX = 100
 const PATH_SHOWN = 8
 
@@ -18,7 +18,7 @@ export function checkValue(value: unknown, action: string): void {
   throw invalid(action, `JSON cannot keep ${located(kind, path.toReversed().slice(0, PATH_SHOWN))}`)
 }
 
-/** Throws as {@link checkValue}. */
+/** The value's JSON. Throws as {@link checkValue}. */
 export function textOf(value: unknown, action: string): string {
   checkValue(value, action)
   return JSON.stringify(value)
@@ -28,7 +28,7 @@ export function valueOf(text: string): unknown {
   return freeze(JSON.parse(text))
 }
 
-/** Takes a result of `JSON.parse`. */
+/** Freezes a value at every depth. It must have no cycle, as a result of `JSON.parse` has none. */
 export function freeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   for (const child of Array.isArray(value) ? value : Object.values(value)) freeze(child)
