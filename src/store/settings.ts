@@ -63,7 +63,12 @@ export function settingsOf(name: string, unchecked: object | undefined): Setting
     throw refuse(`${key} is ${found}, need a number from ${min} to ${max}`)
   }
   const isReadOnly = options['readOnly'] === true
-  if (typeof outboxes !== 'object' || outboxes === null || Symbol.iterator in outboxes)
+  if (
+    typeof outboxes !== 'object' ||
+    outboxes === null ||
+    Symbol.iterator in outboxes ||
+    outboxes instanceof Promise
+  )
     throw refuse('outboxes needs an object with the options of each outbox, such as { mails: {} }')
   const outboxHandlers = new Map<string, Handler | null>()
   for (const [key, value] of Object.entries(outboxes)) {

@@ -1,7 +1,7 @@
 /** Implements {@link StoreView}, and runs the functions that get one. */
 import type { CountOptions, ListOptions, Row, StoreView } from './contracts.ts'
 import { invalid } from './errors.ts'
-import { outboxTable, parseMessageKey } from './outbox/format.ts'
+import { MESSAGE_KEY, outboxTable, parseMessageKey } from './outbox/format.ts'
 import type { StoreState } from './state.ts'
 import { valueOf } from './values.ts'
 
@@ -50,6 +50,7 @@ export class Rows {
   list(name: string, options: ListOptions = {}): Row<unknown>[] {
     const table = this.#tableOrOutbox(name)
     checkListOptions(name, options)
+    if (table !== name) checkMessageRange(name, options)
     const { first, end } = rangeOf(options)
     const { limit = Infinity, reverse = false } = options
     const rows: Row<unknown>[] = []
@@ -71,6 +72,7 @@ export class Rows {
         `count the table '${name}'`,
         'its options are the strings prefix, after and before',
       )
+    if (table !== name) checkMessageRange(name, options)
     return this.countIn(table, rangeOf(options))
   }
 
@@ -165,6 +167,15 @@ function checkListOptions(table: string, options: ListOptions): void {
   throw invalid(
     `list the table '${table}'`,
     'its options are the strings prefix, after and before, the whole number limit, and the boolean reverse',
+  )
+}
+
+/** A message's id in place of its key would silently select all messages, or none. */
+function checkMessageRange(outbox: string, { prefix, after, before }: CountOptions): void {
+  if (!prefix && [after, before].every((key) => !key || MESSAGE_KEY.test(key))) return
+  throw invalid(
+    `select messages of the outbox '${outbox}'`,
+    'after and before take the key that list gives, and not the id. An outbox has no prefixes',
   )
 }
 

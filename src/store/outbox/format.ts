@@ -8,6 +8,7 @@ import { sha256 } from '../format.ts'
 /** Maps the name of each outbox that has ever had a message to its last sequence. */
 export const SEQUENCES_TABLE = 'highwater:outboxes'
 export const MESSAGE_ID = /^[0-9a-f]{32}$/
+export const MESSAGE_KEY = /^\d{16}-[0-9a-f]{32}$/
 
 const TABLE_PREFIX = 'outbox:'
 const SEQUENCE_DIGITS = 16

@@ -167,6 +167,22 @@ describe('with a second instance', { tags: 'ci' }, () => {
   )
 
   test(
+    'a holder whose done fails retries only that at first, and then lets another go on',
+    replicated(async (place) => {
+      const [first, second] = [new Receiver(), new Receiver()]
+      const { store } = await openOn(place, 'holder', first.options({ done: failing }))
+      await send(store, 'ab')
+      await place.world.sleep(100)
+      await openOn(place, 'other', second.options())
+      await send(store, 'c')
+      await place.world.sleep(9000)
+      expect([first.values, second.values]).toEqual(['ab', ''])
+      await place.world.sleep(4000)
+      expect([first.values, second.values, bookedIn(store)]).toEqual(['ab', 'abc', 'abc'])
+    }),
+  )
+
+  test(
     'a message that fails everywhere does not hold up the others',
     replicated(async (place) => {
       const { world } = place

@@ -457,6 +457,8 @@ test.each<[object, string]>([
   [{ outboxes: { mails: { handler: handle } } }, "it has no option 'handler'"],
   [{ outboxes: { mails: { handle: undefined } } }, 'handle is undefined'],
   [{ outboxes: { mails: { *handle() {} } } }, 'handle is a generator'],
+  [{ outboxes: Promise.resolve({}) }, 'outboxes needs an object'],
+  [{ outboxes: { mails: Promise.resolve({ handle }) } }, 'handle is undefined'],
   [{ outboxes: { mails: { done: handle } } }, 'handle is undefined'],
   [{ outboxes: { mails: { handle, done: async () => {} } } }, 'must be synchronous'],
   [{ outboxes: { mails: { handle, concurrency: 0 } } }, 'concurrency is 0'],
@@ -471,6 +473,8 @@ test.each<[string, (tx: Tx) => unknown, string]>([
   ['set', (tx) => tx.set('mails' as 'things', 'a', 1), 'it is an outbox'],
   ['delete', (tx) => tx.delete('mails' as 'things', 'a'), 'it is an outbox'],
   ['its stored table', (tx) => tx.delete('outbox:mails' as 'things', 'a'), 'the option tables has'],
+  ['an id as after', (tx) => tx.list('mails', { after: tx.send('mails', 'a') }), 'not the id'],
+  ['an id as prefix', (tx) => tx.count('mails', { prefix: tx.send('mails', 'a') }), 'not the id'],
   ['a send to a table', (tx) => tx.send('things', 'a'), 'the option outboxes has mails'],
   ['a message that is no JSON', (tx) => tx.send('mails', undefined as never), 'JSON cannot keep'],
   [
@@ -502,6 +506,19 @@ test(
       'INVALID',
       'INVALID',
       'CLOSED',
+    ])
+  }),
+)
+
+test(
+  'list pages through an outbox by the keys that it gives',
+  embedded(async ({ open }) => {
+    const store = await open(SENDS_ONLY)
+    await send(store, 'abc')
+    const after = store.read((view) => view.list('mails', { after: '' })[0]?.key)
+    expect(store.read((view) => view.list('mails', { after }))).toMatchObject([
+      { value: 'b' },
+      { value: 'c' },
     ])
   }),
 )

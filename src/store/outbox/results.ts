@@ -12,6 +12,8 @@ import type { Transactor } from '../transactor.ts'
 import type { Handler, Message } from './settings.ts'
 
 export const RETRY_MS = { first: 100, max: 30_000 }
+/** When results have failed for this long, another instance may handle their messages again. */
+const STUCK_MS = 10_000
 
 /** What the parts that handle one outbox share. */
 export interface OutboxContext extends StoreContext {
@@ -40,6 +42,8 @@ export class Results {
   readonly #wakeup: Wakeup
   readonly #ended: Promise<void>
   #failedCount = 0
+  /** Since when `#failedCount` has been above 0. */
+  #failingSinceMs = 0
   #isClosing = false
 
   constructor(context: OutboxContext, onProgress: () => void) {
@@ -61,6 +65,12 @@ export class Results {
   /** True unless a result is on its way to the log for the first time. */
   get isAtRest(): boolean {
     return this.#failedCount >= (this.#isOrdered ? Math.min(1, this.count) : this.count)
+  }
+
+  /** Whether this instance should keep the lease, so that no other repeats what it has handled. */
+  get needsLease(): boolean {
+    const failingMs = this.#context.io.clock.monotonicMs() - this.#failingSinceMs
+    return !this.isAtRest || (this.count > 0 && failingMs < STUCK_MS)
   }
 
   get #isOrdered(): boolean {
@@ -103,6 +113,7 @@ export class Results {
     const { io, label, report } = this.#context
     const idsByError = new Map<string, string[]>()
     const onFailure = (result: Result, error: unknown): void => {
+      if (this.#failedCount === 0) this.#failingSinceMs = io.clock.monotonicMs()
       if (result.failureCount === 0) this.#failedCount += 1
       const delayMs = retryDelayMs(result.failureCount++, RETRY_MS.max, RETRY_MS.first)
       result.dueMs = io.clock.monotonicMs() + delayMs

@@ -1,4 +1,5 @@
 /** Checks the option `outboxes`. */
+import { isRootPrototype } from '../../machine/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
 import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
 import { invalid, refuseUnknown } from '../errors.ts'
@@ -29,7 +30,10 @@ export function handlerOf(name: string, unchecked: unknown): Handler | null {
   refuseUnknown(action, unchecked, OUTBOX_OPTIONS)
   const options = unchecked as Readonly<Record<string, unknown>>
   const { handle, done = () => {} } = options
-  if (handle === undefined && Object.keys(options).length === 0) return null
+  // A promise, or an instance of a class that misspells `handle`, has no own keys either.
+  const prototype = Reflect.getPrototypeOf(options)
+  const isPlain = prototype === null || isRootPrototype(prototype)
+  if (isPlain && Object.keys(options).length === 0) return null
   if (typeof handle !== 'function')
     throw invalid(action, `handle is ${typeof handle}, need a function. Pass {} to only send`)
   // Its call would return before any of its code has run, and the message would be deleted.

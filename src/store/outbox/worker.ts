@@ -129,7 +129,7 @@ export class Worker {
     // A handler may block until the lease has ended.
     for (; task !== undefined && this.#lease?.isHeld !== false; task = this.#nextTask(nowMs))
       this.#start(task, rows?.get(task.key))
-    const isBusy = lease?.isHeld === true && this.#running.size + this.#results.count > 0
+    const isBusy = lease?.isHeld === true && (this.#running.size > 0 || this.#results.needsLease)
     let nextMs = lease?.maintain(machine, isBusy || task !== undefined, wake) ?? Infinity
     for (const { dueMs } of this.#retries) if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
     return nextMs
