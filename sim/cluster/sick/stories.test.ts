@@ -20,6 +20,16 @@ const TYPICAL: Row[] = [
   ['a hang beside a slow disk', 'hanging'],
 ]
 
+test(
+  'a controller that cannot read its log resigns although a voter is slow',
+  { tags: 'ci' },
+  async () => {
+    const story = 'a hang beside a slow disk'
+    const plan = { seed: 1305199885, story, sickness: 'hanging', hitsController: true } as const
+    expect((await runStory(plan, Trace.none)).failure).toBeNull()
+  },
+)
+
 test.for(byDepth(TYPICAL, TYPICAL, ALL))(
   'a node steps aside just where it may: %s, %s',
   { tags: 'ci' },

@@ -6,7 +6,7 @@
  */
 import type { Io } from '../../io/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
-import type { FailureDetector } from '../../liveness/index.ts'
+import type { DiskReport, FailureDetector } from '../../liveness/index.ts'
 import type { LogManager } from '../../log/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
@@ -46,6 +46,8 @@ export class SickDisks {
   readonly #peers: PeerDisks
   readonly #isEnabled: boolean
   #ticksLeft = 0
+  /** For how many ticks in a row this node has lacked committed metadata, on a sick disk. */
+  #behindTicks = 0
   #isClosed = false
 
   constructor(options: SickDisksOptions) {
@@ -165,9 +167,14 @@ export class SickDisks {
     const isSick = health.verdict !== null && health.symptom !== null
     quorum.isDiskStalled = mayAct && (isSick || dir.waits.oldestWaitMs() >= STALLED_MS)
     quorum.keepAlive()
+    this.#behindTicks = isSick && !quorum.isCaughtUp ? this.#behindTicks + 1 : 0
     if (!isSick) return
+    // A controller that cannot read its own log is of no use, however long an election takes.
+    const isStuck = this.#behindTicks > 1
+    const isWorse = (peer: DiskReport): boolean =>
+      isStuck ? health.isWorseThan(peer) : health.isWorseThanVoter(peer)
     const isBetter = (id: number): boolean =>
-      this.#peers.of(id)?.some((it) => it.holdsMetadata && health.isWorseThanVoter(it)) === true
+      this.#peers.of(id)?.some((it) => it.holdsMetadata && isWorse(it)) === true
     quorum.stepAside(quorum.peers.map(({ id }) => id).filter(isBetter))
   }
 
