@@ -1,12 +1,32 @@
 /** The pages of the replicated logs. */
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import type { Outbox } from '../../src/store/index.ts'
 import { openStateMachine, openStore } from '../../src/replicated/package/index.ts'
+import { highwater } from '../harness/cli.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { soon } from './browser.ts'
 import { securedTest as test } from './sites.fixture.ts'
 
 const ITEM = '<b>teapot</b>'
+
+function exportAs(user: string, port: number) {
+  const file = join(temporaryFolder('store-user'), 'client.properties')
+  const login = `ScramLoginModule required username="${user}" password="password of ${user}";`
+  const settings = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=SCRAM-SHA-256']
+  writeFileSync(file, [...settings, `sasl.jaas.config=${login}`].join('\n'))
+  return highwater([
+    'store',
+    'export',
+    'inbox',
+    '-b',
+    `127.0.0.1:${port}`,
+    '--command-config',
+    file,
+  ])
+}
 
 test('a stopped state machine is found from the overview, with its cause and change, until it runs again', async ({
   secured,
@@ -119,4 +139,10 @@ test("a store's page has its fill level, tables, outboxes and transactions, and 
   const reader = await secured.addUser('viewer', ['READ TOPIC inbox', 'READ TOPIC inbox.meta'])
   await reader.go('log?log=inbox&q=user-59')
   await reader.sees('Store inbox has 62 rows')
+
+  // The same users get the same from the command line.
+  const refused = await exportAs('porter', secured.saslPort)
+  assert.deepEqual([refused.code, refused.stdout], [1, ''])
+  assert.match(refused.stderr, /TOPIC_AUTHORIZATION_FAILED/)
+  assert.match((await exportAs('viewer', secured.saslPort)).stdout, /"user-59"/)
 })
