@@ -81,8 +81,8 @@ export interface LogBounds {
 export interface SourceFile {
   /** Changes whenever the content may have. It means something only to the same {@link Source}. */
   readonly version: string
-  /** The content as of the reading. Call it before the next reading. */
-  read(): Promise<Buffer>
+  /** The content as of the reading, whole or in chunks. Call it before the next reading. */
+  read(): Promise<Buffer> | AsyncIterable<Buffer>
 }
 
 export interface FetchRange {

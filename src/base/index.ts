@@ -2,6 +2,7 @@ export { assert, AssertionError, describeBug, present, unreachable } from './ass
 export { retryDelayMs } from './backoff.ts'
 export { BufferPool, POOLED_BYTES_MIN } from './buffer-pool.ts'
 export { copyBytes } from './copy-bytes.ts'
+export { inChunksOf } from './chunks.ts'
 export { crc32c, joinCrc32c } from './crc32c.ts'
 export { Fifo } from './fifo.ts'
 export { escapeHidden, unicodeEscape } from './hidden-characters.ts'

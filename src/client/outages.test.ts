@@ -32,7 +32,8 @@ const recordOf = (value: string | Buffer, partition = 0) => ({
 })
 
 /** Classes, and the methods that are not public. */
-const NO_CALL = /^(constructor|reportFailure|loadFilteredSnapshot|snapshotAfterUpgrade)$|Error$/
+const NO_CALL =
+  /^(constructor|reportFailure|loadFilteredSnapshot|saveSnapshotData|snapshotAfterUpgrade)$|Error$/
 const HOURLY = { everyMs: 3_600_000 }
 const HISTORY = { keepHistoryMs: 3_600_000 }
 const LIST_2 = { ...LIST, version: 2, previous: LIST, autoUpgrade: false }

@@ -10,7 +10,8 @@ import { openLog } from './index.ts'
 import type { Log, OpenLogOptions } from './index.ts'
 import { checkBeforeRecovery } from './losses/opening.ts'
 import { Shop } from './losses/shop.fixture.ts'
-import { encodeSnapshot, finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
+import { encodeSnapshot } from './snapshot-file.ts'
+import { finishSnapshotInstall, SnapshotStore } from './snapshot-store.ts'
 
 const SEGMENTS = /\.log$/
 const SNAPSHOTS = /snapshot-/

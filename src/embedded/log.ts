@@ -36,11 +36,14 @@ import type {
   OpenLogOptions,
   OptionCheck,
   ReadOptions,
+  ReadSnapshot,
   RecordInput,
   Recovery,
   Retention,
   SaveSnapshotOptions,
+  SnapshotData,
   SnapshotHook,
+  SnapshotReader,
   StateAt,
   TailOptions,
 } from '../machine/index.ts'
@@ -70,11 +73,8 @@ import { Reader } from './reader.ts'
 import type { ChangeWaiters } from './reader.ts'
 import { corruptError, lastBatchAfterTruncation, readChunk } from './reading.ts'
 import type { Reserve } from './reserve.ts'
-import {
-  encodeSnapshot,
-  finishSnapshotInstall,
-  SNAPSHOT_INSTALL_OFFSET_MAX,
-} from './snapshot-store.ts'
+import { copyOfData } from './snapshot-file.ts'
+import { finishSnapshotInstall, SNAPSHOT_INSTALL_OFFSET_MAX } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import { Truncations } from './truncations.ts'
 
@@ -374,25 +374,39 @@ export class OpenedLog implements Log {
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
     this.#checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
-    if (this.#closing !== null) {
-      throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
-    }
-    const { offset } = state
+    this.#throwIfClosing()
     // Copy before the first `await`, because the application may then change its buffer.
-    const bytes = encodeSnapshot(state)
+    return this.saveSnapshotData(state.offset, copyOfData(state.data), options)
+  }
+
+  /** No part of {@link Log}. Like `saveSnapshot`, for data that nobody changes meanwhile. */
+  async saveSnapshotData(
+    offset: number,
+    data: SnapshotData,
+    options: SaveSnapshotOptions = {},
+  ): Promise<void> {
+    this.#throwIfClosing()
     if (options.truncate === true && this.#isBeyondEnd(offset))
-      return this.#truncateFullyAndStartAt(offset, bytes)
+      return this.#truncateFullyAndStartAt(offset, data)
     while (this.#runningSnapshot !== null) await this.#runningSnapshot
     this.#throwIfTruncating('save a snapshot of')
     this.#throwIfBeyondEnd('save a snapshot at', offset)
     this.#checkOffset(offset, this.start)
-    return this.#trackSnapshot(this.#storeSnapshot(offset, bytes, options))
+    return this.#trackSnapshot(this.#storeSnapshot(offset, data, options))
   }
 
   loadSnapshot(options?: unknown): StateAt | null {
     this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
-    const { start, end } = this
-    const state = this.#snapshots.read(start, end)
+    return this.#covering(this.#snapshots.readAtOnce(this.start, this.end))
+  }
+
+  /** No part of {@link Log}. Like `loadSnapshot`, but in chunks and off the event loop. */
+  async readSnapshot<T>(reader: SnapshotReader<T>): Promise<ReadSnapshot<T> | null> {
+    return this.#covering(await this.#snapshots.read(this.start, this.end, reader))
+  }
+
+  #covering<T>(state: T | null): T | null {
+    const { start } = this
     if (state !== null || start === 0) return state
     const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no valid snapshot covers the earlier records. Put back its snapshot files, or restore a backup`
     throw new LogError('CORRUPT', message)
@@ -479,6 +493,11 @@ export class OpenedLog implements Log {
     throw new LogError('OUT_OF_RANGE', message)
   }
 
+  #throwIfClosing(): void {
+    if (this.#closing === null) return
+    throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
+  }
+
   /** Throws LogError BUSY while the end is being truncated: no records may be added or removed. */
   #throwIfTruncating(action: string): void {
     if (!this.#isTruncating) return
@@ -522,24 +541,24 @@ export class OpenedLog implements Log {
 
   async #storeSnapshot(
     offset: number,
-    bytes: Buffer,
+    data: SnapshotData,
     { truncate }: SaveSnapshotOptions,
   ): Promise<void> {
     // Advance the recovery point too. With only a flush, a bit flip below the snapshot would make
     // recovery truncate the log there and drop the snapshot.
     await checkpointRecoveryPoint(this.#partition, offset)
-    const disk = this.reserve.diskFor(bytes.length)
-    await measureSnapshot(this.path, bytes, () => this.#snapshots.write(offset, bytes, { disk }))
+    const disk = this.reserve.diskFor(data.sizeBytes)
+    await measureSnapshot(this.path, () => this.#snapshots.write(offset, data, { disk }))
     this.#bytesSinceSnapshot = 0
     if (truncate === true) await this.retention.trim(offset)
     if (truncate === 'toPrevious') {
-      const previous = this.#snapshots.read(this.start, offset - 1)?.offset
-      if (previous !== undefined) await this.retention.trim(previous)
+      const previous = await this.#snapshots.findWhole(this.start, offset - 1)
+      if (previous !== null) await this.retention.trim(previous)
     }
     const heldStart = this.retention.hasResultReaders
       ? await this.retention.replayStart(this.#snapshots.offsets[1] ?? 0)
       : Infinity
-    this.#snapshots.prune(this.#partition.logStart, heldStart)
+    await this.#snapshots.prune(this.#partition.logStart, heldStart)
   }
 
   /**
@@ -547,14 +566,13 @@ export class OpenedLog implements Log {
    * the snapshot's offset. Appends are rejected from this call on: they would get old offsets, and
    * be removed immediately.
    */
-  async #truncateFullyAndStartAt(offset: number, bytes: Buffer): Promise<void> {
+  async #truncateFullyAndStartAt(offset: number, data: SnapshotData): Promise<void> {
     this.#throwIfTruncating('save a snapshot of')
     this.#isTruncating = true
     const { end } = this
     try {
       while (this.#runningSnapshot !== null) await this.#runningSnapshot
-      const install = () => this.#installSnapshot(offset, bytes)
-      await this.#trackSnapshot(measureSnapshot(this.path, bytes, install))
+      await this.#trackSnapshot(this.#installSnapshot(offset, data))
     } finally {
       this.#isTruncating = false
       this.#changeWaiters.wake()
@@ -563,16 +581,18 @@ export class OpenedLog implements Log {
     emitOrWarn({ level: 'info', event: 'log.restarted', message }, this.#options.onEvent)
   }
 
-  async #installSnapshot(offset: number, bytes: Buffer): Promise<void> {
+  async #installSnapshot(offset: number, data: SnapshotData): Promise<void> {
     // Flush first, so that earlier commits resolve as usual, and are durable if the install fails.
     await this.#partition.flush()
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
     // which would be mistaken for new ones.
     if (this.#partition.isTruncationIncomplete) await this.#partition.truncateTo(this.end)
-    this.reserve.noteSnapshot(bytes.length)
+    this.reserve.noteSnapshot(data.sizeBytes)
     let isStored = false
     try {
-      await this.#snapshots.write(offset, bytes, { isPending: true })
+      await measureSnapshot(this.path, () =>
+        this.#snapshots.write(offset, data, { isPending: true }),
+      )
       isStored = true
       await finishSnapshotInstall(this.#partition, this.#snapshots)
     } catch (error) {

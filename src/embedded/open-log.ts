@@ -12,6 +12,7 @@ import {
   DEFAULTS,
   emitOrWarn,
   instrumentCommits,
+  keepNothing,
   optionCheckFor,
   Retention,
 } from '../machine/index.ts'
@@ -66,7 +67,8 @@ export async function openLog(
   const log = await openForWriting(path, options)
   if (isMachineDirectory(log.io.disk, path)) {
     log.beforeTruncation = async (offset) => {
-      if (offset > log.start) checkMachineTruncation(path, offset, log.loadSnapshot()?.offset)
+      if (offset > log.start)
+        checkMachineTruncation(path, offset, (await log.readSnapshot(keepNothing))?.offset)
     }
   }
   return instrumentCommits(log, 'commitAll', path, 'internal')
@@ -175,8 +177,7 @@ export async function openIgnoringMoveMarker(
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
       onDirFailure: () => changeWaiters.wake(),
-      findSnapshotOffsetInRange: (offset, offsetEnd) =>
-        snapshots.read(offset, offsetEnd)?.offset ?? null,
+      findSnapshotOffsetInRange: (offset, offsetEnd) => snapshots.findWhole(offset, offsetEnd),
     },
   )
   try {

@@ -11,7 +11,8 @@ import type { Entry, LogEvent, LogIo, RetentionStorage } from '../machine/index.
 import { READERS_FILE } from './directory/internals.ts'
 import { confirmStart } from './losses/confirm-start.ts'
 import type { Reserve } from './reserve.ts'
-import { asLogError, decodeSnapshot, encodeSnapshot } from './snapshot-store.ts'
+import { decodeSnapshot, encodeSnapshot } from './snapshot-file.ts'
+import { asLogError } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 
 interface Parts {
@@ -67,11 +68,11 @@ export function retentionFile(
       if (start !== snapshots.offsets[1]) await confirmStart(partition)
     },
     olderSnapshot: async () =>
-      snapshots.read(partition.logStart + 1, (snapshots.latest ?? 0) - 1)?.offset ?? 0,
+      (await snapshots.findWhole(partition.logStart + 1, (snapshots.latest ?? 0) - 1)) ?? 0,
     snapshots: {
       offsets: async () => snapshots.offsets,
-      read: async (offsetMin, offsetMax) =>
-        snapshots.read(Math.max(offsetMin, partition.logStart), offsetMax),
+      read: async (offsetMin, offsetMax, reader) =>
+        snapshots.read(Math.max(offsetMin, partition.logStart), offsetMax, reader),
     },
     freeSnapshots: async () => snapshots.prune(partition.logStart, partition.logStart),
     isDiskNearlyFull: () => reserve.isDiskNearlyFull,

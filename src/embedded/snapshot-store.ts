@@ -7,17 +7,21 @@
  * A snapshot beyond the log's end is installed as in Raft: the log is emptied, and starts at the
  * snapshot's offset. Until then it is named `snapshot-<offset>.pending`
  * ({@link finishSnapshotInstall}).
- *
- * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
- * the data.
  */
-import { crc32c, present, readInt64, writeInt64 } from '../base/index.ts'
+import { present } from '../base/index.ts'
 import { DiskError } from '../io/index.ts'
 import type { Disk } from '../io/index.ts'
 import { LogError, offsetFileName } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
-import { emitOrWarn } from '../machine/index.ts'
-import type { OpenLogOptions, StateAt } from '../machine/index.ts'
+import { emitOrWarn, keepNothing } from '../machine/index.ts'
+import type {
+  OpenLogOptions,
+  ReadSnapshot,
+  SnapshotData,
+  SnapshotReader,
+  StateAt,
+} from '../machine/index.ts'
+import { decodeSnapshot, readSnapshotFile, writeSnapshotFile } from './snapshot-file.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
@@ -30,16 +34,7 @@ export const COPY_SUFFIX = '.copy'
  * because it may be all that is left of the state.
  */
 const STRAY_SUFFIX = '.stray'
-const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
-const CRC_POSITION = 8
-const OFFSET_POSITION = 12
-const SIZE_POSITION = 20
-/** The size of the header. Its CRC, offset and size are enough to identify a snapshot. */
-export const SNAPSHOT_HEADER_BYTES = 28
 const SNAPSHOTS_RETAINED = 2
-const WRITE_CHUNK_BYTES = 1024 * 1024
-/** Node's `readFile` cannot read a larger file. */
-const FILE_BYTES_MAX = 2 ** 31 - 1
 
 export class SnapshotStore {
   readonly #disk: Disk
@@ -54,6 +49,8 @@ export class SnapshotStore {
    * Meanwhile a power cut could bring a snapshot back.
    */
   #hasUnsyncedDrop = false
+  /** Resolves when the removals so far have ended, in whichever way. */
+  #removed: Promise<unknown> = Promise.resolve()
 
   constructor(disk: Disk, path: string, onEvent?: OpenLogOptions['onEvent']) {
     this.#disk = disk
@@ -99,69 +96,103 @@ export class SnapshotStore {
   }
 
   /**
-   * Returns the newest uncorrupted snapshot within `[offsetMin, offsetMax]`; null when there is
-   * none. `StateAt` is the public type of a snapshot: its offset and data. Throws LogError.
+   * Gives `reader` the snapshots within `[offsetMin, offsetMax]`, the newest first, until one is
+   * whole. Null if none is. Rejects with LogError.
    */
-  read(offsetMin: number, offsetMax: number): StateAt | null {
+  async read<T>(
+    offsetMin: number,
+    offsetMax: number,
+    reader: SnapshotReader<T>,
+  ): Promise<ReadSnapshot<T> | null> {
+    // Snapshots may be stored and removed during a read, so each choice is made anew.
+    for (const tried = new Set<number>(); ;) {
+      const offset = this.#offsets.find(
+        (it) => it >= offsetMin && it <= offsetMax && !tried.has(it),
+      )
+      if (offset === undefined) return null
+      tried.add(offset)
+      let found = await this.#readFile(offset, reader)
+      if (found === null && this.#offsets.includes(offset)) this.#warnOfDamage(offset)
+      if (this.#copiedOffsets.has(offset))
+        found ??= await this.#readFile(offset, reader, COPY_SUFFIX)
+      if (found !== null && this.#offsets.includes(offset)) return found
+    }
+  }
+
+  /** The offset of the newest whole snapshot in this range, or null. Rejects with LogError. */
+  async findWhole(offsetMin: number, offsetMax: number): Promise<number | null> {
+    return (await this.read(offsetMin, offsetMax, keepNothing))?.offset ?? null
+  }
+
+  /** Like {@link read}, for `loadSnapshot`, which blocks and returns one Buffer. Throws LogError. */
+  readAtOnce(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
       if (offset < offsetMin || offset > offsetMax) continue
-      const snapshot = this.#readSnapshot(offset)
+      const snapshot = this.#readFileAtOnce(offset)
       if (snapshot !== null) return snapshot
-      const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
-      emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
-      const copy = this.#copiedOffsets.has(offset) && this.#readSnapshot(offset, COPY_SUFFIX)
+      this.#warnOfDamage(offset)
+      const copy = this.#copiedOffsets.has(offset) && this.#readFileAtOnce(offset, COPY_SUFFIX)
       if (copy) return copy
     }
     return null
   }
 
   /**
-   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut.
+   * Resolves with the size of its file when the snapshot survives a power cut.
    * Rejects with LogError. If {@link pending} is set after a rejection, the snapshot may be on
    * disk.
    */
   async write(
     offset: number,
-    bytes: Buffer,
+    data: SnapshotData,
     { isPending = false, isCopy = false, disk = this.#disk } = {},
-  ): Promise<void> {
+  ): Promise<{ sizeBytes: number }> {
     const temporary = this.#pathOf(offset, '.tmp')
     try {
-      await this.#writeFile(disk, temporary, bytes)
+      const sizeBytes = await writeSnapshotFile(disk, temporary, offset, data)
+      await this.#removed
       if (isPending) this.#pendingOffset = offset
-      this.#disk.rename(temporary, this.#pathOf(offset, isCopy ? COPY_SUFFIX : undefined))
+      const path = this.#pathOf(offset, isCopy ? COPY_SUFFIX : undefined)
+      // To replace a file frees it, which takes a while if it is large.
+      if (this.#disk.exists(path)) await this.#disk.renameAsync(temporary, path, 'file')
+      else this.#disk.rename(temporary, path)
       // Register the snapshot before the directory fsync, which may fail: a later truncation must
       // still find and remove it.
       this.#register(offset)
       await this.sync()
+      return { sizeBytes }
     } catch (error) {
       // Free the space of the partial file. If that fails, the next startup removes it.
-      withLogErrors(() => this.#disk.removeFile(temporary))
+      await this.#disk.removeAsync(temporary).catch(throwAsLogError)
       throw asLogError(error)
     }
   }
 
   /**
-   * Stores a second file of the newest snapshot, reads both back, and returns that snapshot. Rejects
-   * with LogError.
+   * Stores a second file of the newest snapshot. Checks both, and lets `reader` read the second.
+   * Rejects with LogError.
    */
-  async copyLatest(diskFor: (sizeBytes: number) => Disk): Promise<StateAt> {
+  async copyLatest(
+    diskFor: (sizeBytes: number) => Disk,
+    reader: SnapshotReader<void>,
+  ): Promise<void> {
     const offset = present(this.latest, 'a snapshot is stored before it is copied')
-    const verified = (suffix: string): StateAt => {
-      const snapshot = this.#readSnapshot(offset, suffix)
-      if (snapshot !== null) return snapshot
+    const readBack = async (suffix: string, use: SnapshotReader<unknown>): Promise<void> => {
+      if ((await this.#readFile(offset, use, suffix)) !== null) return
       const message = `Cannot read ${this.#pathOf(offset, suffix)} back: it is damaged`
       throw new LogError('SNAPSHOT_FAILED', message)
     }
     this.#copiedOffsets.add(offset)
-    const bytes = encodeSnapshot(verified(''))
-    await this.write(offset, bytes, { isCopy: true, disk: diskFor(bytes.length) })
-    return verified(COPY_SUFFIX)
+    await readBack('', (it) =>
+      this.write(offset, it, { isCopy: true, disk: diskFor(it.sizeBytes) }),
+    )
+    await readBack(COPY_SUFFIX, reader)
   }
 
   /** Durably removes the snapshots below `offset`. Rejects with LogError. */
   async dropBelow(offset: number): Promise<void> {
-    withLogErrors(() => this.#remove(this.#offsets.filter((candidate) => candidate < offset)))
+    await this.#removed
+    await this.#remove(this.#offsets.filter((candidate) => candidate < offset))
     await this.sync()
   }
 
@@ -185,25 +216,26 @@ export class SnapshotStore {
   /**
    * Removes all snapshots but the newest two. If `logStart` is above 0, the oldest snapshot at or
    * above it is kept too: it covers the deleted records, and a truncation may remove the newer
-   * snapshots. So are all from `heldStart` on. Throws LogError.
+   * snapshots. So are all from `heldStart` on. Rejects with LogError.
    */
-  prune(logStart: number, heldStart = Infinity): void {
+  prune(logStart: number, heldStart = Infinity): Promise<void> {
     const oldestCovering =
       logStart > 0 ? this.#offsets.findLast((candidate) => candidate >= logStart) : undefined
     const obsolete = this.#offsets
       .slice(SNAPSHOTS_RETAINED)
       .filter((candidate) => candidate !== oldestCovering && candidate < heldStart)
-    withLogErrors(() => this.#remove(obsolete))
+    return this.#remove(obsolete)
   }
 
   /**
    * Durably removes the snapshots above `offset`, and returns their offsets. Rejects with LogError.
    */
   async dropAbove(offset: number): Promise<number[]> {
+    await this.#removed
     const obsolete = this.#offsets.filter((candidate) => candidate > offset)
     if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return obsolete
     this.#hasUnsyncedDrop = true
-    withLogErrors(() => this.#remove(obsolete))
+    await this.#remove(obsolete)
     await this.sync()
     this.#hasUnsyncedDrop = false
     return obsolete
@@ -242,35 +274,45 @@ export class SnapshotStore {
     this.#offsets = [offset, ...otherOffsets].sort((a, b) => b - a)
   }
 
-  #remove(offsets: readonly number[]): void {
-    for (const offset of offsets) {
-      if (this.#copiedOffsets.has(offset)) this.#disk.removeFile(this.#pathOf(offset, COPY_SUFFIX))
-      this.#copiedOffsets.delete(offset)
-      this.#disk.removeFile(this.#pathOf(offset))
-      this.#offsets = this.#offsets.filter((other) => other !== offset)
-    }
+  /** Off the event loop. The snapshots leave the list at once, so that no reader chooses one of them. */
+  #remove(offsets: readonly number[]): Promise<void> {
+    this.#offsets = this.#offsets.filter((it) => !offsets.includes(it))
+    const removing = this.#removed.then(async () => {
+      for (const [index, offset] of offsets.entries()) {
+        try {
+          if (this.#copiedOffsets.has(offset))
+            await this.#disk.removeAsync(this.#pathOf(offset, COPY_SUFFIX))
+          this.#copiedOffsets.delete(offset)
+          await this.#disk.removeAsync(this.#pathOf(offset))
+        } catch (error) {
+          // A later truncation or erasure must still find them.
+          for (const remaining of offsets.slice(index)) this.#register(remaining)
+          throw asLogError(error)
+        }
+      }
+    })
+    this.#removed = removing.catch(() => undefined)
+    return removing
   }
 
-  #readSnapshot(offset: number, suffix?: string): StateAt | null {
+  #warnOfDamage(offset: number): void {
+    const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
+    emitOrWarn({ level: 'warn', event: 'log.snapshot.damaged', message }, this.#onEvent)
+  }
+
+  #readFile<T>(offset: number, reader: SnapshotReader<T>, suffix?: string) {
+    const path = this.#pathOf(offset, suffix)
+    const how = { isUnreadableDamaged: true }
+    return readSnapshotFile(this.#disk, path, offset, reader, how).catch(throwAsLogError)
+  }
+
+  #readFileAtOnce(offset: number, suffix?: string): StateAt | null {
     try {
       return decodeSnapshot(this.#disk.readFile(this.#pathOf(offset, suffix)), offset)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'NOT_FOUND' || error.code === 'IO') return null
       throw asLogError(error)
-    }
-  }
-
-  async #writeFile(disk: Disk, path: string, bytes: Buffer): Promise<void> {
-    const file = disk.open(path, 'create')
-    try {
-      file.truncate(0)
-      for (let position = 0; position < bytes.length; position += WRITE_CHUNK_BYTES) {
-        await file.writeAsync([bytes.subarray(position, position + WRITE_CHUNK_BYTES)], position)
-      }
-      await file.sync()
-    } finally {
-      file.close()
     }
   }
 
@@ -294,35 +336,8 @@ export function snapshotOffsetOf(name: string): number | null {
   return offsetsIn([name], '')[0] ?? null
 }
 
-/** Copies the state into the bytes of a snapshot file. Throws LogError INVALID, TOO_LARGE. */
-export function encodeSnapshot({ offset, data }: StateAt): Buffer {
-  if (!(data instanceof Uint8Array)) {
-    const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
-    throw new LogError('INVALID', message)
-  }
-  const dataBytesMax = FILE_BYTES_MAX - SNAPSHOT_HEADER_BYTES
-  if (data.length > dataBytesMax) {
-    const message = `Cannot save a snapshot of ${data.length} bytes: the limit is ${dataBytesMax}, because a larger one could not be loaded`
-    throw new LogError('TOO_LARGE', message)
-  }
-  const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)
-  MAGIC.copy(header)
-  writeInt64(header, offset, OFFSET_POSITION)
-  writeInt64(header, data.length, SIZE_POSITION)
-  const fileBytes = Buffer.concat([header, data])
-  fileBytes.writeUInt32BE(crc32c(fileBytes, OFFSET_POSITION), CRC_POSITION)
-  return fileBytes
-}
-
-/** Returns null if the bytes are incomplete, corrupt or belong to another offset. */
-export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
-  if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_POSITION).equals(MAGIC))
-    return null
-  if (bytes.readUInt32BE(CRC_POSITION) !== crc32c(bytes, OFFSET_POSITION)) return null
-  const matches =
-    readInt64(bytes, OFFSET_POSITION) === offset &&
-    readInt64(bytes, SIZE_POSITION) === bytes.length - SNAPSHOT_HEADER_BYTES
-  return matches ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
+function throwAsLogError(error: unknown): never {
+  throw asLogError(error)
 }
 
 function withLogErrors(work: () => void): void {
@@ -374,5 +389,5 @@ export async function finishSnapshotInstall(
     await partition.truncateFully(offset)
   }
   await snapshots.promotePending()
-  snapshots.prune(partition.logStart)
+  await snapshots.prune(partition.logStart)
 }

@@ -26,17 +26,22 @@ export interface AsyncDisk extends Pick<
   openAsync(path: string, mode: OpenMode): Promise<AsyncFile>
 }
 
+/** A file's bytes, or their chunks. */
+type Content = Uint8Array | AsyncIterable<Uint8Array>
+
 /** Creates or overwrites a file, and syncs its content if asked to. Rejects with DiskError. */
 export async function writeWholeFile(
   disk: AsyncDisk,
   path: string,
-  content: Uint8Array,
+  content: Content,
   { sync = false } = {},
 ): Promise<void> {
   const file = await disk.openAsync(path, 'create')
   try {
     if (file.size() > 0) await file.truncateAsync(0)
-    await file.writeAsync([content], 0)
+    let position = 0
+    if (content instanceof Uint8Array) await file.writeAsync([content], 0)
+    else for await (const chunk of content) position += await file.writeAsync([chunk], position)
     if (sync) await file.sync()
   } finally {
     file.close()
@@ -50,7 +55,7 @@ export async function writeWholeFile(
 export async function replaceAtomically(
   disk: AsyncDisk,
   path: string,
-  content: Uint8Array,
+  content: Content,
 ): Promise<void> {
   await writeWholeFile(disk, `${path}.tmp`, content, { sync: true })
   await disk.renameAsync(`${path}.tmp`, path, 'file')
@@ -61,7 +66,7 @@ export async function writeDurably(
   disk: AsyncDisk,
   dirPath: string,
   name: string,
-  content: string | Uint8Array,
+  content: string | Content,
 ): Promise<void> {
   const bytes = typeof content === 'string' ? Buffer.from(content) : content
   await replaceAtomically(disk, `${dirPath}/${name}`, bytes)

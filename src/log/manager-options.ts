@@ -34,7 +34,7 @@ export interface LogManagerOptions {
    * null. The log then continues from that offset, so that new records do not reuse offsets that
    * the snapshot covers.
    */
-  readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => number | null
+  readonly findSnapshotOffsetInRange?: (offset: number, offsetEnd: number) => Promise<number | null>
   /**
    * No broker of Apache Kafka ever writes in these log dirs. So where a segment differs from the
    * journal after a crash, the segment is damaged, and the replay overwrites it.

@@ -8,6 +8,8 @@
 import { assert, crc32c } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import type { MachineDefinition } from './definition.ts'
+import type { ReadSnapshot } from './encoding/snapshot-data.ts'
+import type { ReceivedSnapshot } from './encoding/snapshot-decoder.ts'
 import { missingFields } from './fingerprint.ts'
 import {
   encodeUpgrade,
@@ -40,7 +42,7 @@ export class AppliedState implements CheckedState {
    * The upgrades below {@link end}. If the state has failed at an upgrade, that one is listed too.
    */
   upgrades: readonly Upgrade[] = []
-  /** The newest snapshot that is known to be stored. */
+  /** The newest snapshot that is known to be stored. With a streamed format, its size is an estimate. */
   lastSnapshot = { offset: 0, sizeBytes: 0 }
   /** The leader epoch of the last record; -1 if unknown, as in an embedded log. */
   lastEpoch = -1
@@ -94,18 +96,19 @@ export class AppliedState implements CheckedState {
     return this.version > 1 && this.lastSnapshot.offset <= (this.upgrades[0]?.offset ?? 0)
   }
 
-  load({ offset, data }: StateAt): void {
+  /** Takes what `receiveSnapshot` has read. */
+  load({ offset, data }: ReadSnapshot<ReceivedSnapshot>): void {
     assert(offset >= this.end, 'A state machine never goes back to an earlier state')
-    const { upgrades, fields, state } = splitSnapshot(data)
+    const { upgrades, fields } = data.header()
     const isFirst = this.#state === null
     this.upgrades = upgrades
     const rules = this.definition.rulesOf(
       versionAt(upgrades, offset),
       `its snapshot at offset ${offset}`,
     )
-    this.#adopt(rules, rules.decodeState(state))
+    this.#adopt(rules, data.state(rules))
     this.end = offset
-    this.noteSnapshot({ offset, data })
+    this.noteSnapshot(offset, rules.streamedFormat?.sizeOf(this.state) ?? data.sizeBytes)
     if (isFirst) this.check?.afterSnapshot(this, fields)
   }
 
@@ -144,8 +147,8 @@ export class AppliedState implements CheckedState {
   }
 
   /** Call it when a snapshot is stored. */
-  noteSnapshot({ offset, data }: StateAt): void {
-    if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes: data.length }
+  noteSnapshot(offset: number, sizeBytes: number): void {
+    if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes }
   }
 
   /**

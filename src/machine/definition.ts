@@ -2,7 +2,7 @@
 import { LogError } from '../log/index.ts'
 import type { BuiltInMachine } from './built-in.ts'
 import type { MachineOptions } from './contracts.ts'
-import { splitSnapshot, STORE_VERSION, versionAt } from './format.ts'
+import { STORE_VERSION } from './format.ts'
 import type { HistoryOptions } from './history/contracts.ts'
 import { Rules } from './rules.ts'
 
@@ -90,12 +90,5 @@ export class MachineDefinition {
     const known = this.versions.map((candidate) => candidate.version).join(', ')
     const message = `Cannot use ${this.path}: ${what} needs version ${version}, and this program has only ${known}. Pass version ${version} in the option previous`
     throw new LogError('INVALID', message)
-  }
-
-  /** Throws LogError if the snapshot cannot be loaded, as far as the rules allow a trial. */
-  trySnapshot(data: Uint8Array): void {
-    if (!this.mayDecodeCopies) return
-    const { upgrades, state } = splitSnapshot(data)
-    this.rulesOf(versionAt(upgrades, Infinity), 'its snapshot').decodeState(state)
   }
 }

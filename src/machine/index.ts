@@ -32,7 +32,20 @@ export { defineMachine } from './define.ts'
 export { defineBuiltIn } from './definition.ts'
 export type { MachineDefinition } from './definition.ts'
 export { classOf, isRootPrototype, located, refusedPrimitive } from './encoding/json-values.ts'
+export {
+  dataOf,
+  haveSameBytes,
+  keepAll,
+  keepHeader,
+  keepNothing,
+  readIfWhole,
+  SNAPSHOT_CHUNK_BYTES,
+} from './encoding/snapshot-data.ts'
+export type { ReadSnapshot, SnapshotData, SnapshotReader } from './encoding/snapshot-data.ts'
+export { decodeCopy, receiveSnapshot, trySnapshot } from './encoding/snapshot-decoder.ts'
 export { SnapshotEncoder } from './encoding/snapshot-encoder.ts'
+export { FrozenSnapshot } from './encoding/taken-snapshot.ts'
+export type { TakenSnapshot } from './encoding/taken-snapshot.ts'
 export { checksumInSteps, decodeFingerprint, encodeFingerprint, RUNNING } from './fingerprint.ts'
 export type { Fingerprint } from './fingerprint.ts'
 export {

@@ -52,15 +52,17 @@ export function instrumentCommits<Method extends string, T extends Record<Method
   return Object.defineProperty(target, method, { value, writable: true, configurable: true })
 }
 
-export function measureSnapshot<T>(
+export function measureSnapshot<T extends { readonly sizeBytes: number }>(
   name: string,
-  data: Buffer,
   write: () => Promise<T>,
 ): Promise<T> {
   const host = hostInstrumentation()
   if (host === null) return write()
-  host.record(SNAPSHOT_SIZE, data.length, attributesOf(name))
-  return measure(host, SNAPSHOT_DURATION, attributesOf(name), write)
+  return measure(host, SNAPSHOT_DURATION, attributesOf(name), async () => {
+    const written = await write()
+    host.record(SNAPSHOT_SIZE, written.sizeBytes, attributesOf(name))
+    return written
+  })
 }
 
 export function countFailedSnapshot(name: string, error: unknown): void {

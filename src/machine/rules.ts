@@ -110,8 +110,13 @@ export class Rules {
   }
 
   decodeState(bytes: Buffer): object {
+    return this.decodeStateBy(() => this.wholeFormat.decode(bytes))
+  }
+
+  /** Gives the errors of `decode` the wording of {@link decodeState}. */
+  decodeStateBy(decode: () => object): object {
     try {
-      return this.decode('FAILED', 'the snapshot', bytes)
+      return this.call('FAILED', 'decode the snapshot', decode)
     } catch (error) {
       throw withStep(error, formatStep('stateFormat'))
     }
@@ -192,7 +197,8 @@ export class Rules {
     return this.call(code, `decode ${what}`, () => this.wholeFormat.decode(bytes))
   }
 
-  protected checkSize(sizeBytes: number): void {
+  /** Throws LogError TOO_LARGE. */
+  checkSize(sizeBytes: number): void {
     if (sizeBytes <= this.stateBytesMax) return
     const reason = `it has more than ${this.stateBytesMax} bytes, and could not be loaded again`
     throw new LogError('TOO_LARGE', `Cannot ${ENCODE_STATE} in ${this.path}: ${reason}`)

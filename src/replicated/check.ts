@@ -1,6 +1,13 @@
 /** Replays into a scratch state: for `checkStateMachine`, and to compare with instances that have closed. */
 import type { ClusterClient } from '../client/index.ts'
-import { AppliedState, defineMachine, differsFrom, RuleCheck, RUNNING } from '../machine/index.ts'
+import {
+  AppliedState,
+  defineMachine,
+  differsFrom,
+  receiveSnapshot,
+  RuleCheck,
+  RUNNING,
+} from '../machine/index.ts'
 import type { Fingerprint, MachineCheck, MachineDefinition } from '../machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { abortable, asLogError, hasCode } from './errors.ts'
@@ -92,7 +99,11 @@ async function replayInto(
   snapshotMax: number,
   isDone: () => boolean,
 ): Promise<void> {
-  const snapshot = await storage.snapshots.load(snapshotMax)
+  const { clock } = storage.records.client.io
+  const snapshot = await storage.snapshots.load(
+    (it) => receiveSnapshot(applied.definition, it, clock),
+    snapshotMax,
+  )
   if (snapshot !== null) applied.load(snapshot)
   const reader = new Reader(storage.records, {
     offset: applied.end,

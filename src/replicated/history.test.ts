@@ -1,6 +1,7 @@
 /** History and named readers in simulated time. `test/queue/history.e2e.ts` has real brokers. */
 import { describe, expect, test } from 'vitest'
 import { openLog, openStateMachine, openStore } from '../embedded/index.ts'
+import { keepNothing } from '../machine/index.ts'
 import type { StoreSettings } from '../store/index.ts'
 import {
   allOf,
@@ -163,7 +164,7 @@ describe('a replicated state machine', { tags: 'ci' }, () => {
       expect(eventsOf(world).sort()).toEqual(['log.machine.stopped', 'log.trim.disputed'])
       expect(await lettersOf(list.changes({ from: 1 }))).toBe('bcde')
       const { snapshots } = await openStorage(world.client(), 'log', {})
-      expect((await snapshots.load(1))?.offset).toBe(1)
+      expect((await snapshots.load(keepNothing, 1))?.offset).toBe(1)
       await list.removeReader('highwater.diverged')
       await list.snapshot()
       expect(list.log.start).toBe(4)

@@ -3,8 +3,14 @@ import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { checkMachineTruncation } from '../embedded/directory/index.ts'
 import { LogError, CoalescingTask } from '../log/index.ts'
-import { disableWriteMethods, outOfRangeError } from '../machine/index.ts'
-import type { LogRecord, RecordInput, StateAt } from '../machine/index.ts'
+import {
+  dataOf,
+  disableWriteMethods,
+  keepAll,
+  keepNothing,
+  outOfRangeError,
+} from '../machine/index.ts'
+import type { LogRecord, RecordInput, SnapshotData, StateAt } from '../machine/index.ts'
 import type {
   CallOptions,
   CommitOptions,
@@ -27,11 +33,13 @@ import { abortable, closed, hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
 import type { ReaderOptions } from './partition/reader.ts'
 import { sync } from './partition/sync.ts'
-import type { SnapshotFilter } from './storage/snapshots.ts'
 import { openStorage } from './storage/open.ts'
 import type { LogStorage, StorageSettings } from './storage/open.ts'
 
 const WRITE_METHODS = ['commit', 'commitAll', 'truncateBefore', 'erase', 'saveSnapshot']
+
+/** Called for each snapshot that is tried. Its function takes each chunk, and returns what to keep. */
+type SnapshotFilter = (offset: number, firstChunk: Buffer) => Promise<(chunk: Buffer) => Buffer>
 
 export class ReplicatedLog implements Log {
   readonly name: string
@@ -174,24 +182,40 @@ export class ReplicatedLog implements Log {
         const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
         throw new LogError('INVALID', message)
       }
-      const copy = Buffer.from(data)
-      const saving = this.#saved.then(() => this.#save(offset, copy, options))
-      this.#saved = saving.catch(() => undefined)
-      await saving
+      await this.saveSnapshotData(offset, dataOf(Buffer.from(data)), options)
     })
+  }
+
+  /** No part of {@link Log}. Like `saveSnapshot`, for data that nobody changes meanwhile. */
+  saveSnapshotData(
+    offset: number,
+    data: SnapshotData,
+    options: SaveSnapshotOptions = {},
+  ): Promise<void> {
+    const saving = this.#saved.then(() => this.#save(offset, data, options))
+    this.#saved = saving.catch(() => undefined)
+    return saving
   }
 
   loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
     this.#storage.checkOptions('loadSnapshot', options, CALL_OPTIONS)
     return this.#call(options, async () => {
-      const snapshot = await this.#storage.snapshots.load()
+      const snapshot = await this.#storage.snapshots.load(keepAll)
       return snapshot && { offset: snapshot.offset, data: snapshot.data }
     })
   }
 
   /** No part of {@link Log}. The snapshot is checked whole, but only what passes the filter is kept. */
   loadFilteredSnapshot(filter: SnapshotFilter): Promise<StateAt | null> {
-    return this.#call(undefined, () => this.#storage.snapshots.load(Infinity, filter))
+    return this.#call(undefined, () =>
+      this.#storage.snapshots.load(async (snapshot) => {
+        const kept: Buffer[] = []
+        let keep: ((chunk: Buffer) => Buffer) | undefined
+        for await (const chunk of snapshot.chunks())
+          kept.push((keep ??= await filter(snapshot.offset, chunk))(chunk))
+        return Buffer.concat(kept)
+      }),
+    )
   }
 
   close(): Promise<void> {
@@ -210,19 +234,19 @@ export class ReplicatedLog implements Log {
     this.#closed.resolve()
   }
 
-  async #save(offset: number, data: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
+  async #save(
+    offset: number,
+    data: SnapshotData,
+    { truncate }: SaveSnapshotOptions,
+  ): Promise<void> {
     const { records, snapshots, commitRight } = this.#storage
     await commitRight.check()
     await sync(records)
     this.#checkOffset(offset)
     const reader = this.#reader(offset - 1, { maxBytes: 1 })
     const [last] = offset > this.start ? await reader.read() : []
-    await snapshots.save({
-      offset,
-      lastEpoch: last?.header.leaderEpoch ?? -1,
-      appliedBytes: 0,
-      data,
-    })
+    const lastEpoch = last?.header.leaderEpoch ?? -1
+    await snapshots.save({ offset, lastEpoch, appliedBytes: 0, data }, keepNothing)
     const keptMax = truncate === true ? offset : offset - 1
     await snapshots.trimTo(keptMax, truncate ? 'records too' : 'snapshots')
   }

@@ -7,8 +7,21 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, CoalescingTask } from '../log/index.ts'
-import { splitSnapshot, versionAt } from '../machine/index.ts'
-import type { AppliedState, Fingerprint, MachineDefinition } from '../machine/index.ts'
+import {
+  decodeCopy,
+  FrozenSnapshot,
+  haveSameBytes,
+  keepAll,
+  splitSnapshot,
+  versionAt,
+} from '../machine/index.ts'
+import type {
+  AppliedState,
+  Fingerprint,
+  MachineDefinition,
+  SnapshotData,
+  TakenSnapshot,
+} from '../machine/index.ts'
 import { checkClosedInstances } from './check.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { LogStorage } from './storage/open.ts'
@@ -23,6 +36,7 @@ const OFFERS_AWAITED_MAX = 6
 const UPGRADE_PATIENCE_MS = 1_000
 
 export interface DueSnapshot extends Snapshot {
+  readonly data: TakenSnapshot
   /** Must be stored before the snapshot, and stay as long. */
   readonly fingerprint: Fingerprint | null
   /** It is due only to trim `NAME.meta`. */
@@ -72,12 +86,14 @@ export class Snapshotter {
   }
 
   /**
-   * Resolves when this snapshot or a later one is dealt with. Rejects with LogError.
+   * Resolves when this snapshot or a later one is dealt with. It releases the snapshot. Rejects with
+   * LogError.
    *
    * @param isOwn this instance must store it, and not wait for another
    */
   request(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
-    this.noteSize(snapshot.data.length)
+    this.noteSize(snapshot.data.sizeBytes)
+    this.#next?.snapshot.data.release()
     const keepsRecords = snapshot.keepsRecords && this.#next?.snapshot.keepsRecords !== false
     this.#next = {
       snapshot: { ...snapshot, keepsRecords },
@@ -124,9 +140,15 @@ export class Snapshotter {
   async #storeNext(): Promise<void> {
     const next = this.#next
     this.#next = null
-    if (this.#failure !== null) throw this.#failure
-    if (next === null) return
-    const { snapshot, isOwn } = next
+    try {
+      if (this.#failure !== null) throw this.#failure
+      if (next !== null) await this.#store(next.snapshot, next.isOwn)
+    } finally {
+      next?.snapshot.data.release()
+    }
+  }
+
+  async #store(snapshot: DueSnapshot, isOwn: boolean): Promise<void> {
     if (!isOwn && ((await this.#isLeftToOthers(snapshot)) || this.#isClosing)) return
     const { snapshots, records, commitRight } = this.#storage
     await commitRight.check()
@@ -135,8 +157,7 @@ export class Snapshotter {
     if (namesVersion && !acceptDifference)
       await checkClosedInstances(this.#storage, this.#definition)
     if (snapshot.fingerprint !== null) await this.#storage.fingerprints.write(snapshot.fingerprint)
-    const stored = await snapshots.save(snapshot)
-    if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
+    if (await snapshots.save(snapshot, (other) => this.#differs(other, snapshot.data))) {
       // Store this first, because the program may exit as soon as it hears of the failure.
       const held = await this.#storage.retention.holdForDispute().then(
         () => `No instance trims the log until you call removeReader('highwater.diverged')`,
@@ -174,7 +195,7 @@ export class Snapshotter {
     if (this.#isClosing) return true
     const patience = (this.#patience = new AbortController())
     const waitMs =
-      copyCount * (PATIENCE_MS + Math.floor(snapshot.data.length / UPLOAD_BYTES_PER_MS))
+      copyCount * (PATIENCE_MS + Math.floor(snapshot.data.sizeBytes / UPLOAD_BYTES_PER_MS))
     const timer = this.#storage.records.client.io.clock.after(waitMs, () => patience.abort())
     try {
       const isNeedless = await this.#storage.snapshots.awaitOther(snapshot, patience.signal)
@@ -185,16 +206,22 @@ export class Snapshotter {
   }
 
   /** Equal states may have different bytes, as when their keys are in another order. */
-  #isSameState(a: Buffer, b: Buffer): boolean {
-    const comparable = (bytes: Buffer): object => {
+  async #differs(stored: SnapshotData, own: SnapshotData): Promise<boolean> {
+    if (await haveSameBytes(stored, own)) return false
+    if (own instanceof FrozenSnapshot) return this.#differsWhenEncodedAgain(stored, own)
+    const [a, b] = [await keepAll(stored), await keepAll(own)]
+    const decode = (bytes: Buffer): object => {
       const { upgrades, state } = splitSnapshot(bytes)
       const rules = this.#definition.rulesOf(versionAt(upgrades, Infinity), 'its snapshot')
-      const decoded = rules.decodeState(state)
-      return [upgrades, rules.streamedFormat ? rules.encodeState(decoded) : decoded]
+      return [upgrades, rules.decodeState(state)]
     }
-    return (
-      a.equals(b) ||
-      this.#applied.decodingCopies(() => isDeepStrictEqual(comparable(a), comparable(b)))
-    )
+    return this.#applied.decodingCopies(() => !isDeepStrictEqual(decode(a), decode(b)))
+  }
+
+  /** A streamed format gives equal states equal bytes, but perhaps only within one release. */
+  async #differsWhenEncodedAgain(stored: SnapshotData, own: SnapshotData): Promise<boolean> {
+    const { clock } = this.#storage.records.client.io
+    const again = new FrozenSnapshot(await decodeCopy(this.#definition, stored, clock), clock)
+    return !(await haveSameBytes(again, own).finally(() => again.release()))
   }
 }

@@ -20,8 +20,10 @@ import {
   History,
   MachineStatus,
   NOT_APPLIED,
+  receiveSnapshot,
   RuleCheck,
   SnapshotEncoder,
+  trySnapshot,
   UPGRADE_OPTIONS,
   upgradeOf,
   versionAt,
@@ -256,13 +258,23 @@ export class ReplicatedMachine<
 
   erase(options: EraseOptions = {}): Promise<void> {
     this.#storage.checkOptions('erase', options, ERASE_OPTIONS)
+    const { clock } = this.#storage.records.client.io
+    let held: DueSnapshot | undefined
+    const release = (): void => {
+      held?.data.release()
+      held = undefined
+    }
     const takeSnapshot = async (): Promise<DueSnapshot> => {
+      release()
       await this.sync()
-      const snapshot = await this.#takeSnapshot(true)
-      this.#applied.definition.trySnapshot(snapshot.data)
+      const hold = (taken: DueSnapshot) => (held = taken).data.hold()
+      const snapshot = await this.#takeSnapshot(true, { onTaken: hold })
+      await trySnapshot(this.#applied.definition, snapshot.data, clock)
       return snapshot
     }
-    return abortable(options.signal, () => eraseMachine(this.#storage, takeSnapshot, options))
+    return abortable(options.signal, () =>
+      eraseMachine(this.#storage, takeSnapshot, options).finally(release),
+    )
   }
 
   upgrade(options: UpgradeOptions = {}): Promise<void> {
@@ -436,13 +448,18 @@ export class ReplicatedMachine<
   }
 
   async #loadSnapshot(provenEnd: number | null = null): Promise<void> {
-    const snapshot = await this.#storage.snapshots.load(Infinity, undefined, provenEnd)
+    const { snapshots, records } = this.#storage
+    const snapshot = await snapshots.load(
+      (it) => receiveSnapshot(this.#applied.definition, it, records.client.io.clock),
+      Infinity,
+      provenEnd,
+    )
     while (this.#encoder.isRunning) await this.#encoder.ended()
     if (snapshot === null || this.#status.hasStopped) return
     this.#applied.load(snapshot)
     this.#applied.lastEpoch = snapshot.lastEpoch
     this.#appliedBytes = snapshot.appliedBytes
-    this.#snapshotter.noteSize(snapshot.data.length)
+    this.#snapshotter.noteSize(this.#applied.lastSnapshot.sizeBytes)
   }
 
   async #applyAll(batches: readonly Batch[]): Promise<void> {
@@ -538,8 +555,11 @@ export class ReplicatedMachine<
     }
   }
 
-  /** Of the state at the call. */
-  async #takeSnapshot(isOwn: boolean, { keepsRecords = false } = {}): Promise<DueSnapshot> {
+  /** Of the state at the call. Its data can be read afterwards only if `onTaken` holds it. */
+  async #takeSnapshot(
+    isOwn: boolean,
+    { keepsRecords = false, onTaken = (_: DueSnapshot): void => {} } = {},
+  ): Promise<DueSnapshot> {
     this.#status.throwIfFailed()
     const applied = this.#applied
     const position = {
@@ -554,8 +574,9 @@ export class ReplicatedMachine<
       keepsRecords,
       data: data instanceof Promise ? await data : data,
     }
+    onTaken(snapshot)
     await this.#snapshotter.request(snapshot, isOwn)
-    applied.noteSnapshot(snapshot)
+    applied.noteSnapshot(snapshot.offset, snapshot.data.sizeBytes)
     return snapshot
   }
 

@@ -5,12 +5,12 @@
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { CoalescingTask } from '../log/index.ts'
-import { upgradeOf, versionOf } from '../machine/index.ts'
+import { keepHeader, upgradeOf, versionOf } from '../machine/index.ts'
 import type { LogRecord, ReaderPosition } from '../machine/index.ts'
 import type { LogSettings } from './api.ts'
 import { hasCode } from './errors.ts'
 import { Reader } from './partition/reader.ts'
-import { KEEP_HEADER, LogVersions } from './read-only/log-versions.ts'
+import { LogVersions } from './read-only/log-versions.ts'
 import { openStorage } from './storage/open.ts'
 import type { LogStorage } from './storage/open.ts'
 
@@ -116,7 +116,7 @@ export class TopicReader {
 
   async #loadSnapshot(): Promise<void> {
     const { records, snapshots } = this.#storage
-    const snapshot = await snapshots.load(Infinity, KEEP_HEADER).catch((error: unknown) => {
+    const snapshot = await snapshots.load(keepHeader).catch((error: unknown) => {
       // A plain log may be truncated without a snapshot.
       if (hasCode(error, 'CORRUPT')) return null
       throw error

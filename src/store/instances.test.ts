@@ -1,5 +1,6 @@
 /** Instances of a replicated store compare their states at each snapshot. */
 import { afterEach, expect, test, vi } from 'vitest'
+import { dataOf } from '../machine/index.ts'
 import { Snapshots } from '../replicated/storage/snapshots.ts'
 import { add, answerOf, replicated } from './store-world.fixture.ts'
 
@@ -11,10 +12,17 @@ function answerIfOtherHas(text: string, replacement: string, expected: unknown) 
     const store = await open()
     await store.transact(add('ann', 100), { id: 'first', request: null })
     await store.transact(add('bob', 200))
-    vi.spyOn(Snapshots.prototype, 'save').mockImplementation(async ({ data }) => {
-      expect(data.toString('latin1')).toContain(text)
-      return Buffer.from(data.toString('latin1').replace(text, replacement), 'latin1')
-    })
+    vi.spyOn(Snapshots.prototype, 'save').mockImplementation(
+      async ({ offset, data }, readOther) => {
+        let own = ''
+        for await (const chunk of data.chunks()) own += chunk.toString('latin1')
+        expect(own).toContain(text)
+        return readOther({
+          offset,
+          ...dataOf(Buffer.from(own.replace(text, replacement), 'latin1')),
+        })
+      },
+    )
     expect(await answerOf(store.snapshot())).toBe(expected)
   })
 }

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { alterConfigs } from '../../src/client/admin/index.ts'
 import { planLogTrim } from '../../src/machine/description/index.ts'
 import type { OperatedLog } from '../../src/machine/description/index.ts'
+import { dataOf, keepNothing } from '../../src/machine/index.ts'
 import { ReplicatedMachine } from '../../src/replicated/index.ts'
 import {
   describeLog,
@@ -132,7 +133,10 @@ test(
     })
     for (const mib of [60, 70, 130, 150]) {
       const offset = await list.commit('a')
-      await snapshots.save({ offset, lastEpoch: -1, appliedBytes: mib << 20, data: Buffer.of() })
+      await snapshots.save(
+        { offset, lastEpoch: -1, appliedBytes: mib << 20, data: dataOf(Buffer.of()) },
+        keepNothing,
+      )
       await snapshots.trimTo(offset, 'records too')
     }
     const sizes = world.events.map(({ message }) => /'forgotten' .* about (\d+)/.exec(message)?.[1])

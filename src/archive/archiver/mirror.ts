@@ -1,11 +1,11 @@
 /** What the next point will hold. It lives as long as one writer, and goes on from that one's last point. */
-import { AssertionError } from '../../base/index.ts'
+import { AssertionError, inChunksOf } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { BadPack } from '../checking/faults.ts'
 import { isStampFile, stampFileOf, stampOf, stampsToKeep } from '../format/stamps.ts'
 import { holesOf } from '../point.ts'
 import type { Block, Extent, Gap, Point } from '../point.ts'
-import type { Ancestry, Reading, Source } from '../source.ts'
+import type { Ancestry, Reading, Source, SourceFile } from '../source.ts'
 import type { ArchiveWriter } from '../writing/writer.ts'
 import { runJobs } from './fetching.ts'
 import { FollowedLog } from './followed-log.ts'
@@ -266,20 +266,32 @@ export class Mirror {
     }
     for (const [name, file] of files) {
       if (this.#fileVersions.get(name) === file.version) continue
-      const bytes = await file.read().catch((error: unknown) => {
-        if (error instanceof AssertionError || !(error instanceof Error)) throw error
-        this.#readingDoubts.push(`Cannot read the file ${name}: ${error.message}`)
-        return null
-      })
-      if (bytes === null) continue
-      const blocks: Block[] = []
-      for (let position = 0; position < bytes.length; position += FILE_BLOCK_BYTES) {
-        blocks.push(await this.writer.add(bytes.subarray(position, position + FILE_BLOCK_BYTES)))
-      }
+      const blocks = await this.#copyFile(name, file)
+      if (blocks === null) continue
       this.#files.set(name, blocks)
       this.#fileVersions.set(name, file.version)
       this.#hasOtherChanges = true
     }
+  }
+
+  /** Null if the source fails. The blocks before that belong to no point, so cleaning takes them. */
+  async #copyFile(name: string, file: SourceFile): Promise<Block[] | null> {
+    const doubts = this.#readingDoubts
+    let isWhole = false
+    async function* chunks(): AsyncGenerator<Buffer> {
+      try {
+        const content = file.read()
+        yield* content instanceof Promise ? [await content] : content
+        isWhole = true
+      } catch (error) {
+        if (error instanceof AssertionError || !(error instanceof Error)) throw error
+        doubts.push(`Cannot read the file ${name}: ${error.message}`)
+      }
+    }
+    const blocks: Block[] = []
+    for await (const bytes of inChunksOf(FILE_BLOCK_BYTES, chunks()))
+      blocks.push(await this.writer.add(bytes))
+    return isWhole ? blocks : null
   }
 
   #leaveSparsePacks(point: Point): void {

@@ -3,6 +3,7 @@ import {
   decodeSnapshot,
   READERS_FILE,
   SNAPSHOT_HEADER_BYTES,
+  snapshotFileChunks,
   snapshotOffsetOf,
   BACKUP_TRUNCATION_MARKER_FILE,
 } from '../../embedded/directory/index.ts'
@@ -123,15 +124,15 @@ export class LogSource implements Source {
     )
   }
 
-  async #readSnapshot(name: string, offset: number, version: string): Promise<Buffer> {
+  async *#readSnapshot(name: string, offset: number, version: string): AsyncGenerator<Buffer> {
     const file = this.#log.io.disk.open(`${this.#path}/${name}`, 'read')
     try {
-      const bytes = Buffer.allocUnsafe(file.size())
-      await file.readAsync(bytes, 0)
-      if (bytes.toString('hex', 0, SNAPSHOT_HEADER_BYTES) !== version) {
+      const chunks = snapshotFileChunks(file, offset)
+      const { value: header } = await chunks.next()
+      if (!Buffer.isBuffer(header) || header.toString('hex') !== version)
         throw new Error('it was replaced')
-      }
-      if (decodeSnapshot(bytes, offset) !== null) return bytes
+      yield header
+      if (yield* chunks) return
       this.#damaged.add(version)
       throw new Error('it is damaged')
     } finally {

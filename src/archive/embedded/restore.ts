@@ -195,7 +195,7 @@ async function writeLog(
   for (const [name, blocks] of files) {
     // A file gets its name only when it is whole and durable.
     if (!disk.exists(`${path}/${name}`)) {
-      await writeDurably(disk, path, name, (await reader.readFile(point, name)) ?? '')
+      await writeDurably(disk, path, name, bytesOf(reader, blocks))
     }
     doneBytes += sizeOf(blocks)
     onProgress?.(doneBytes, totalBytes)
@@ -203,6 +203,10 @@ async function writeLog(
   const meta = encodeMetaProperties({ ...EMBEDDED_IDENTITY, directoryId: newId() })
   await writeDurably(disk, path, META_PROPERTIES, meta)
   await finishLogDir(disk, path, [log])
+}
+
+async function* bytesOf(reader: ArchiveReader, blocks: readonly Block[]): AsyncGenerator<Buffer> {
+  for await (const { bytes } of reader.read(blocks)) yield bytes
 }
 
 function offerToSkip(error: unknown): never {

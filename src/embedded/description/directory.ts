@@ -1,6 +1,6 @@
 import { describeRecords, growthOf } from '../../machine/description/index.ts'
 import type { ChangesQuery, LogDescription } from '../../machine/description/index.ts'
-import { listedResultsStart } from '../../machine/index.ts'
+import { keepHeader, listedResultsStart } from '../../machine/index.ts'
 import type { LogIo } from '../../machine/index.ts'
 import { EMBEDDED_TOPIC } from '../directory/internals.ts'
 import { readStop } from '../machine/stop-file.ts'
@@ -46,7 +46,7 @@ export async function describeDirectory(
     const source = {
       records: (offset: number, offsetEnd: number) => log.iterate(offset, { offsetEnd }),
       newestSnapshot: async () =>
-        snapshots.length > 0 ? (await log.loadSnapshot())?.data : undefined,
+        snapshots.length > 0 ? (await log.readSnapshot(keepHeader))?.data : undefined,
     }
     const records = await describeRecords(source, summary, query)
     return {

@@ -48,7 +48,7 @@ export async function operateDirectory(
       async wholeSnapshot(which) {
         const all = files.snapshotOffsets().filter((it) => it >= start && it <= end)
         const offsets = which === 'newest' ? all : all.slice(1).filter((it) => it > start)
-        return offsets.find((offset) => files.readSnapshot(offset) !== null) ?? null
+        return files.findWholeSnapshot(offsets)
       },
       async freedBytes(offset) {
         const folder = `${path}/${EMBEDDED_TOPIC}-0`

@@ -15,8 +15,8 @@ export async function readStoreInDirectory(
     return await loadStore(
       {
         name: path,
-        // A snapshot's file is read in one piece, outside the heap.
-        newestSnapshot: () => log.loadSnapshot(),
+        clock: io.clock,
+        newestSnapshot: (reader) => log.readSnapshot(reader),
         records: (offset) => log.iterate(offset),
       },
       limits,

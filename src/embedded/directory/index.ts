@@ -15,9 +15,5 @@ export type { OpenedLog as EmbeddedLog } from '../log.ts'
 export { isMachineDirectory } from '../machine/fingerprint-file.ts'
 export { checkMachineTruncation } from '../machine/plain-access.ts'
 export { ioOf, openIgnoringMoveMarker } from '../open-log.ts'
-export {
-  decodeSnapshot,
-  SNAPSHOT_HEADER_BYTES,
-  snapshotOffsetOf,
-  SnapshotStore,
-} from '../snapshot-store.ts'
+export { decodeSnapshot, SNAPSHOT_HEADER_BYTES, snapshotFileChunks } from '../snapshot-file.ts'
+export { snapshotOffsetOf } from '../snapshot-store.ts'

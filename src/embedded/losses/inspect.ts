@@ -155,12 +155,12 @@ class Inspection {
     const snapshotMax = files.has(META_PROPERTIES)
       ? Math.max(tailEnd, durableEnd)
       : await files.soundEnd(start, offsetEnd)
-    const snapshot = this.#snapshots.find(
-      (it) => it >= start && it <= snapshotMax && files.readSnapshot(it) !== null,
+    const snapshot = await files.findWholeSnapshot(
+      this.#snapshots.filter((it) => it >= start && it <= snapshotMax),
     )
     const offset = await files.soundEnd(snapshot ?? start, offsetEnd)
     return offset < offsetEnd
-      ? { offset, offsetEnd, hasState: start === 0 || snapshot !== undefined }
+      ? { offset, offsetEnd, hasState: start === 0 || snapshot !== null }
       : null
   }
 

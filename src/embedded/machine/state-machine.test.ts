@@ -4,6 +4,7 @@ import { afterEach, describe, expect, expectTypeOf, test, vi } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { openLog, openStateMachine } from '../index.ts'
 import type { LogEvent, StateMachine, StateMachineOptions } from '../index.ts'
+import type { OpenedLog } from '../log.ts'
 
 interface List {
   items: unknown[]
@@ -113,10 +114,10 @@ describe('the snapshots of a state machine', () => {
   test('are taken automatically, and more rarely as the state grows', async () => {
     const { open, settle } = lists()
     const list = await open({ snapshotBytes: 500, segmentBytes: 1024 })
-    const saves = vi.spyOn(list.log, 'saveSnapshot')
+    const saves = vi.spyOn(list.log as OpenedLog, 'saveSnapshotData')
     for (const number of upTo(200)) await settle(list.commit(`${number}`.padEnd(100)))
     await settle(list.close())
-    const offsets = saves.mock.calls.map(([{ offset }]) => offset)
+    const offsets = saves.mock.calls.map(([offset]) => offset)
     expect(offsets.length).toBeLessThan(12)
     const again = await open()
     expect([again.state, again.log.start]).toEqual([list.state, offsets.at(-2)])
@@ -135,7 +136,7 @@ describe('the snapshots of a state machine', () => {
   test('share their work if they are requested at the same time', async () => {
     const { open, settle } = lists()
     const list = await open()
-    const saves = vi.spyOn(list.log, 'saveSnapshot')
+    const saves = vi.spyOn(list.log as OpenedLog, 'saveSnapshotData')
     await settle(Promise.all(upTo(100).map(() => list.snapshot())))
     expect(saves.mock.calls.length).toBeLessThanOrEqual(2)
   })

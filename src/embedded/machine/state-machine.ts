@@ -25,7 +25,9 @@ import {
   MachineStatus,
   ofCommit,
   optionCheckFor,
+  receiveSnapshot,
   SnapshotEncoder,
+  trySnapshot,
   UPGRADE_OPTIONS,
 } from '../../machine/index.ts'
 import type {
@@ -127,7 +129,9 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       const message = `Cannot open ${path}: skip has offset ${skippedLast}, but the log ends at ${end}, so a future change would be dropped`
       throw new LogError('INVALID', message)
     }
-    const snapshot = this.log.loadSnapshot()
+    const snapshot = await this.log.readSnapshot((it) =>
+      receiveSnapshot(applied.definition, it, this.#clock),
+    )
     if (snapshot !== null) applied.load(snapshot)
     this.#lastSnapshotBytes = applied.lastSnapshot.sizeBytes
     await this.#replay()
@@ -191,7 +195,9 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const { definition, lastSnapshot } = this.#applied
     await this.log.retention.awaitErasable(lastSnapshot.offset, options)
     await this.log.eraseAfter(async (snapshots) => {
-      definition.trySnapshot((await snapshots.copyLatest(this.log.reserve.diskFor)).data)
+      await snapshots.copyLatest(this.log.reserve.diskFor, (it) =>
+        trySnapshot(definition, it, this.#clock),
+      )
       await this.log.retention.trimForErasure(lastSnapshot.offset, options)
     })
   }
@@ -442,15 +448,20 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const applied = this.#applied
     const fingerprint = applied.check?.beforeSnapshot(applied)
     this.#bytesSinceSnapshot = 0
-    const snapshot = { offset: applied.end, data: await this.#encoder.encode() }
-    this.#lastSnapshotBytes = snapshot.data.length
-    if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
-    const { retention } = this.log
-    await retention.storage.withRoom(
-      () => this.log.saveSnapshot(snapshot, { truncate: 'toPrevious' }),
-      () => retention.makeRoom(),
-    )
+    const { end: offset } = applied
+    const data = await this.#encoder.encode()
+    try {
+      this.#lastSnapshotBytes = data.sizeBytes
+      if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
+      const { retention } = this.log
+      await retention.storage.withRoom(
+        () => this.log.saveSnapshotData(offset, data, { truncate: 'toPrevious' }),
+        () => retention.makeRoom(),
+      )
+    } finally {
+      data.release()
+    }
     removeStop(this.#disk, this.log.path, 'snapshotFailed')
-    applied.noteSnapshot(snapshot)
+    applied.noteSnapshot(offset, data.sizeBytes)
   }
 }

@@ -22,7 +22,8 @@ import {
   SWAP_SUFFIX,
 } from '../../log/index.ts'
 import type { DataEntry } from '../../log/index.ts'
-import type { StateAt } from '../../machine/index.ts'
+import { keepNothing } from '../../machine/index.ts'
+import type { ReadSnapshot, SnapshotReader } from '../../machine/index.ts'
 import {
   BATCH_HEADER_SIZE,
   offsetEndOf,
@@ -32,7 +33,8 @@ import {
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { EMBEDDED_TOPIC } from '../directory/internals.ts'
-import { COPY_SUFFIX, decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
+import { readSnapshotFile } from '../snapshot-file.ts'
+import { COPY_SUFFIX, snapshotOffsetOf } from '../snapshot-store.ts'
 
 export const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
 const SEEK_BYTES = 1024 * 1024
@@ -176,16 +178,26 @@ export class ReadOnlyLogFiles {
       .sort((a, b) => b - a)
   }
 
-  /**
-   * Returns the snapshot (`StateAt`: serialized state, and the offset that it reflects), or null if
-   * it is corrupt or has just been removed.
-   */
-  readSnapshot(offset: number): StateAt | null {
-    const read = (suffix: string): StateAt | null => {
-      const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, suffix)}`)
-      return bytes && decodeSnapshot(bytes, offset)
-    }
-    return read('') ?? read(COPY_SUFFIX)
+  /** Null if the snapshot is corrupt or has just been removed. */
+  async readSnapshot<T>(
+    offset: number,
+    reader: SnapshotReader<T>,
+  ): Promise<ReadSnapshot<T> | null> {
+    const read = (suffix: string) =>
+      readSnapshotFile(
+        this.#disk,
+        `${this.#path}/snapshot-${offsetFileName(offset, suffix)}`,
+        offset,
+        reader,
+      )
+    return (await read('')) ?? read(COPY_SUFFIX)
+  }
+
+  /** The first of these offsets whose snapshot is whole, or null. */
+  async findWholeSnapshot(offsets: readonly number[]): Promise<number | null> {
+    for (const offset of offsets)
+      if ((await this.readSnapshot(offset, keepNothing)) !== null) return offset
+    return null
   }
 
   /** True while the writer must still truncate the log fully, and start it at a `.pending` snapshot. */

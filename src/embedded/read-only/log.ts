@@ -8,6 +8,7 @@ import { checkNoUnfinishedRestore, CoalescingTask, LogError } from '../../log/in
 import {
   disableWriteMethods,
   emitOrWarn,
+  keepAll,
   optionCheckFor,
   outOfRangeError,
 } from '../../machine/index.ts'
@@ -18,7 +19,9 @@ import type {
   OptionCheck,
   OptionNames,
   ReadOptions,
+  ReadSnapshot,
   ReplaySource,
+  SnapshotReader,
   StateAt,
 } from '../../machine/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
@@ -160,7 +163,12 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   async loadSnapshot(options?: unknown): Promise<StateAt | null> {
     this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
-    const state = await this.#readSnapshot(0, Infinity)
+    return this.readSnapshot(keepAll)
+  }
+
+  /** No part of {@link ReadOnlyLog}. Like `loadSnapshot`, but in chunks. */
+  async readSnapshot<T>(reader: SnapshotReader<T>): Promise<ReadSnapshot<T> | null> {
+    const state = await this.#readSnapshot(0, Infinity, reader)
     if (state !== null || this.start === 0) return state
     const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no valid snapshot covers the earlier records. Put back its snapshot files, or restore a backup`
     throw new LogError('CORRUPT', message)
@@ -173,7 +181,11 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return { label: this.path, log: this, clock: this.#io.clock, snapshots }
   }
 
-  #readSnapshot(offsetMin: number, offsetMax: number): Promise<StateAt | null> {
+  #readSnapshot<T>(
+    offsetMin: number,
+    offsetMax: number,
+    reader: SnapshotReader<T>,
+  ): Promise<ReadSnapshot<T> | null> {
     return this.#withErrorHandling(async () => {
       const files = this.#files
       for (;;) {
@@ -183,7 +195,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         for (const offset of offsets.filter(
           (it) => it >= Math.max(offsetMin, this.start) && it <= Math.min(offsetMax, this.end),
         )) {
-          const state = files.readSnapshot(offset)
+          const state = await files.readSnapshot(offset, reader)
           if (state !== null) return state
           if (!files.snapshotOffsets().includes(offset)) continue
           const message = `Cannot use the snapshot of ${this.path} at offset ${offset}: it is damaged`

@@ -11,14 +11,15 @@ import {
   disableWriteMethods,
   isMet,
   optionCheckFor,
+  receiveSnapshot,
   shownStateOf,
 } from '../../machine/index.ts'
 import type { AppliedState, CallOptions, ChangesOptions, ShownState } from '../../machine/index.ts'
-import type { ReadOnlyLog, ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
+import type { ReadOnlyOptions, ReadOnlyStateMachine } from './contracts.ts'
 import type { OpenedReadOnlyLog } from './log.ts'
 
 export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
-  readonly log: ReadOnlyLog
+  readonly log: OpenedReadOnlyLog
   readonly #applied: AppliedState
   readonly #feed: ChangeFeed<unknown>
   readonly #syncTask = new CoalescingTask(() => this.#catchUp())
@@ -115,8 +116,11 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
 
   async #replay(): Promise<void> {
     const applied = this.#applied
+    const { clock } = this.log.replaySource
     for (;;) {
-      const snapshot = this.#needsSnapshot ? await this.log.loadSnapshot() : null
+      const snapshot = this.#needsSnapshot
+        ? await this.log.readSnapshot((it) => receiveSnapshot(applied.definition, it, clock))
+        : null
       if (snapshot !== null) this.#change(() => applied.load(snapshot))
       this.#needsSnapshot = false
       try {

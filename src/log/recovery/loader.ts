@@ -228,7 +228,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     checkpointedRecoveryPoint !== null && recoveredEnd < checkpointedRecoveryPoint
   const logEnd =
     (hasLostFlushedRecords
-      ? request.findSnapshotOffsetInRange?.(recoveredEnd, checkpointedRecoveryPoint)
+      ? await request.findSnapshotOffsetInRange?.(recoveredEnd, checkpointedRecoveryPoint)
       : null) ?? recoveredEnd
   log.offsets.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.

@@ -1,6 +1,6 @@
 /**
  * Encodes a state machine's snapshots. A large one takes many turns of the event loop, so that the
- * program goes on. Meanwhile the machine must apply nothing.
+ * program goes on. Meanwhile the machine must apply nothing, unless its format can freeze the state.
  */
 import { assert, manualPage } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'
@@ -9,6 +9,8 @@ import type { AppliedState } from '../applied-state.ts'
 import { joinSnapshot } from '../format.ts'
 import type { LogEvent } from '../log/options.ts'
 import { withStep } from '../rules.ts'
+import { encodedSnapshot, FrozenSnapshot } from './taken-snapshot.ts'
+import type { TakenSnapshot } from './taken-snapshot.ts'
 
 /**
  * So many steps take a few milliseconds. The limit is a count and not a time, so that the encoder
@@ -22,7 +24,7 @@ export class SnapshotEncoder {
   readonly #clock: Clock
   readonly #report: (event: LogEvent) => void
   readonly #warned = new Set<string>()
-  #running: Promise<Buffer> | null = null
+  #running: Promise<TakenSnapshot> | null = null
   #reading: Promise<unknown> | null = null
   readonly #deferred: Array<() => void> = []
 
@@ -47,10 +49,13 @@ export class SnapshotEncoder {
   }
 
   /**
-   * The snapshot of the state as it is now. It can be loaded, and shares no memory with the state.
+   * The snapshot of the state as it is now. It can be loaded, and no later change alters it.
    * Throws or rejects with LogError INVALID or TOO_LARGE.
    */
-  encode(): Buffer | Promise<Buffer> {
+  encode(): TakenSnapshot | Promise<TakenSnapshot> {
+    // A store has a limit of its own, so it is warned later than a program.
+    if (this.#applied.rules.streamedFormat !== null)
+      return new FrozenSnapshot(this.#applied, this.#clock, (it) => this.#warnIfLarge(it, 3 / 4))
     if (this.#running !== null) return this.#running
     const steps = this.#steps()
     const onEnd = (): null => (this.#running = null)
@@ -91,7 +96,7 @@ export class SnapshotEncoder {
     }
   }
 
-  *#steps(): Generator<void, Buffer> {
+  *#steps(): Generator<void, TakenSnapshot> {
     const { rules, upgrades, definition } = this.#applied
     const { parts, loss } = yield* this.#encodeState()
     if (rules.version > 1)
@@ -102,11 +107,15 @@ export class SnapshotEncoder {
       const message = `A snapshot of ${definition.path} does not keep ${lost}, so the state may answer differently after a restart`
       this.#warnOnce('log.snapshot.lossy', message)
     }
-    if (data.length > rules.stateBytesMax / 4) {
-      const message = `A snapshot of ${definition.path} has ${data.length} bytes. Above ${rules.stateBytesMax} none is stored, and the log only grows`
-      this.#warnOnce('log.snapshot.large', message)
-    }
-    return data
+    this.#warnIfLarge(data.length, 1 / 4)
+    return encodedSnapshot(data)
+  }
+
+  #warnIfLarge(sizeBytes: number, fractionMax: number): void {
+    const { rules, definition } = this.#applied
+    if (sizeBytes <= rules.stateBytesMax * fractionMax) return
+    const message = `A snapshot of ${definition.path} has ${sizeBytes} bytes. Above ${rules.stateBytesMax} none is stored, and the log only grows`
+    this.#warnOnce('log.snapshot.large', message)
   }
 
   *#encodeState() {

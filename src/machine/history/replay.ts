@@ -5,6 +5,8 @@ import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { AppliedState } from '../applied-state.ts'
 import { copyResult } from '../encoding/copy-result.ts'
+import { keepAll } from '../encoding/snapshot-data.ts'
+import { receivedWhole } from '../encoding/snapshot-decoder.ts'
 import { splitSnapshot } from '../format.ts'
 import type { LogRecord } from '../log/records.ts'
 import { nodeUtil } from '../node-util.ts'
@@ -77,7 +79,7 @@ export class Replay {
   async compare(): Promise<void> {
     const { end } = this
     const { snapshots, label } = this.#source
-    const stored = await snapshots.read(end, end)
+    const stored = await snapshots.read(end, end, keepAll)
     if (stored !== null && !(await this.#hasState(splitSnapshot(stored.data).state))) {
       const message = `Cannot read the results of ${label}: the replay differs from the snapshot at offset ${end}, so the results before it may not be those that the callers got. Pass the rules, previous and skip under which they were committed. If apply is not deterministic, or the state was changed outside it, only that snapshot is right. ${stepToSkip(end)}`
       throw new LogError('DIVERGED', message)
@@ -89,11 +91,11 @@ export class Replay {
     const { snapshots, log, label } = this.#source
     this.#applied = null
     this.#ahead = new Set((await snapshots.offsets()).filter((it) => it > offset))
-    const snapshot = await snapshots.read(0, offset)
+    const snapshot = await snapshots.read(0, offset, keepAll)
     if (snapshot === null && log.start > 0)
       throw noResultsError(label, offset, await resultsStartOf(snapshots, log.start))
     const applied = new AppliedState(this.#machine.definition)
-    if (snapshot !== null) applied.load(snapshot)
+    if (snapshot !== null) applied.load({ ...snapshot, data: receivedWhole(snapshot.data) })
     assert(applied.end <= offset, 'A replay begins no later than its reader')
     this.#applied = applied
   }

@@ -5,6 +5,7 @@
 import { assert, randomUuid } from '../../base/index.ts'
 import { sleep, withProcessKeptAlive } from '../../io/index.ts'
 import { KeyedQueue, LogError } from '../../log/index.ts'
+import { keepNothing } from '../encoding/snapshot-data.ts'
 import type { LogEvent, LogIo } from '../log/options.ts'
 import type { EraseOptions, HistoryOptions, ReaderStatus } from './contracts.ts'
 import { HeldBytes } from './held-bytes.ts'
@@ -68,6 +69,7 @@ export class Retention {
   #roomDueMs = -Infinity
   /** True while a reader with results is choosing its snapshot, and the table lacks it. */
   #isChoosingSnapshot = false
+  #registrationCount = 0
   readonly #queue = new KeyedQueue()
   /** The last event about each reader that lags, by its id, so that each is reported once. */
   #reported = new Map<string, string>()
@@ -103,7 +105,10 @@ export class Retention {
     const lowest = Math.min(...positions)
     if (this.#isChoosingSnapshot) return 0
     if (lowest >= offsetMax) return offsetMax
-    const snapshot = await this.storage.snapshots.read(0, lowest)
+    const registrationCount = this.#registrationCount
+    const snapshot = await this.storage.snapshots.read(0, lowest, keepNothing)
+    // A reader that has come during that read may need an earlier snapshot.
+    if (this.#registrationCount !== registrationCount) return 0
     return snapshot?.offset ?? Math.min(offsetMax, (await this.storage.bounds()).start)
   }
 
@@ -323,6 +328,7 @@ export class Retention {
   register(name: string, choose: ChoosePosition, results?: boolean): Promise<ReaderPosition> {
     return this.#inTurn(async () => {
       this.#isChoosingSnapshot = results === true
+      this.#registrationCount += 1
       try {
         const position = await this.#register(name, choose, results)
         this.usedNames.add(name)

@@ -1,22 +1,28 @@
 /** A log's snapshots, as the readers with results need them: each replay begins at one, or at offset 0. */
 import { LogError } from '../../log/index.ts'
-import type { StateAt } from '../log/options.ts'
+import { keepNothing } from '../encoding/snapshot-data.ts'
+import type { ReadSnapshot, SnapshotReader } from '../encoding/snapshot-data.ts'
 
 /** Its calls reject with LogError. */
 export interface SnapshotSource {
   /** In any order. Some may be damaged, or lie outside the log. */
   offsets(): Promise<readonly number[]>
   /** The newest undamaged one in this range from which the log continues; null if there is none. */
-  read(offsetMin: number, offsetMax: number): Promise<StateAt | null>
+  read<T>(
+    offsetMin: number,
+    offsetMax: number,
+    reader: SnapshotReader<T>,
+  ): Promise<ReadSnapshot<T> | null>
 }
 
 /** The first offset from which a log with this start can be replayed; Infinity if there is none. */
 export async function resultsStartOf(snapshots: SnapshotSource, start: number): Promise<number> {
   if (start === 0) return 0
   for (const offset of (await snapshots.offsets()).toSorted((a, b) => a - b))
-    if (offset >= start && (await snapshots.read(offset, offset)) !== null) return offset
+    if (offset >= start && (await snapshots.read(offset, offset, keepNothing)) !== null)
+      return offset
   // Another program may have replaced them all meanwhile.
-  return (await snapshots.read(start, Infinity))?.offset ?? Infinity
+  return (await snapshots.read(start, Infinity, keepNothing))?.offset ?? Infinity
 }
 
 /**

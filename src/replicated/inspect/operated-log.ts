@@ -6,6 +6,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { LogError } from '../../log/index.ts'
 import { planLogTrim } from '../../machine/description/index.ts'
 import type { OperatedLog, TrimPlan } from '../../machine/description/index.ts'
+import { keepNothing } from '../../machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { describeState } from '../storage/header.ts'
@@ -37,7 +38,7 @@ export async function operateLog<T>(
       const log: OperatedLog = {
         ...summary,
         wholeSnapshot: (which) =>
-          (which === 'older' ? snapshots.older() : snapshots.load()).then(
+          (which === 'older' ? snapshots.older() : snapshots.load(keepNothing)).then(
             (snapshot) => snapshot?.offset ?? null,
             (error: unknown) => (hasCode(error, 'CORRUPT') ? null : Promise.reject(error)),
           ),

@@ -1,7 +1,15 @@
 /** Copies the records, snapshots and readers of one log to another, whichever of them is on a cluster. */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError } from '../../log/index.ts'
-import type { LogRecord, RecordInput, Retention, StateAt } from '../../machine/index.ts'
+import { haveSameBytes, keepNothing } from '../../machine/index.ts'
+import type {
+  LogRecord,
+  ReadSnapshot,
+  RecordInput,
+  Retention,
+  SnapshotData,
+  SnapshotReader,
+} from '../../machine/index.ts'
 
 /** Records are written in groups of about this size, which fit the default batch size of both logs. */
 const GROUP_BYTES = 512 * 1024
@@ -14,13 +22,13 @@ export interface Side {
     readonly start: number
     readonly end: number
     iterate(offset: number): AsyncGenerator<LogRecord, void, undefined>
-    saveSnapshot(state: StateAt): Promise<void>
+    saveSnapshotData(offset: number, data: SnapshotData): Promise<void>
   }
   readonly retention: Retention
   /** Commits the records, of which the first must get this offset. */
   append(records: readonly RecordInput[], offset: number): Promise<unknown>
   /** The newest undamaged snapshot up to that offset. */
-  snapshotUpTo(offsetMax: number): Promise<StateAt | null>
+  snapshotUpTo<T>(offsetMax: number, reader: SnapshotReader<T>): Promise<ReadSnapshot<T> | null>
 }
 
 export interface Copied {
@@ -43,25 +51,32 @@ export async function copyLog(source: Side, target: Side): Promise<Copied> {
   await target.retention.copyFrom(source.retention)
   const snapshotOffsets: number[] = []
   for (let max = source.log.end; ;) {
-    const snapshot = await source.snapshotUpTo(max)
+    const snapshot = await source.snapshotUpTo(max, keepNothing)
     if (snapshot === null) break
     snapshotOffsets.unshift(snapshot.offset)
     max = snapshot.offset - 1
   }
-  // Each is read again, because all of them may not fit into memory.
-  let newest: StateAt | null = null
-  for (const max of snapshotOffsets) {
-    newest = await source.snapshotUpTo(max)
-    if (newest?.offset !== max) throw differs(max)
-    await target.log.saveSnapshot(newest)
-  }
+  for (const at of snapshotOffsets)
+    await readAt(source, at, (data) => target.log.saveSnapshotData(at, data))
   await compare(source, target)
-  const { start, end } = target.log
-  const stored = await target.snapshotUpTo(end)
-  if (newest !== null && Buffer.compare(newest.data, stored?.data ?? Buffer.alloc(0)) !== 0) {
-    throw differs(newest.offset)
+  const newest = snapshotOffsets.at(-1)
+  if (newest !== undefined) {
+    const isSame = await readAt(source, newest, (original) =>
+      readAt(target, newest, (copy) => haveSameBytes(original, copy)),
+    )
+    if (!isSame) throw differs(newest)
   }
+  const { start, end } = target.log
   return { start, end, snapshotOffsets }
+}
+
+/** Rejects with LogError FAILED unless the snapshot at this offset is whole. */
+async function readAt<T>(side: Side, offset: number, reader: SnapshotReader<T>): Promise<T> {
+  const found = await side.snapshotUpTo(offset, (snapshot) =>
+    snapshot.offset === offset ? reader(snapshot) : Promise.reject(differs(offset)),
+  )
+  if (found === null) throw differs(offset)
+  return found.data
 }
 
 async function* inGroups(records: AsyncIterable<LogRecord>): AsyncGenerator<LogRecord[]> {

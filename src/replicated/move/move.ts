@@ -61,7 +61,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
       throw refusal(options, 'its cancellation has begun. Repeat that')
     let copied: Copied | null = null
     if (move?.state === 'arriving') {
-      copied = await copyLog(directorySide(log, io), clusterSide(storage))
+      copied = await copyLog(directorySide(log), clusterSide(storage))
       assert(mark.state === 'leaving', 'The directory is closed before the cluster opens its log')
       await storage.header.change({ state: 'here', id })
     }
@@ -120,7 +120,7 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     }
     await stopCommits(storage)
     await beginAt(log, storage.records.start)
-    const copied = await copyLog(clusterSide(storage), directorySide(log, io))
+    const copied = await copyLog(clusterSide(storage), directorySide(log))
     assert(
       storage.header.move?.state === 'left',
       'The cluster has closed a log before its directory opens',

@@ -1,11 +1,8 @@
 /** What a move does to the directory, and to the log in the cluster. */
 import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
-import { SnapshotStore } from '../../embedded/directory/index.ts'
 import type { EmbeddedLog } from '../../embedded/directory/index.ts'
 import { LogError } from '../../log/index.ts'
-import { emitOrWarn } from '../../machine/index.ts'
-import type { LogIo } from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasCode } from '../errors.ts'
 import { ReplicatedLog } from '../log.ts'
@@ -14,13 +11,13 @@ import { Writer } from '../partition/writer.ts'
 import type { LogStorage } from '../storage/open.ts'
 import type { Side } from './copy.ts'
 
-export function directorySide(log: EmbeddedLog, io: LogIo): Side {
+export function directorySide(log: EmbeddedLog): Side {
   return {
     log,
     retention: log.retention,
     // One by one, so that `truncateFrom` can split them. They still share a write and a flush.
     append: (records) => Promise.all(records.map((record) => log.commit(record))),
-    snapshotUpTo: async (offsetMax) => snapshotsOf(log, io).read(log.start, offsetMax),
+    snapshotUpTo: (offsetMax, reader) => log.retention.storage.snapshots.read(0, offsetMax, reader),
   }
 }
 
@@ -33,12 +30,6 @@ export async function beginAt(log: EmbeddedLog, start: number): Promise<void> {
   await log.dropSnapshots()
 }
 
-function snapshotsOf({ path }: EmbeddedLog, { disk }: LogIo): SnapshotStore {
-  const snapshots = new SnapshotStore(disk, path, (event) => emitOrWarn(event, undefined))
-  snapshots.open()
-  return snapshots
-}
-
 export function clusterSide(storage: LogStorage): Side {
   // Only the topic limits this writer's batches, so that a user can raise the limit for a large record.
   const log = new ReplicatedLog({ ...storage, writer: new Writer(storage.records) })
@@ -48,8 +39,8 @@ export function clusterSide(storage: LogStorage): Side {
     // With the condition, a delayed request of an interrupted run cannot store a group again.
     append: (records, ifEnd) =>
       log.commitAll(records, { ifEnd }).catch(onApacheKafka(() => log.commitAll(records))),
-    snapshotUpTo: (offsetMax) =>
-      storage.snapshots.load(offsetMax).catch((error: unknown) => {
+    snapshotUpTo: (offsetMax, reader) =>
+      storage.snapshots.load(reader, offsetMax).catch((error: unknown) => {
         if (hasCode(error, 'CORRUPT')) return null
         throw error
       }),

@@ -3,20 +3,7 @@ import { assert } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
 import { splitSnapshot, upgradeOf, versionAt, versionOf } from '../../machine/index.ts'
 import type { LogRecord, StateAt, Upgrade } from '../../machine/index.ts'
-import type { SnapshotFilter } from '../storage/snapshots.ts'
 import type { ReadOnlyHistoryOptions } from './api.ts'
-
-const HEADER_BYTES_MAX = 4 * 1024 * 1024
-
-/** Keeps a snapshot up to its first line break, where the header ends if it has one. */
-export const KEEP_HEADER: SnapshotFilter = async () => {
-  let roomBytes = HEADER_BYTES_MAX
-  return (chunk) => {
-    if (roomBytes <= 0) return Buffer.of()
-    roomBytes = chunk.includes('\n') ? 0 : roomBytes - chunk.length
-    return chunk
-  }
-}
 
 export type DecodeOptions = Pick<ReadOnlyHistoryOptions<unknown>, 'changeFormat' | 'skip'>
 
@@ -44,7 +31,7 @@ export class LogVersions {
     return versionAt(this.upgrades, offset)
   }
 
-  /** It needs only what {@link KEEP_HEADER} keeps. */
+  /** It needs only what `keepHeader` keeps. */
   load({ offset, data }: StateAt): void {
     this.upgrades = splitSnapshot(data).upgrades
     this.end = offset

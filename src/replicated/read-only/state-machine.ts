@@ -11,7 +11,9 @@ import {
   defineBuiltIn,
   defineMachine,
   History,
+  keepHeader,
   MachineStatus,
+  receiveSnapshot,
   RuleCheck,
   shownStateOf,
 } from '../../machine/index.ts'
@@ -19,7 +21,9 @@ import type {
   BuiltInMachine,
   ChangesOptions,
   OpenReaderOptions,
+  ReadSnapshot,
   ShownState,
+  SnapshotReader,
 } from '../../machine/index.ts'
 import type { CallOptions, LogSettings, MachineSettings } from '../api.ts'
 import { abortable } from '../errors.ts'
@@ -29,7 +33,7 @@ import type { Batch } from '../partition/reader.ts'
 import { openStorage } from '../storage/open.ts'
 import type { LogStorage } from '../storage/open.ts'
 import type { ReadOnlyStateMachine } from './api.ts'
-import { KEEP_HEADER, LogVersions } from './log-versions.ts'
+import { LogVersions } from './log-versions.ts'
 import type { DecodeOptions } from './log-versions.ts'
 
 export function hasRules(settings: object): boolean {
@@ -207,11 +211,19 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
   }
 
   async #loadSnapshot(provenEnd: number | null = null): Promise<void> {
-    const filter = this.#applied instanceof LogVersions ? KEEP_HEADER : undefined
-    const snapshot = await this.#storage.snapshots.load(Infinity, filter, provenEnd)
-    if (snapshot === null || this.#status.hasStopped) return
-    this.#applied.load(snapshot)
-    this.#applied.lastEpoch = snapshot.lastEpoch
+    const applied = this.#applied
+    const { snapshots, records } = this.#storage
+    const load = async <T>(reader: SnapshotReader<T>, take: (found: ReadSnapshot<T>) => void) => {
+      const snapshot = await snapshots.load(reader, Infinity, provenEnd)
+      if (snapshot === null || this.#status.hasStopped) return
+      take(snapshot)
+      applied.lastEpoch = snapshot.lastEpoch
+    }
+    if (applied instanceof LogVersions) return load(keepHeader, (found) => applied.load(found))
+    return load(
+      (it) => receiveSnapshot(applied.definition, it, records.client.io.clock),
+      (found) => applied.load(found),
+    )
   }
 
   #apply(batches: readonly Batch[]): void {

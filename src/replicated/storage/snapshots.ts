@@ -2,11 +2,16 @@
  * A log's snapshots in the cluster. Each is a series of chunks, and then a manifest. Any number of
  * instances may save, load and trim at once, without a lock: the README says why that is safe.
  */
-import { constants } from 'node:buffer'
-import { assert, crc32c, randomUuid } from '../../base/index.ts'
+import { assert, crc32c, inChunksOf, randomUuid } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
-import { measureSnapshot } from '../../machine/index.ts'
-import type { LogEvent, LogRecord, Retention } from '../../machine/index.ts'
+import { keepNothing, measureSnapshot, readIfWhole } from '../../machine/index.ts'
+import type {
+  LogEvent,
+  LogRecord,
+  Retention,
+  SnapshotData,
+  SnapshotReader,
+} from '../../machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { Reader, recordsOf } from '../partition/reader.ts'
@@ -24,16 +29,11 @@ const LISTED_MAX = 20
 
 export interface Snapshot extends Position {
   readonly appliedBytes: number
-  readonly data: Buffer
+  readonly data: SnapshotData
 }
 
-/** Called for each snapshot that is tried. Its function takes each chunk, and returns what to keep. */
-export type SnapshotFilter = (
-  offset: number,
-  firstChunk: Buffer,
-) => Promise<(chunk: Buffer) => Buffer>
-
-const KEEP_NOTHING: SnapshotFilter = () => Promise.resolve(() => Buffer.of())
+/** A whole snapshot, and what a {@link SnapshotReader} has made of it. */
+type Found<T> = Manifest & { readonly data: T }
 
 /** A manifest, and its own offset in the partition of manifests. */
 interface Listed extends Manifest {
@@ -80,16 +80,16 @@ export class Snapshots {
    *
    * @param provenEnd of the manifests, if they and then the records were synced a moment ago
    */
-  async load(
+  async load<T>(
+    reader: SnapshotReader<T>,
     offsetMax = Infinity,
-    filter?: SnapshotFilter,
     provenEnd: number | null = null,
-  ): Promise<Snapshot | null> {
+  ): Promise<Found<T> | null> {
     for (; ; provenEnd = null) {
       const { listed, listedEnd } = await this.#list(provenEnd !== null)
       const found = await this.#newestOf(
         listed.filter(({ offset }) => offset <= offsetMax),
-        filter,
+        reader,
         listedEnd === provenEnd,
       )
       if (found !== null || (this.#records.start === 0 && listed.length === 0)) return found
@@ -103,14 +103,18 @@ export class Snapshots {
   }
 
   /** Like {@link load}, but null whenever this range has none. */
-  async read(offsetMin: number, offsetMax: number): Promise<Snapshot | null> {
+  async read<T>(
+    offsetMin: number,
+    offsetMax: number,
+    reader: SnapshotReader<T>,
+  ): Promise<Found<T> | null> {
     // An erasure may store one again, and remove the one that we are reading.
     for (let triedEnd = 0; ;) {
       const { listed, listedEnd } = await this.#list()
       const untried = listed.filter(
         (it) => it.listedAt >= triedEnd && it.offset >= offsetMin && it.offset <= offsetMax,
       )
-      const found = await this.#newestOf(untried)
+      const found = await this.#newestOf(untried, reader)
       if (found !== null || untried.length === 0) return found
       triedEnd = listedEnd
     }
@@ -139,16 +143,18 @@ export class Snapshots {
   }
 
   /**
-   * Stores the snapshot, unless an undamaged one is at its offset. Resolves with the data that counts
-   * there, which is that of the first; null if later snapshots have replaced it. Rejects with LogError.
+   * Stores the snapshot, unless an undamaged one is at its offset. The first one there counts. If that
+   * is another's, this resolves with what `readOther` makes of it, and otherwise with null. Rejects with
+   * LogError.
    */
-  async save(snapshot: Snapshot): Promise<Buffer | null> {
+  async save<T>(snapshot: Snapshot, readOther: SnapshotReader<T>): Promise<T | null> {
     let ownId: string | null = null
     for (let uploads = 0; ; uploads++) {
       const { listed } = await this.#list()
       for (const manifest of listed.filter((it) => isAt(it, snapshot))) {
-        const data = manifest.id === ownId ? snapshot.data : await this.#dataOf(manifest)
-        if (data !== null) return data
+        if (manifest.id === ownId) return null
+        const other = await this.#read(manifest, readOther)
+        if (other !== null) return other.data
       }
       await sync(this.#records)
       if (snapshot.offset < this.#records.start) return null
@@ -156,9 +162,8 @@ export class Snapshots {
         const message = `Cannot save a snapshot of '${this.#records.topic.name}': others were faster ${UPLOADS_MAX} times`
         throw new LogError('SNAPSHOT_FAILED', message)
       }
-      ownId = await measureSnapshot(this.#records.topic.name, snapshot.data, () =>
-        this.#upload(snapshot),
-      )
+      const { name } = this.#records.topic
+      ownId = (await measureSnapshot(name, () => this.#upload(snapshot))).id
     }
   }
 
@@ -171,7 +176,7 @@ export class Snapshots {
     while (!signal.aborted) {
       const { listed, listedEnd } = await this.#list()
       const same = listed.find((it) => isAt(it, snapshot))
-      if (same !== undefined) return same.sizeBytes === data.length && same.crc32c === crc32c(data)
+      if (same !== undefined) return hasChecksumOf(same, data)
       if (listed.some((it) => it.offset > offset && it.lastEpoch >= lastEpoch)) return true
       await this.#awaitManifest(listedEnd, signal)
     }
@@ -183,7 +188,7 @@ export class Snapshots {
     for (;;) {
       const { listed, listedEnd } = await this.#list()
       const candidates = listed.filter(({ offset }) => offset >= offsetMin)
-      const found = await this.#newestOf(candidates, KEEP_NOTHING)
+      const found = await this.#newestOf(candidates, keepNothing)
       if (found !== null || signal.aborted) return found
       await this.#awaitManifest(listedEnd, signal)
     }
@@ -197,7 +202,7 @@ export class Snapshots {
     const { listed } = await this.#list()
     const kept = await this.#newestOf(
       listed.filter((it) => it.isCertain && it.offset <= offsetMax),
-      KEEP_NOTHING,
+      keepNothing,
     )
     if (kept === null) return
     if (!(await this.#retention.trim(what === 'records too' ? kept.offset : 0))) return
@@ -212,19 +217,19 @@ export class Snapshots {
   }
 
   /** The newest undamaged snapshot, without its data. Rejects with LogError. */
-  async newest(): Promise<Snapshot | null> {
-    return this.#newestOf(await this.list(), KEEP_NOTHING)
+  async newest(): Promise<Manifest | null> {
+    return this.#newestOf(await this.list(), keepNothing)
   }
 
   /**
    * The undamaged snapshot before the newest, without its data. Null if there is none above the log's
    * start. It writes nothing. Rejects with LogError.
    */
-  async older(): Promise<Snapshot | null> {
+  async older(): Promise<Manifest | null> {
     const [newest, ...others] = await this.list()
     const isOlder = ({ offset, isCertain }: Listed): boolean =>
       isCertain && offset > this.#records.start && offset < (newest?.offset ?? 0)
-    return this.#newestOf(others.filter(isOlder), KEEP_NOTHING)
+    return this.#newestOf(others.filter(isOlder), keepNothing)
   }
 
   /**
@@ -233,11 +238,12 @@ export class Snapshots {
    * interfered. Rejects with LogError.
    */
   async replaceEarlier(snapshot: Snapshot, onVerified: () => Promise<void>): Promise<boolean> {
-    const ids = [await this.#upload(snapshot), await this.#upload(snapshot)]
+    const ids = [(await this.#upload(snapshot)).id, (await this.#upload(snapshot)).id]
     const { listed } = await this.#list()
     const own = listed.filter(({ id, isCertain }) => isCertain && ids.includes(id))
     if (own.length < ids.length) return false
-    for (const manifest of own) if ((await this.#newestOf([manifest])) === null) return false
+    for (const manifest of own)
+      if ((await this.#newestOf([manifest], keepNothing)) === null) return false
     await onVerified()
     for (const manifest of listed) {
       const isLater = manifest.offset > snapshot.offset && (await this.#isContinued(manifest))
@@ -366,17 +372,17 @@ export class Snapshots {
   }
 
   /** @param isSynced the log's end was proven after these manifests were stored */
-  async #newestOf(
+  async #newestOf<T>(
     listed: readonly Listed[],
-    filter?: SnapshotFilter,
+    reader: SnapshotReader<T>,
     isSynced = false,
-  ): Promise<(Listed & Snapshot) | null> {
+  ): Promise<Found<T> | null> {
     if (!isSynced) await sync(this.#records)
     // The sort is stable, so the first at an offset wins.
     for (const manifest of listed.toSorted((a, b) => b.offset - a.offset)) {
       if (!(await this.#isContinued(manifest))) continue
-      const data = await this.#dataOf(manifest, filter, isSynced)
-      if (data !== null) return { ...manifest, data }
+      const found = await this.#read(manifest, reader, isSynced)
+      if (found !== null) return found
     }
     return null
   }
@@ -394,38 +400,14 @@ export class Snapshots {
   }
 
   /** Null if it is damaged, or has just been trimmed. */
-  async #dataOf(
+  async #read<T>(
     manifest: Listed,
-    filter?: SnapshotFilter,
+    reader: SnapshotReader<T>,
     isSynced = false,
-  ): Promise<Buffer | null> {
-    const { id, sizeBytes, chunksStart, chunksEnd } = manifest
-    if (!isSynced || chunksEnd > this.#chunks.end) await sync(this.#chunks)
-    const offsetEnd = Math.min(chunksEnd, this.#chunks.end)
-    const data = Buffer.allocUnsafe(
-      Math.max(0, Math.min(sizeBytes, filter ? 0 : constants.MAX_LENGTH)),
-    )
-    const kept: Buffer[] = []
-    let keep: ((chunk: Buffer) => Buffer) | undefined
-    let [position, crc] = [0, 0]
-    try {
-      for await (const { key, value } of recordsOf(
-        this.#chunks,
-        chunksStart,
-        offsetEnd,
-        filter ? CHUNK_BYTES_MAX : READ_BYTES,
-      )) {
-        if (String(key) !== id || value === null) continue
-        if (filter) kept.push((keep ??= await filter(manifest.offset, value))(value))
-        else value.copy(data, position)
-        position += value.length
-        crc = crc32c(value, 0, value.length, crc)
-      }
-    } catch (error) {
-      if (!hasCode(error, 'CORRUPT') && !hasCode(error, 'OUT_OF_RANGE')) throw error
-    }
-    if (position === sizeBytes && crc === manifest.crc32c)
-      return filter ? Buffer.concat(kept) : data
+  ): Promise<Found<T> | null> {
+    if (!isSynced || manifest.chunksEnd > this.#chunks.end) await sync(this.#chunks)
+    const found = await readIfWhole(manifest, (it) => this.#chunksOf(manifest, it), reader)
+    if (found !== null) return { ...manifest, ...found }
     await sync(this.#records)
     await sync(this.#manifests)
     if (manifest.offset >= this.#records.start && manifest.listedAt >= this.#manifests.start) {
@@ -435,31 +417,50 @@ export class Snapshots {
     return null
   }
 
-  /** Resolves with the snapshot's id. */
-  async #upload({ offset, lastEpoch, appliedBytes, data }: Snapshot): Promise<string> {
+  /** They end early at damage, or at a trim. */
+  async *#chunksOf(manifest: Manifest, readBytes = CHUNK_BYTES_MAX): AsyncGenerator<Buffer> {
+    const { id, chunksStart, chunksEnd } = manifest
+    const offsetEnd = Math.min(chunksEnd, this.#chunks.end)
+    try {
+      for await (const { key, value } of recordsOf(this.#chunks, chunksStart, offsetEnd, readBytes))
+        if (String(key) === id && value !== null) yield value
+    } catch (error) {
+      if (!hasCode(error, 'CORRUPT') && !hasCode(error, 'OUT_OF_RANGE')) throw error
+    }
+  }
+
+  async #upload({ offset, lastEpoch, appliedBytes, data }: Snapshot): Promise<Manifest> {
     const { client, topic } = this.#chunks
     const id = randomUuid((size) => client.io.entropy.randomBytes(size))
     const chunkBytes = Math.min(CHUNK_BYTES_MAX, Math.floor(topic.batchBytesMax * 0.96))
     await sync(this.#chunks)
     const offsets: number[] = []
-    // An empty state has one empty chunk.
-    for (let at = 0; at < Math.max(data.length, 1); at += chunkBytes) {
-      const value = data.subarray(at, at + chunkBytes)
+    let [sizeBytes, crc] = [0, 0]
+    const append = async (value: Buffer): Promise<void> => {
       offsets.push(await this.#chunkWriter.commit([{ key: id, value }]))
+      sizeBytes += value.length
+      crc = crc32c(value, 0, value.length, crc)
     }
+    for await (const value of inChunksOf(chunkBytes, data.chunks())) await append(value)
+    // An empty state has one empty chunk.
+    if (offsets.length === 0) await append(Buffer.of())
     const manifest: Manifest = {
       id,
       offset,
       lastEpoch,
       appliedBytes,
-      sizeBytes: data.length,
-      crc32c: crc32c(data),
+      sizeBytes,
+      crc32c: crc,
       chunksStart: Math.min(...offsets),
       chunksEnd: Math.max(...offsets) + 1,
     }
     await this.#manifestWriter.commit([JSON.stringify(manifest)])
-    return id
+    return manifest
   }
+}
+
+async function hasChecksumOf(manifest: Manifest, data: SnapshotData): Promise<boolean> {
+  return (await readIfWhole(manifest, () => data.chunks(), keepNothing)) !== null
 }
 
 function isAt(a: Position, b: Position): boolean {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { readStoreInDirectory } from '../../embedded/description/index.ts'
 import { OpenedReadOnlyLog } from '../../embedded/read-only/log.ts'
+import type { SnapshotReader } from '../../machine/index.ts'
 import { readStoreInCluster } from '../../replicated/inspect/store/index.ts'
 import { codeOf } from '../../replicated/log-world.fixture.ts'
 import { add, embedded, replicated } from '../store-world.fixture.ts'
@@ -111,14 +112,19 @@ test(
     await store.transact(add('ada', 1))
     const log = await OpenedReadOnlyLog.open('/log', io, undefined)
     let attempts = 0
-    async function newestSnapshot() {
-      const snapshot = await log.loadSnapshot()
+    async function newestSnapshot<T>(reader: SnapshotReader<T>) {
+      const snapshot = await log.readSnapshot(reader)
       if (++attempts > 1) return snapshot
       await store.transact(add('ada', 1))
       await store.erase()
       return snapshot
     }
-    const source = { name: 'log', newestSnapshot, records: (at: number) => log.iterate(at) }
+    const source = {
+      name: 'log',
+      clock: io.clock,
+      newestSnapshot,
+      records: (at: number) => log.iterate(at),
+    }
     expect((await loadStore(source, UNLIMITED)).rowAt('cents', 'ada')?.text).toBe('2')
     expect(attempts).toBe(2)
   }),

@@ -1,8 +1,9 @@
 /** Loads a store from either log by the store's own rules. It writes nothing, and needs no table's name. */
 import { formatSize } from '../../base/index.ts'
+import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import { AppliedState, defineBuiltIn } from '../../machine/index.ts'
-import type { LogRecord, StateAt } from '../../machine/index.ts'
+import { AppliedState, defineBuiltIn, receiveSnapshot } from '../../machine/index.ts'
+import type { LogRecord, ReadSnapshot, SnapshotReader } from '../../machine/index.ts'
 import { rulesOf } from '../host.ts'
 import { settingsOf } from '../settings.ts'
 import { freezeState, stateDecoder } from '../snapshot.ts'
@@ -16,14 +17,14 @@ const ATTEMPTS_MAX = 5
 export interface StoreSource {
   /** Its path or quoted name. */
   readonly name: string
-  /** @param checkSize throws for a size that is too large. Call it before holding so many bytes */
-  newestSnapshot(checkSize: (sizeBytes: number) => void): Promise<StateAt | null>
+  readonly clock: Clock
+  newestSnapshot<T>(reader: SnapshotReader<T>): Promise<ReadSnapshot<T> | null>
   /** Those up to the log's end. Throws LogError OUT_OF_RANGE for an offset that is deleted. */
   records(offset: number): AsyncIterable<LogRecord>
 }
 
 export interface LoadLimits {
-  /** Of the rows and ids, and also of the snapshot. Both are held in memory. */
+  /** Of the rows and ids, and also of the snapshot. */
   readonly sizeBytesMax: number
   /** Of the records after the snapshot, which cost only time. */
   readonly replayBytesMax: number
@@ -79,11 +80,19 @@ class Loading {
     return new StoreContents(state, applied.end, await this.#limitNamedAt(state.revision))
   }
 
-  /** A method of its own, so that the snapshot's bytes are freed before the replay. */
   async #loadSnapshot(): Promise<void> {
-    const snapshot = await this.#source.newestSnapshot((sizeBytes) =>
-      this.#check('its snapshot has', sizeBytes, 'sizeBytesMax'),
-    )
+    const snapshot = await this.#source.newestSnapshot((stored) => {
+      const check = () => this.#check('its snapshot has', stored.sizeBytes, 'sizeBytesMax')
+      check()
+      // Small reads, and a check after each, so that the signal ends a long one.
+      async function* chunks(): AsyncGenerator<Buffer> {
+        for await (const chunk of stored.chunks()) {
+          check()
+          yield chunk
+        }
+      }
+      return receiveSnapshot(this.#applied.definition, { ...stored, chunks }, this.#source.clock)
+    })
     if (snapshot === null) return
     this.#change(`the snapshot at offset ${snapshot.offset}`, () => this.#applied.load(snapshot))
   }

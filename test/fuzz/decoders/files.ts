@@ -179,7 +179,7 @@ const stateSnapshot: Target = {
     const name = `snapshot-${offsetFileName(SNAPSHOT_OFFSET, '')}`
     const store = new SnapshotStore(diskWith(name, input), DIR)
     store.open()
-    const state = store.read(0, 100)
+    const state = store.readAtOnce(0, 100)
     if (state === null) return 'refused'
     same('the offset', state.offset, SNAPSHOT_OFFSET)
     same('the data', Buffer.from(state.data), input.subarray(28))

@@ -4,7 +4,6 @@ import { fillOf, loadStore } from '../../../store/description/index.ts'
 import type { LoadLimits, StoreContents } from '../../../store/description/index.ts'
 import { recordsOf } from '../../partition/reader.ts'
 import { sync } from '../../partition/sync.ts'
-import type { Snapshots } from '../../storage/snapshots.ts'
 import { inspectLog } from '../inspected-log.ts'
 import { findLog, incomplete, stateOf } from '../logs.ts'
 
@@ -32,7 +31,8 @@ export async function readStoreInCluster(
     return loadStore(
       {
         name: `'${name}'`,
-        newestSnapshot: (checkSize) => newestSnapshot(snapshots, checkSize),
+        clock: client.io.clock,
+        newestSnapshot: (reader) => snapshots.load(reader),
         async *records(offset) {
           await sync(records)
           yield* recordsOf(records, offset, records.end, FETCH_BYTES)
@@ -52,18 +52,5 @@ export function readFillInCluster(client: ClusterClient, name: string) {
     for await (const record of recordsOf(records, first, end, FETCH_BYTES))
       fill = fillOf(record) ?? fill
     return fill
-  })
-}
-
-async function newestSnapshot(snapshots: Snapshots, checkSize: (sizeBytes: number) => void) {
-  const [newest] = await snapshots.list()
-  checkSize(newest?.sizeBytes ?? 0)
-  // It may load another one: a newer that has just been stored, or an older in place of a damaged.
-  return snapshots.load(Infinity, () => {
-    let sizeBytes = 0
-    return Promise.resolve((chunk) => {
-      checkSize((sizeBytes += chunk.length))
-      return chunk
-    })
   })
 }
