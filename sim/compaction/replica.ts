@@ -1,6 +1,6 @@
 import { BufferPool, present } from '../../src/base/index.ts'
 import type { Disk } from '../../src/io/index.ts'
-import { LogManager, ReadCache } from '../../src/log/index.ts'
+import { cleanerWith, LogManager, ReadCache } from '../../src/log/index.ts'
 import type { FetchBatches, PartitionLog } from '../../src/log/index.ts'
 import { readBatchHeader } from '../../src/records/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
@@ -63,10 +63,10 @@ export class Replica {
           format: true,
           journalBytes,
           configOf: () => config,
-          cleaner: {
+          cleaner: cleanerWith({
             settings: () => this.settings.cleaner,
             isFullyReplicated: () => this.isFullyReplicated,
-          },
+          }),
         })
         process.afterStep = () => manager.checkInvariants()
         const log = await manager.openOrCreate('t', 0, TOPIC_ID, config)

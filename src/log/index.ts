@@ -1,5 +1,6 @@
 export { syncAncestors } from './dirs/log-dir.ts'
 export type { AppendOptions } from './write/append.ts'
+export { cleanerWith } from './compaction/cleaner.ts'
 export { LOG_CONFIG_DEFAULTS } from './config.ts'
 export type { LogConfig } from './config.ts'
 export { isDiskFull, LogError } from './errors.ts'

@@ -26,13 +26,18 @@ import type { PartitionLog } from './partition-log.ts'
 import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
 import { StoredLog } from './dirs/stored-log.ts'
-import { Cleaner } from './compaction/cleaner.ts'
+import type { Cleaner, CreateCleaner } from './compaction/cleaner.ts'
 import { rejectFlushWaiters } from './maintenance.ts'
 
 const OPEN_FILES_PER_DIR_MIN = 2
 const DEFAULT_OPEN_FILES_MAX = 500
 const CONCURRENT_CLOSES_MAX = 8
 const DEFAULT_MOVE_SETTINGS = { concurrentMovesMax: 1, bytesPerSecond: Infinity }
+
+interface OpenOptions extends LogManagerOptions {
+  /** From `cleanerWith`. Without it, no log is compacted. */
+  readonly cleaner?: CreateCleaner
+}
 
 export class LogManager {
   /** Called when new corruption ("damage") is found in the flushed records of a log. */
@@ -54,7 +59,7 @@ export class LogManager {
   readonly #scrubber: Scrubber
   #isClosed = false
 
-  private constructor(deps: LogDeps, options: LogManagerOptions) {
+  private constructor(deps: LogDeps, options: OpenOptions) {
     this.#options = options
     this.#catalog = new LogRegistry(options)
     const { moveSettings = () => DEFAULT_MOVE_SETTINGS } = options
@@ -67,8 +72,7 @@ export class LogManager {
     })
     const { retentionClock } = this.#housekeeping
     const cleanerDeps = { ...deps, logs: () => this.list(), retentionClock }
-    this.cleaner =
-      options.cleaner === undefined ? null : new Cleaner({ ...cleanerDeps, ...options.cleaner })
+    this.cleaner = options.cleaner?.(cleanerDeps) ?? null
     this.eraser = new Eraser({ ...cleanerDeps, dirs: this.#dirs, cleaner: this.cleaner })
     this.#scrubber = new Scrubber(deps, {
       logs: () => this.list(),
@@ -82,7 +86,7 @@ export class LogManager {
    * LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY, UNREADABLE (`meta.properties`, or one partition
    * in two log dirs), NO_SPACE, TOO_MANY_FILES, or FAILED when no log dir works.
    */
-  static async open(deps: LogDeps, options: LogManagerOptions): Promise<LogManager> {
+  static async open(deps: LogDeps, options: OpenOptions): Promise<LogManager> {
     const manager = new LogManager(deps, options)
     try {
       await manager.#openDirs(deps)
@@ -295,6 +299,7 @@ export class LogManager {
     const options: LogDirOptions = {
       ...this.#options,
       openFilesMax: Math.max(OPEN_FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
+      hasCleaner: this.cleaner !== null,
       logCount: () => this.#catalog.size,
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),

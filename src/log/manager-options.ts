@@ -102,8 +102,6 @@ export interface LogManagerOptions {
    * touches it.
    */
   readonly reserveBytes?: number
-  /** Without this, no log is compacted. */
-  readonly cleaner?: CleanerOptions
   /** For moves between log dirs. By default they run one at a time, without a throttle. */
   readonly moveSettings?: () => MoveSettings
   /**
@@ -128,13 +126,6 @@ export interface LogManagerOptions {
 
 export function producerExpirationMsOf(options: LogManagerOptions): number {
   return options.producerExpirationMs?.() ?? 24 * 60 * 60 * 1000
-}
-
-export interface CleanerOptions {
-  /** Returns the current settings, which may change while the node runs. */
-  readonly settings: () => CleanerSettings
-  /** True if all replicas of the partition are in sync. */
-  readonly isFullyReplicated: (topic: string, partition: number) => boolean
 }
 
 export interface CleanerSettings {

@@ -11,7 +11,7 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { segmentAt } from '../log-state.ts'
 import { runCompaction } from '../maintenance.ts'
-import type { CleanerOptions } from '../manager-options.ts'
+import type { CleanerSettings } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { RetentionClock } from '../retention-clock.ts'
 import { Throttler } from '../tasks/throttler.ts'
@@ -22,6 +22,13 @@ const BACKOFF_MS_MIN = 10
 /** An uncleanable log is tried again after this many times `log.cleaner.backoff.ms`. */
 const UNCLEANABLE_RETRY_BACKOFFS = 20
 const CHUNK_BYTES_MIN = 4096
+
+export interface CleanerOptions {
+  /** Returns the current settings, which may change while the node runs. */
+  readonly settings: () => CleanerSettings
+  /** True if all replicas of the partition are in sync. */
+  readonly isFullyReplicated: (topic: string, partition: number) => boolean
+}
 
 export interface CleanerDeps extends CleanerOptions {
   readonly clock: Clock
@@ -42,6 +49,16 @@ export interface CleanerStats {
     readonly dirtyRatio: number
     readonly compactionDelayMs: number
   }
+}
+
+export type CreateCleaner = (deps: Omit<CleanerDeps, keyof CleanerOptions>) => Cleaner
+
+/**
+ * Makes the option `cleaner` of a LogManager. The manager does not import the cleaner itself, so that
+ * the bundle of the embedded log, which never compacts, leaves it out.
+ */
+export function cleanerWith(options: CleanerOptions): CreateCleaner {
+  return (deps) => new Cleaner({ ...deps, ...options })
 }
 
 export class Cleaner {

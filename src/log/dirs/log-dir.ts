@@ -56,6 +56,8 @@ import { Trash } from './trash.ts'
 const CONCURRENT_PARTITIONS_MAX = 8
 
 export interface LogDirOptions extends LogManagerOptions {
+  /** True if the node may compact its logs. */
+  readonly hasCleaner?: boolean
   /** This log dir's share of the node's limit on open file descriptors. */
   readonly openFilesMax: number
   /** How many logs the node has, in all log dirs. */
@@ -198,7 +200,7 @@ export class LogDir implements LogDirContext, LogDirStatus {
       // offset where the previous one ends, even in a compacted log. Recovery can then treat a gap
       // between them as data loss. Without a log cleaner nothing is compacted, so no marker is
       // needed.
-      if (this.#options.cleaner !== undefined && (lastShutdown.clean || !this.#hasPartitions())) {
+      if (this.#options.hasCleaner === true && (lastShutdown.clean || !this.#hasPartitions())) {
         await writeContiguousMarker(disk, this.path)
       }
       await removeResizeTempFile(disk, this.path)

@@ -1,6 +1,6 @@
 import type { BufferPool } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
-import { LogManager } from '../../log/index.ts'
+import { cleanerWith, LogManager } from '../../log/index.ts'
 import type { CleanerSettings } from '../../log/index.ts'
 import { unsupportedTopicReason } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
@@ -69,7 +69,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
       ),
       bytesPerSecond: metadata.settings.get('replica.alter.log.dirs.io.max.bytes.per.second'),
     }),
-    cleaner: {
+    cleaner: cleanerWith({
       settings: () => cleanerSettings(metadata.settings),
       isFullyReplicated: (topic, index) => {
         // A broker that is cut off does not learn that a replica has left the in-sync set.
@@ -77,7 +77,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
         const partition = metadata.image.topics.byName(topic)?.partitions[index]
         return partition?.replicas.every((id) => partition.isr.includes(id)) ?? false
       },
-    },
+    }),
     onDirFailure: (dir, error) => {
       io.telemetry.log(
         'error',
