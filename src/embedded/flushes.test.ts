@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { writeDurably } from '../io/index.ts'
 import { Lives } from '../log/flush/processes.fixture.ts'
+import { dataOf } from '../machine/index.ts'
 import { unflushed, unflushedBefore } from '../world/disk/unflushed.fixture.ts'
 import { World } from '../world/index.ts'
 import type { Machine, VolumeOptions } from '../world/index.ts'
@@ -189,5 +190,49 @@ test(
     const early = unflushedBefore(volume, 'rename', /flushed\.tmp$/, /flushed$|content.*flushed/)
     await log.truncateFrom(4)
     expect(early()).toEqual([])
+  }),
+)
+
+test(
+  'a large snapshot is flushed while it is written, so that no commit waits behind all of it',
+  onMachine(async (open, { volume }) => {
+    const log = await open()
+    const { faults } = volume
+    const match = faults.match.bind(faults)
+    const calls: string[] = []
+    faults.match = (operation, path) => {
+      if (SNAPSHOTS.test(path) && /^(write|sync)$/.test(operation)) calls.push(operation)
+      return match(operation, path)
+    }
+    await log.saveSnapshot({ offset: 0, data: Buffer.alloc(6 * 1024 * 1024) })
+    expect(calls.join(' ')).toBe('write write write write sync write write write sync')
+  }),
+)
+
+test(
+  'a snapshot checks the one before it without reading that at once',
+  onMachine(async (open, { volume }) => {
+    const log = await open()
+    const failure = { kind: 'fail', code: 'OTHER' } as const
+    volume.inject({ operations: ['readFile'], path: SNAPSHOTS, effect: failure })
+    for (const offset of [1, 2]) {
+      log.append('a')
+      await log.saveSnapshot({ offset, data }, { truncate: 'toPrevious' })
+    }
+    expect(log.start).toBe(1)
+  }),
+)
+
+test(
+  "a full disk gives up the older snapshot only when a killed process's newer one has its name on disk",
+  onMachine(async (_, machine) => {
+    const { disk } = machine.process('program').io
+    disk.makeDirectory('/d')
+    const snapshots = new SnapshotStore(disk, '/d')
+    await snapshots.write(1, dataOf(data))
+    disk.writeFile('/d/snapshot-00000000000000000002', encodeSnapshot({ offset: 2, data }))
+    snapshots.open()
+    const early = unflushedBefore(machine.volume, 'remove', SNAPSHOTS, /^name .*snapshot-/)
+    expect([await snapshots.keepOnlyLatest(), snapshots.offsets, early()]).toEqual([2, [2], []])
   }),
 )

@@ -72,6 +72,7 @@ import { confirmStart } from './losses/confirm-start.ts'
 import { Reader } from './reader.ts'
 import type { ChangeWaiters } from './reader.ts'
 import { corruptError, lastBatchAfterTruncation, readChunk } from './reading.ts'
+import { rollIfPossible } from './reserve.ts'
 import type { Reserve } from './reserve.ts'
 import { copyOfData } from './snapshot-file.ts'
 import { finishSnapshotInstall, SNAPSHOT_INSTALL_OFFSET_MAX } from './snapshot-store.ts'
@@ -410,6 +411,41 @@ export class OpenedLog implements Log {
     if (state !== null || start === 0) return state
     const message = `Cannot load a snapshot of ${this.path}: the log starts at ${start}, and no valid snapshot covers the earlier records. Put back its snapshot files, or restore a backup`
     throw new LogError('CORRUPT', message)
+  }
+
+  /** No part of {@link Log}. See {@link dropFallback}. */
+  get hasFallback(): boolean {
+    return this.#snapshots.hasFallback
+  }
+
+  /**
+   * No part of {@link Log}. For a full disk: deletes the files and records that only stand in for the
+   * newest snapshot if that is damaged. Resolves with false if nothing could go.
+   */
+  async dropFallback(): Promise<boolean> {
+    while (this.#runningSnapshot !== null) await this.#runningSnapshot
+    this.#throwIfClosing()
+    const { start, hasFallback } = this
+    const drop = async (): Promise<void> => {
+      const offset = await this.#snapshots.keepOnlyLatest()
+      if (offset !== null) await this.retention.trim(offset)
+    }
+    if (hasFallback || start < (this.#snapshots.latest ?? 0)) await this.#trackSnapshot(drop())
+    if (this.start === start && this.hasFallback === hasFallback) return false
+    const message = `The disk of ${this.path} is full, so it keeps only its newest snapshot until the next one is stored. Enlarge the disk, or delete rows`
+    emitOrWarn({ level: 'warn', event: 'log.snapshot.single', message }, this.#options.onEvent)
+    return true
+  }
+
+  /**
+   * No part of {@link Log}. Ends the active segment if it has this size, so that a trim up to here frees
+   * it. The buffered commits go to the next one. On a full or busy disk it does nothing.
+   */
+  rollIfLarger(sizeBytes: number): void {
+    const partition = this.#partition
+    if (this.failure !== null || (partition.state.segments.at(-1)?.sizeBytes ?? 0) < sizeBytes)
+      return
+    rollIfPossible(partition, partition.logEnd)
   }
 
   /** No part of {@link Log}. Only for a log that a move is filling. */

@@ -121,12 +121,8 @@ export class Reserve {
    */
   async trim(partition: PartitionLog, offset: number): Promise<number> {
     if (!this.isDiskNearlyFull) return partition.deleteRecordsBefore(offset)
-    try {
-      if (offset === partition.logEnd) rollPast(partition, offset)
-    } catch (error) {
-      // The older segments can go without a roll.
-      if (!(error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code))) throw error
-    }
+    // The older segments can go without a roll.
+    if (offset === partition.logEnd) rollIfPossible(partition, offset)
     const start = await partition.deleteRecordsBefore(offset)
     if (partition.isUsable) await removeDeletedFiles(partition.state)
     this.#refillDueMs = 0
@@ -231,6 +227,16 @@ class DrawingDisk extends ForwardingDisk {
   override async renameAsync(from: string, to: string, kind?: 'file'): Promise<void> {
     await this.#drawing.renameAsync(from, to, kind)
     this.#onRenamed()
+  }
+}
+
+/** Throws LogError, but not for a disk or a log that only cannot do it now. */
+export function rollIfPossible(partition: PartitionLog, offset: number): void {
+  try {
+    rollPast(partition, offset)
+  } catch (error) {
+    const codes = ['NO_SPACE', 'TOO_MANY_FILES', 'BUSY']
+    if (!(error instanceof LogError && codes.includes(error.code))) throw error
   }
 }
 

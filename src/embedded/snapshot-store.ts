@@ -196,6 +196,27 @@ export class SnapshotStore {
     await this.sync()
   }
 
+  /** True if the newest snapshot has an older one beside it, or a second file. */
+  get hasFallback(): boolean {
+    return this.#offsets.length + this.#copiedOffsets.size > 1
+  }
+
+  /**
+   * Removes all that is older than the newest snapshot, and its second file. Does nothing and resolves
+   * with null unless that snapshot is whole, and otherwise with its offset. Rejects with LogError.
+   */
+  async keepOnlyLatest(): Promise<number | null> {
+    const offset = this.latest
+    if (offset === null || (await this.#readFile(offset, keepNothing)) === null) return null
+    // The flush of its name may have failed, or a killed process has left it out.
+    await this.sync()
+    if (this.#copiedOffsets.has(offset))
+      await this.#disk.removeAsync(this.#pathOf(offset, COPY_SUFFIX)).catch(throwAsLogError)
+    this.#copiedOffsets.delete(offset)
+    await this.#remove(this.#offsets.filter((other) => other < offset))
+    return offset
+  }
+
   /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
   async promotePending(): Promise<void> {
     const offset = present(this.#pendingOffset, 'a snapshot is pending')

@@ -44,6 +44,8 @@ export class AppliedState implements CheckedState {
   upgrades: readonly Upgrade[] = []
   /** The newest snapshot that is known to be stored. With a streamed format, its size is an estimate. */
   lastSnapshot = { offset: 0, sizeBytes: 0 }
+  /** The size of the snapshot before that one; 0 if unknown. */
+  earlierSnapshotBytes = 0
   /** The leader epoch of the last record; -1 if unknown, as in an embedded log. */
   lastEpoch = -1
   /**
@@ -68,6 +70,11 @@ export class AppliedState implements CheckedState {
 
   get state(): object {
     return (this.#state ??= this.rules.initial())
+  }
+
+  /** An estimate of the size of the state's snapshot. Null unless its format is streamed. */
+  get stateBytes(): number | null {
+    return this.rules.streamedFormat?.sizeOf(this.state) ?? null
   }
 
   get lastRecord(): string {
@@ -108,7 +115,7 @@ export class AppliedState implements CheckedState {
     )
     this.#adopt(rules, data.state(rules))
     this.end = offset
-    this.noteSnapshot(offset, rules.streamedFormat?.sizeOf(this.state) ?? data.sizeBytes)
+    this.noteSnapshot(offset, this.stateBytes ?? data.sizeBytes)
     if (isFirst) this.check?.afterSnapshot(this, fields)
   }
 
@@ -148,6 +155,7 @@ export class AppliedState implements CheckedState {
 
   /** Call it when a snapshot is stored. */
   noteSnapshot(offset: number, sizeBytes: number): void {
+    if (offset > this.lastSnapshot.offset) this.earlierSnapshotBytes = this.lastSnapshot.sizeBytes
     if (offset >= this.lastSnapshot.offset) this.lastSnapshot = { offset, sizeBytes }
   }
 

@@ -86,6 +86,10 @@ export interface BuiltInMachine<
    * stopped nor a fingerprint, and does not warn that its user may not write.
    */
   readonly ownerReportsErrors?: boolean
+  /** Needed with a streamed format: a change without effect, which gives a snapshot a new offset. */
+  readonly emptyChange?: Change
+  /** With a streamed format: tells the changes that may take the last room of a full disk. */
+  onlyFrees?(change: Change): boolean
   /** On a replicated log: a replay takes at most one snapshot, at its end. */
   readonly snapshotsAfterReplay?: boolean
 }

@@ -35,6 +35,8 @@ export class MachineDefinition {
   readonly namesVersion: boolean
   /** See {@link Rules.mayDecodeCopies}. */
   readonly mayDecodeCopies: boolean
+  /** True if each version has a streamed format: see `built-in.ts`. */
+  readonly isStreamed: boolean
   readonly autoUpgrade: boolean
   readonly acceptDifference: boolean
   readonly copyResults: boolean | undefined
@@ -59,6 +61,7 @@ export class MachineDefinition {
     this.namesVersion = options.version !== undefined
     this.versions = versions
     this.mayDecodeCopies = this.versions.every((rules) => rules.mayDecodeCopies)
+    this.isStreamed = versions.every((rules) => rules.streamedFormat !== null)
     this.autoUpgrade = options.autoUpgrade ?? true
     this.acceptDifference = options.acceptDifference ?? false
     this.history = { keepChangesMs: options.keepChangesMs, readerLagMax: options.readerLagMax }

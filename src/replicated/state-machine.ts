@@ -22,6 +22,7 @@ import {
   NOT_APPLIED,
   receiveSnapshot,
   RuleCheck,
+  Shrinking,
   SnapshotEncoder,
   trySnapshot,
   UPGRADE_OPTIONS,
@@ -86,6 +87,7 @@ export class ReplicatedMachine<
   readonly #history: History<Stored, Result>
   readonly #encoder: SnapshotEncoder
   readonly #snapshotter: Snapshotter
+  readonly #shrinking: Shrinking
   readonly #metaLimit: MetaLimit
   readonly #fingerprinter: Fingerprinter
   /** Null for a built-in machine with `ownerReportsErrors`. */
@@ -129,6 +131,10 @@ export class ReplicatedMachine<
       storage.report,
     )
     this.#snapshotter = new Snapshotter(storage, this.#applied, (error) => this.#fail(error))
+    this.#shrinking = new Shrinking(this.#applied, {
+      commit: (change) => this.#commits.add(change, {}),
+      snapshot: () => this.#reportFailureOf(this.#snapshotForCaller()),
+    })
     this.#metaLimit = new MetaLimit(storage.manifests)
     this.#fingerprinter = new Fingerprinter(storage, this.#applied, this.#encoder)
     this.#history = new History(
@@ -324,6 +330,7 @@ export class ReplicatedMachine<
     await this.#history.close()
     await this.#upgraded
     await this.#commits.idle()
+    await this.#shrinking.close()
     this.#status.markClosed()
     this.#fingerprinter.stop()
     this.#follower.close()
@@ -503,6 +510,7 @@ export class ReplicatedMachine<
     } else if (beginsPeriod && this.#metaLimit.isDue(this.#snapshotter.intervalBytes)) {
       void this.#reportFailureOf(this.#takeSnapshot(isOwn, { keepsRecords: true }))
     }
+    if (isOwn) this.#shrinking.check()
   }
 
   /** All instances compare their migrated states. After an attempt that does not count, they pause. */
@@ -577,6 +585,7 @@ export class ReplicatedMachine<
     onTaken(snapshot)
     await this.#snapshotter.request(snapshot, isOwn)
     applied.noteSnapshot(snapshot.offset, snapshot.data.sizeBytes)
+    if (isOwn) this.#shrinking.check()
     return snapshot
   }
 

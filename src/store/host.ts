@@ -63,6 +63,11 @@ export function rulesOf(
     },
     changeFormat: { encode: encodeRecord, decode: decodeRecord },
     reusesChanges: true,
+    emptyChange: { writer: '0'.repeat(16) },
+    onlyFrees: ({ transactions = [] }) =>
+      transactions.every(
+        ({ writes }) => writes.length > 0 && writes.every((it) => it.text === undefined),
+      ),
     stateFormat: {
       freeze: freezeState,
       decoder() {

@@ -1,6 +1,7 @@
 /** Instances of a replicated store compare their states at each snapshot. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { dataOf } from '../machine/index.ts'
+import { openStorage } from '../replicated/storage/open.ts'
 import { Snapshots } from '../replicated/storage/snapshots.ts'
 import { add, answerOf, replicated } from './store-world.fixture.ts'
 
@@ -44,4 +45,19 @@ test(
     '"ann"],"values":["100"]}\n{"table":"cents","keys":["bob"],"values":["200"]',
     undefined,
   ),
+)
+
+test(
+  'a replicated store keeps no large snapshot after its rows are deleted',
+  replicated(async ({ open, world }) => {
+    const store = await open({ snapshotBytes: 16 * 1024 })
+    const keys = Array.from({ length: 32 }, (_, index) => String(index))
+    for (const key of keys) await store.transact((tx) => tx.set('things', key, 'x'.repeat(8192)))
+    await store.snapshot()
+    await store.transact((tx) => keys.forEach((key) => tx.delete('things', key)))
+    await store.close()
+    const { snapshots, records } = await openStorage(world.client(), 'log', {})
+    expect((await snapshots.list()).map(({ sizeBytes }) => sizeBytes < 1024)).toEqual([true, true])
+    expect(records.start).toBeGreaterThan(keys.length)
+  }),
 )

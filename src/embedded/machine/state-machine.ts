@@ -4,7 +4,7 @@
  *
  * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and a
  * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
- * together in one synchronous step, and neither changes while a snapshot is encoded.
+ * together in one synchronous step, and neither changes while a program's snapshot is encoded.
  */
 import type { StopKind } from '../../base/index.ts'
 import { inMicrotask, nextTurn } from '../../io/index.ts'
@@ -17,6 +17,7 @@ import {
   checkCommitOptions,
   COMMIT_OPTIONS,
   CommitQueue,
+  copyOf,
   countFailedSnapshot,
   emitOrWarn,
   encodeUpgrade,
@@ -26,6 +27,7 @@ import {
   ofCommit,
   optionCheckFor,
   receiveSnapshot,
+  Shrinking,
   SnapshotEncoder,
   trySnapshot,
   UPGRADE_OPTIONS,
@@ -48,6 +50,7 @@ import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { OpenedLog } from '../log.ts'
 import { corruptError } from '../reading.ts'
 import { writeFingerprint } from './fingerprint-file.ts'
+import { FullDisk } from './full-disk.ts'
 import { removeStop, writeStop } from './stop-file.ts'
 import { StoringChanges } from './storing.ts'
 import type { StoringChange } from './storing.ts'
@@ -67,6 +70,11 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #checkOptions: OptionCheck
   readonly #encoder: SnapshotEncoder
+  readonly #shrinking: Shrinking
+  /** Null unless the state's format is streamed, as a store's is. */
+  readonly #fullDisk: FullDisk | null
+  /** The commits that have been sent again after a full disk has refused them. */
+  readonly #repeated = new WeakSet<object>()
   readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
   /** The size of the last snapshot, and the approximate size of the records after it. */
   #lastSnapshotBytes = 0
@@ -100,6 +108,10 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     )
     log.beforeTruncation = (offset) => this.#snapshotUpTo(offset)
     this.#storing = new StoringChanges(log, (storing) => this.#onAnswered(storing))
+    const snapshot = () => this.#snapshotOrReport()
+    const commit = (change: unknown) => this.#commits.add(change, NO_OPTIONS)
+    this.#shrinking = new Shrinking(applied, { commit, snapshot })
+    this.#fullDisk = applied.definition.isStreamed ? new FullDisk(log, applied, snapshot) : null
     this.#commits = new CommitQueue(applied, {
       clock: io.clock,
       report: (event) => emitOrWarn(event, onEvent),
@@ -146,6 +158,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     )
     if (skippedLast >= applied.lastSnapshot.offset) await this.#snapshotOrReport()
     applied.check?.afterOpening(applied)
+    this.#fullDisk?.afterOpening()
     removeStop(this.#disk, path)
   }
 
@@ -194,12 +207,14 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     await this.#snapshotTask.request()
     const { definition, lastSnapshot } = this.#applied
     await this.log.retention.awaitErasable(lastSnapshot.offset, options)
-    await this.log.eraseAfter(async (snapshots) => {
-      await snapshots.copyLatest(this.log.reserve.diskFor, (it) =>
-        trySnapshot(definition, it, this.#clock),
-      )
-      await this.log.retention.trimForErasure(lastSnapshot.offset, options)
-    })
+    const erase = () =>
+      this.log.eraseAfter(async (snapshots) => {
+        await snapshots.copyLatest(this.log.reserve.diskFor, (it) =>
+          trySnapshot(definition, it, this.#clock),
+        )
+        await this.log.retention.trimForErasure(lastSnapshot.offset, options)
+      })
+    await (this.#fullDisk?.store(erase) ?? erase())
   }
 
   async upgrade(options: UpgradeOptions = {}): Promise<void> {
@@ -244,6 +259,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       while (this.#upgrading !== null) await this.#upgrading
       await this.#commits.idle()
       await this.#snapshotTask.idle()
+      await this.#shrinking.close()
       // This throws if the program has closed the log, and so given up the directory's lock.
       if (this.#status.failure !== null || this.log.stats().failure !== null) return
       const fingerprint = this.#applied.check?.atClose(this.#applied)
@@ -284,7 +300,9 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #blocker(): Promise<unknown> | null {
     if (this.#status.failure !== null) return Promise.reject(this.#status.failure)
     return (
-      this.#upgrading ?? (this.#applied.mustSnapshotFirst ? this.#snapshotTask.request() : null)
+      this.#upgrading ??
+      this.#fullDisk?.running ??
+      (this.#applied.mustSnapshotFirst ? this.#snapshotTask.request() : null)
     )
   }
 
@@ -296,6 +314,10 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
       // A log that is closed or has failed does not tell its end. The queue expects its answer later.
       return inMicrotask(() => this.#commits.reject(commit, error))
     }
+    const refusal = this.#fullDisk?.admit(copyOf(change)) ?? null
+    if (refusal === 'later') return inMicrotask(() => this.#commits.resend(commit))
+    if (refusal !== null)
+      return inMicrotask(() => this.#commits.reject(commit, ofCommit(refusal, false)))
     this.#storingCount += 1
     const storing = this.#storing.add(commit, change)
     if (!signal) return
@@ -307,8 +329,19 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
   #onAnswered({ commit, change, offset, error }: StoringChange): void {
     if (offset >= 0) return this.#apply(commit, change, offset)
     this.#storingCount -= 1
-    this.#commits.reject(commit, this.#onRefused(error))
+    const refusal = this.#onRefused(error)
+    if (this.#maySendAgain(commit, change, error)) this.#commits.resend(commit)
+    else this.#commits.reject(commit, refusal)
     this.#status.wake()
+  }
+
+  /** A deletion that a full disk has refused waits once for the room that is being made. */
+  #maySendAgain(commit: Commit<CommitOptions>, change: EncodedChange, error: unknown): boolean {
+    const fullDisk = this.#fullDisk
+    if (!fullDisk?.running || !(error instanceof LogError && isDiskFull(error))) return false
+    if (this.#repeated.has(commit) || !fullDisk.onlyFrees(copyOf(change))) return false
+    this.#repeated.add(commit)
+    return true
   }
 
   /** Waits for the changes that came first, so that the caller can decide again at once. */
@@ -334,6 +367,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     if (!(error instanceof LogError && isDiskFull(error)) || this.#status.closing !== null)
       return error
     this.log.retention.onDiskFull()
+    this.#fullDisk?.afterRefusal()
     const message = `${error.message}. 'highwater log describe ${this.log.path}/' says what holds its changes, and how to free them. If that frees nothing, remove other files or enlarge the disk`
     return new LogError(error.code, message, error.cause)
   }
@@ -351,6 +385,7 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     }
     this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + change.bytes.length
     this.#maybeSnapshot()
+    this.#shrinking.check()
     this.#commits.resolve(commit, this.#commits.takeResult(commit, result))
     this.#status.wake()
   }
@@ -449,19 +484,24 @@ export class OpenedMachine implements StateMachine<object, unknown, unknown> {
     const fingerprint = applied.check?.beforeSnapshot(applied)
     this.#bytesSinceSnapshot = 0
     const { end: offset } = applied
+    // Otherwise a segment would keep up to `segmentBytes` of records that no snapshot needs.
+    if (applied.definition.isStreamed) this.log.rollIfLarger(applied.definition.snapshotBytes / 4)
     const data = await this.#encoder.encode()
     try {
       this.#lastSnapshotBytes = data.sizeBytes
       if (fingerprint) await writeFingerprint(this.#disk, this.log.path, fingerprint)
       const { retention } = this.log
-      await retention.storage.withRoom(
-        () => this.log.saveSnapshotData(offset, data, { truncate: 'toPrevious' }),
-        () => retention.makeRoom(),
-      )
+      const save = () =>
+        retention.storage.withRoom(
+          () => this.log.saveSnapshotData(offset, data, { truncate: 'toPrevious' }),
+          () => retention.makeRoom(),
+        )
+      await (this.#fullDisk?.store(save) ?? save())
     } finally {
       data.release()
     }
     removeStop(this.#disk, this.log.path, 'snapshotFailed')
     applied.noteSnapshot(offset, data.sizeBytes)
+    this.#shrinking.check()
   }
 }

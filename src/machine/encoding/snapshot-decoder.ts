@@ -35,8 +35,7 @@ export async function receiveSnapshot(
   snapshot: SnapshotData,
   clock: Clock,
 ): Promise<ReceivedSnapshot> {
-  if (definition.versions.some((rules) => rules.streamedFormat === null))
-    return receivedWhole(await keepAll(snapshot))
+  if (!definition.isStreamed) return receivedWhole(await keepAll(snapshot))
   const slice = new TimeSlice(clock, 'background')
   let first: Buffer | undefined
   let decoder: StateDecoder<object> | undefined

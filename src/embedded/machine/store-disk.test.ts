@@ -1,0 +1,198 @@
+/** The space that an embedded store takes, its way back from a full disk, and power cuts on the way. */
+import { expect, test } from 'vitest'
+import { sample } from '../../../test/harness/depth.ts'
+import { sleep } from '../../io/index.ts'
+import { answerOf } from '../../store/store-world.fixture.ts'
+import { World } from '../../world/index.ts'
+import { openStore } from '../index.ts'
+import type { Store } from '../index.ts'
+
+const KIB = 1024
+const MIB = 1024 * KIB
+type Rows = Store<{ rows: string }>
+
+function shop({ seed = 1, snapshotBytes = 64 * KIB, rowBytes = 16 * KIB } = {}) {
+  const machine = new World({ seed }).machine('a', { disk: { mayStopLoops: true } })
+  const events: string[] = []
+  const open = (): Promise<Rows> =>
+    openStore('/d', {
+      io: machine.process('program').io,
+      tables: ['rows'],
+      journalBytes: 0,
+      snapshotBytes,
+      onEvent: ({ event }) => events.push(event),
+    })
+  const set = (store: Rows, index: number) =>
+    store.transact((tx) => tx.set('rows', String(index), 'x'.repeat(rowBytes)))
+  /** Adds rows until the store refuses ten in a row, and returns how many it has then. */
+  const fill = async (store: Rows, countMax = 2000): Promise<number> => {
+    for (let refusals = 0; refusals < 10 && store.stats().rowCount < countMax;) {
+      const answer = await answerOf(set(store, store.stats().rowCount))
+      expect([undefined, 'NO_SPACE']).toContain(answer)
+      refusals = answer === undefined ? 0 : refusals + 1
+    }
+    return store.stats().rowCount
+  }
+  const run = (story: () => Promise<void>) => machine.world.settle(story(), { forMs: 600_000 })
+  return { machine, volume: machine.volume, events, open, set, fill, run }
+}
+
+function remove(store: Rows, index: number, indexEnd = index + 1): Promise<void> {
+  return store.transact((tx) => {
+    for (let at = index; at < indexEnd; at++) tx.delete('rows', String(at))
+  })
+}
+
+test.each([1, 128])(
+  'the space follows when a program deletes rows, %i at a time, and ends',
+  (step) => {
+    const { volume, open, fill, run } = shop()
+    return run(async () => {
+      const store = await open()
+      await fill(store, 128)
+      expect(volume.usedBytes).toBeGreaterThan(2 * MIB)
+      for (let index = 0; index < 128; index += step) await remove(store, index, index + step)
+      await store.close()
+      // The reserve for a full disk has 256 KiB.
+      expect(volume.usedBytes).toBeLessThan(512 * KIB)
+      expect((await open()).stats().rowCount).toBe(0)
+    })
+  },
+)
+
+test('a store under updates takes at most five times its size, although its segments are large', () => {
+  const { machine, volume, events, open, set, fill, run } = shop()
+  const { clock } = machine.process('clerk').io
+  return run(async () => {
+    const store = await open()
+    await fill(store, 32)
+    volume.capacityBytes = 5 * store.stats().sizeBytes + 512 * KIB
+    for (let index = 0; index < 200; index++) {
+      await set(store, index % 32)
+      // What is written during a snapshot comes on top.
+      await sleep(clock, 200)
+    }
+    expect(events.filter((it) => it.startsWith('log.snapshot'))).toEqual([])
+  })
+})
+
+test.each(['at once', 'after a restart'])(
+  'a store that has filled its disk deletes, erases and writes again: %s',
+  (when) => {
+    const { volume, events, open, set, fill, run } = shop()
+    volume.capacityBytes = 3 * MIB
+    return run(async () => {
+      let store = await open()
+      let count = await fill(store)
+      expect(events).toContain('log.snapshot.single')
+      // Updates must not take the room of the deletions either.
+      if (when === 'after a restart') {
+        await store.close()
+        store = await open()
+        count = await fill(store)
+      }
+      for (let index = 0; index < 100; index++)
+        expect(await answerOf(set(store, 0))).toBe('NO_SPACE')
+      for (let index = 10; index < count; index++) await remove(store, index)
+      await store.erase()
+      await set(store, 10)
+      await store.close()
+      expect(volume.usedBytes).toBeLessThan(MIB)
+      expect((await open()).stats().rowCount).toBe(11)
+    })
+  },
+)
+
+test.each(['snapshots', 'an erasure'])(
+  'a deletion succeeds when other files have filled the disk after %s',
+  (after) => {
+    const { volume, open, fill, run } = shop()
+    return run(async () => {
+      const store = await open()
+      await fill(store, 64)
+      await (after === 'snapshots' ? store.snapshot() : store.erase())
+      volume.capacityBytes = volume.usedBytes
+      for (let index = 0; index < 64; index++) await remove(store, index)
+      await store.erase()
+    })
+  },
+)
+
+test('a store that refuses writes takes them again as soon as the disk has grown', () => {
+  const { volume, open, set, fill, run } = shop()
+  volume.capacityBytes = 2 * MIB
+  return run(async () => {
+    const store = await open()
+    const count = await fill(store)
+    volume.capacityBytes = 4 * MIB
+    await set(store, count)
+  })
+})
+
+test('a full disk keeps the older snapshot while the newest is damaged', () => {
+  const { volume, open, set, fill, run } = shop({ snapshotBytes: 64 * MIB })
+  return run(async () => {
+    const store = await open()
+    for (const count of [32, 33]) {
+      await fill(store, count)
+      await store.snapshot()
+    }
+    volume.flipBit(`/d/snapshot-${String(store.log.end).padStart(20, '0')}`, 100, 0)
+    volume.capacityBytes = volume.usedBytes
+    expect(await answerOf(set(store, 33))).toBe('NO_SPACE')
+    await store.close()
+    volume.capacityBytes = 64 * MIB
+    expect((await open()).stats().rowCount).toBe(33)
+  })
+})
+
+test('a power cut at any disk call loses no transaction beside snapshots, a full disk, an erasure and a close', async () => {
+  const play = async (nth: number): Promise<boolean> => {
+    const { machine, volume, open, set, fill, run } = shop({
+      seed: nth,
+      snapshotBytes: KIB,
+      rowBytes: 2 * KIB,
+    })
+    const { world } = machine
+    const store = await world.settle(open())
+    await run(async () => void (await fill(store, 6)))
+    /** The key 'last' tells which rows there must be. */
+    const step = (number: number) =>
+      store.transact((tx) => {
+        tx.set('rows', 'last', String(number))
+        tx.delete('rows', String(number))
+      })
+    let confirmed = -1
+    let isDone = false
+    const story = async (): Promise<void> => {
+      await set(store, 0)
+      const noSpace = { kind: 'fail', code: 'NO_SPACE' } as const
+      volume.inject({ operations: ['write'], path: /snapshot-.*tmp$/, effect: noSpace })
+      const background = [store.snapshot().then(() => store.erase())]
+      for (let number = 0; number < 6; number++) confirmed = await step(number).then(() => number)
+      await Promise.allSettled(background)
+      await Promise.allSettled([store.snapshot(), store.close()])
+      isDone = true
+    }
+    const undo = volume.inject({
+      nth,
+      effect: { kind: 'powerCut', when: nth % 2 ? 'after' : 'midway' },
+    })
+    story().catch(() => {})
+    await world.run({ until: () => isDone || !machine.isOn })
+    undo()
+    if (machine.isOn) machine.powerCut()
+    machine.powerOn()
+    const rows = (await world.settle(open())).read((view) => view.list('rows'))
+    const last = Number(rows.find(({ key }) => key === 'last')?.value ?? -1)
+    expect(last, `call ${nth}`).toBeGreaterThanOrEqual(confirmed)
+    expect(
+      rows.map(({ key }) => key).filter((key) => key !== 'last'),
+      `call ${nth}`,
+    ).toEqual(['0', '1', '2', '3', '4', '5'].slice(last + 1))
+    return isDone
+  }
+  const calls = Array.from({ length: 600 }, (_, index) => index + 1)
+  for (const nth of sample(calls, 20, 600)) if (await play(nth)) break
+  expect(await play(600)).toBe(true)
+})

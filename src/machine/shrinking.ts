@@ -1,0 +1,70 @@
+/**
+ * Lets a log's space follow a state that shrinks. Snapshots fall due by the bytes of the changes, and
+ * deletions have few. So without this, the two large snapshots that a log keeps could stay for ever.
+ */
+import { LogError } from '../log/index.ts'
+import type { AppliedState } from './applied-state.ts'
+
+/** A kept snapshot may be so many times as large as the state, and `snapshotBytes` more. */
+const OVERSIZE_FACTOR = 1.5
+
+interface ShrinkingHost {
+  /** Rejects with LogError. */
+  commit(change: unknown): Promise<unknown>
+  /** Stores a snapshot, or reports why it cannot. */
+  snapshot(): Promise<unknown>
+}
+
+/** It does nothing for a machine without a streamed format, which cannot tell its size. */
+export class Shrinking {
+  readonly #applied: AppliedState
+  readonly #host: ShrinkingHost
+  #running: Promise<void> | null = null
+  /** After a failure, the next attempt waits for another snapshot, or until the state shrinks again. */
+  #failed = { snapshotOffset: -1, sizeBytes: 0 }
+  #isClosed = false
+
+  constructor(applied: AppliedState, host: ShrinkingHost) {
+    this.#applied = applied
+    this.#host = host
+  }
+
+  /** Call it after this instance's own changes and snapshots. */
+  check(): void {
+    if (this.#running !== null || this.#isClosed || !this.#isDue()) return
+    this.#running = this.#replaceSnapshots().finally(() => (this.#running = null))
+  }
+
+  /** Waits for the snapshots, so that a program which deletes rows and ends has freed their space. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#running
+  }
+
+  #isDue(): boolean {
+    const { stateBytes, lastSnapshot, earlierSnapshotBytes, definition } = this.#applied
+    if (stateBytes === null) return false
+    const keptBytes =
+      this.#failed.snapshotOffset === lastSnapshot.offset
+        ? this.#failed.sizeBytes
+        : Math.max(lastSnapshot.sizeBytes, earlierSnapshotBytes)
+    return keptBytes > OVERSIZE_FACTOR * stateBytes + definition.snapshotBytes
+  }
+
+  async #replaceSnapshots(): Promise<void> {
+    const applied = this.#applied
+    do {
+      const { offset } = applied.lastSnapshot
+      const sizeBytes = applied.stateBytes ?? 0
+      try {
+        // A snapshot at the same offset would replace the newest one, and leave the one before it.
+        if (applied.end === offset) await this.#host.commit(applied.definition.builtIn?.emptyChange)
+        await this.#host.snapshot()
+      } catch (error) {
+        if (!(error instanceof LogError)) throw error
+      }
+      if (applied.lastSnapshot.offset === offset)
+        this.#failed = { snapshotOffset: offset, sizeBytes }
+    } while (this.#isDue())
+  }
+}
