@@ -20,7 +20,7 @@ export class StoreState {
   /** The offset of the last record that has changed anything. */
   revision = 0
   rowBytes = 0
-  /** Each has a row. The values are JSON. */
+  /** By name. A table is listed only while it has rows. Each maps its keys to JSON texts. */
   readonly tables = new Map<string, SortedMap<string>>()
   readonly answers = new Answers()
 
