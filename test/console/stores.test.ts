@@ -1,6 +1,9 @@
 /** The console's route for stores, on a simulated node and with the rights of its users. */
 import { afterEach, expect, test, vi } from 'vitest'
+import type { LogRecord } from '../../src/machine/index.ts'
 import { openReplicatedStore } from '../../src/replicated/index.ts'
+import { Reader } from '../../src/replicated/partition/reader.ts'
+import type { Batch } from '../../src/replicated/partition/reader.ts'
 import { onTopics, RightsWorld } from '../../src/replicated/rights-world.fixture.ts'
 import { Snapshots } from '../../src/replicated/storage/snapshots.ts'
 import { StoreState } from '../../src/store/state.ts'
@@ -112,14 +115,19 @@ test(
     expect((apply.mock.contexts.at(-1) as StoreState).sizeBytes).toBeLessThan(33 * MIB)
 
     await shop.snapshot()
-    const load = vi.spyOn(Snapshots.prototype, 'load')
-    expect((await read('store')).tooLarge?.reason).toContain('its snapshot has more than 32 MiB')
-    expect(load).not.toHaveBeenCalled()
     const { sizeBytes, sizeBytesMax } = shop.stats()
     await shop.transact((tx) => tx.delete('users', 'bob'))
-    expect((await read('store')).tooLarge?.fill).toEqual({ sizeBytes, sizeBytesMax })
-    // As if the snapshot had been stored just after the console has listed them.
-    vi.spyOn(Snapshots.prototype, 'list').mockResolvedValue([])
-    expect((await read('store')).tooLarge?.reason).toContain('its snapshot has more than 32 MiB')
+    // Records that change nothing, as when an instance renews a lease.
+    const { log } = shop
+    const [{ headers }] = (await log.read(log.end - 1)) as [LogRecord]
+    for (let count = 0; count < 50; count++) await log.commit({ value: '{"writer":""}', headers })
+    const reads = vi.spyOn(Reader.prototype, 'read')
+    expect((await read('store')).tooLarge).toEqual({
+      reason: expect.stringContaining('its snapshot has more than 32 MiB') as string,
+      fill: { sizeBytes, sizeBytesMax },
+    })
+    const batches = reads.mock.settledResults.flatMap(({ value }) => value as Batch[])
+    const records = batches.flatMap((it) => it.records)
+    expect(records.reduce((sum, it) => sum + (it.value?.length ?? 0), 0)).toBeLessThan(8 * MIB)
   }),
 )

@@ -13,10 +13,12 @@ export function isStoreVersion(version: number | null): boolean {
 export function describeStoreRecord(record: LogRecord): string | null {
   if (versionOf(record) !== STORE_VERSION) return null
   try {
-    const { transactions, storeId, dropAnswers, elapsedMs, lease } = parseRecord(record.value)
+    const { writer, transactions, storeId, dropAnswers, elapsedMs, lease } = parseRecord(
+      record.value,
+    )
     if (transactions !== undefined) return transactions.map(describeTransaction).join('\n')
     if (lease !== undefined)
-      return `(an instance ${lease.holds ? 'asks for or renews' : 'releases'} the lease of ${lease.outbox})`
+      return `(instance ${writer} ${lease.holds ? 'asks for or renews' : 'releases'} the lease of ${lease.outbox})`
     if (storeId !== undefined) return '(the store is created)'
     if (dropAnswers) return '(the answers are dropped)'
     return elapsedMs === undefined ? '(instances take turns)' : `(ids age by ${elapsedMs} ms)`

@@ -9,8 +9,8 @@ import { findLog, incomplete, stateOf } from '../logs.ts'
 
 /** Small, because all batches of a response are decompressed at once. */
 const FETCH_BYTES = 128 * 1024
-/** Records with a fill level alternate with a few that pass turns and leases between instances. */
-const FILL_SEARCH_RECORDS = 20
+/** Records that renew a lease have no fill level, and while a handler fails they are the only ones. */
+const FILL_SEARCH = { stepRecords: 10, recordsMax: 300 }
 
 /**
  * The rows after every transaction that was answered before the call. It writes nothing, and needs
@@ -46,11 +46,13 @@ export async function readStoreInCluster(
 /** How full a store was before its last write. It loads no row. Null if unknown. Rejects with LogError. */
 export function readFillInCluster(client: ClusterClient, name: string) {
   return inspectLog(client, name, async ({ records }) => {
-    const { start, end } = records
-    const first = Math.max(start, end - FILL_SEARCH_RECORDS)
+    const start = Math.max(records.start, records.end - FILL_SEARCH.recordsMax)
     let fill: ReturnType<typeof fillOf> = null
-    for await (const record of recordsOf(records, first, end, FETCH_BYTES))
-      fill = fillOf(record) ?? fill
+    for (let { end } = records; fill === null && end > start; end -= FILL_SEARCH.stepRecords) {
+      const first = Math.max(start, end - FILL_SEARCH.stepRecords)
+      for await (const record of recordsOf(records, first, end, FETCH_BYTES))
+        fill = fillOf(record) ?? fill
+    }
     return fill
   })
 }
