@@ -63,7 +63,7 @@ const EMPTY: State = {
 }
 /** As the documentation of `sizeBytesMax` counts. */
 const ROW_BYTES = 64
-const ID_BYTES = 160
+const ID_BYTES = 45
 /** An erasure frees these of an id, with its answer. */
 const REQUEST_BYTES = 23
 

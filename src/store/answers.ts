@@ -5,14 +5,28 @@
  * An id gets its deadline at the first advance that is not before its own record, so it is never
  * charged for time that had passed before it was stored.
  */
-import { ERASED_ANSWER } from './format.ts'
+import { Entry } from './pages/entry.ts'
+import { HashedPages } from './pages/hashed-pages.ts'
+import type { PageList } from './pages/hashed-pages.ts'
+import type { Memory } from './pages/memory.ts'
 
-/** With the 23 characters in front of an answer's JSON, an id counts 160 bytes. */
-const ID_BYTES = 137
+/** Its hash. With the 23 characters in front of an answer's JSON, an id counts 45 bytes. */
+const ID_BYTES = 22
 /** Ids expire in groups, of a hundredth of their life. */
 const GROUP_COUNT = 100
+/** Fewer pages are copied when they join a group, which would otherwise consist of half-empty ones. */
+const JOINED_PAGES_MIN = 8
 
-export type IdGroups = Map<number, string[]>
+/** Ids in the order in which they were stored. */
+interface IdGroup {
+  pages: PageList
+  sizeBytes: number
+}
+
+export type IdGroups = Map<number, IdGroup>
+
+const given = new Entry()
+const found = new Entry()
 
 export function answerBytes(answer: string): number {
   return ID_BYTES + Buffer.byteLength(answer)
@@ -25,22 +39,29 @@ export class Answers {
   readonly recent: IdGroups = new Map()
   /** The others, by their deadline. */
   readonly dated: IdGroups = new Map()
-  readonly #byId = new Map<string, string>()
+  readonly entries: HashedPages
+
+  constructor(memory: Memory) {
+    this.entries = new HashedPages(memory)
+  }
 
   get count(): number {
-    return this.#byId.size
+    return this.entries.count
   }
 
   get(id: string): string | undefined {
-    return this.#byId.get(id)
+    return this.entries.find(given.encode(id), found) ? found.value() : undefined
   }
 
-  /** @param groups {@link recent} or {@link dated} */
-  add(id: string, answer: string, groups: IdGroups, groupKey: number): void {
-    const { size } = this.#byId
-    if (this.#byId.set(id, answer).size === size) throw new Error('an id is stored twice')
-    groupOf(groups, groupKey).push(id)
-    this.sizeBytes += answerBytes(answer)
+  /** @param group from {@link groupOf} */
+  add(group: IdGroup, entry: Entry): void {
+    if (!this.entries.add(group.pages, entry)) throw new Error('an id is stored twice')
+    group.sizeBytes += ID_BYTES + entry.valueBytes
+    this.sizeBytes += ID_BYTES + entry.valueBytes
+  }
+
+  remember(id: string, answer: string, keepIdsMs: number): void {
+    this.add(groupOf(this.recent, keepIdsMs), given.encode(id, answer))
   }
 
   advance(elapsedMs: number): void {
@@ -49,28 +70,37 @@ export class Answers {
       const stepMs = Math.ceil(keepMs / GROUP_COUNT)
       // The extra step allows for clocks that run fast.
       const group = groupOf(this.dated, (Math.ceil((this.timeMs + keepMs) / stepMs) + 1) * stepMs)
-      for (const id of ids) group.push(id)
+      group.sizeBytes += ids.sizeBytes
+      if (group.pages.length > 0 && ids.pages.length < JOINED_PAGES_MIN)
+        this.entries.drop(ids.pages, (entry) => this.entries.add(group.pages, entry))
+      else for (const page of ids.pages) group.pages.push(page)
     }
     this.recent.clear()
     for (const [deadlineMs, ids] of this.dated) {
       if (deadlineMs > this.timeMs) continue
-      for (const id of ids) {
-        this.sizeBytes -= answerBytes(this.#byId.get(id) as string)
-        this.#byId.delete(id)
-      }
+      this.entries.drop(ids.pages)
+      this.sizeBytes -= ids.sizeBytes
       this.dated.delete(deadlineMs)
     }
+    this.entries.shrink()
   }
 
-  /** Keeps only the ids. */
+  /** Keeps only the ids, each with an empty answer. It copies them all. */
   erase(): void {
-    for (const id of this.#byId.keys()) this.#byId.set(id, ERASED_ANSWER)
-    this.sizeBytes = this.count * answerBytes(ERASED_ANSWER)
+    this.sizeBytes = 0
+    for (const group of [...this.dated.values(), ...this.recent.values()]) {
+      const { pages } = group
+      Object.assign(group, { pages: [], sizeBytes: 0 })
+      this.entries.drop(pages, (entry) =>
+        this.add(group, entry.point(entry.bytes, entry.start, entry.keyBytes, 0)),
+      )
+    }
   }
 }
 
-function groupOf(groups: IdGroups, key: number): string[] {
+/** Creates it if it is missing. The caller must then add an id. */
+export function groupOf(groups: IdGroups, key: number): IdGroup {
   let group = groups.get(key)
-  if (group === undefined) groups.set(key, (group = []))
+  if (group === undefined) groups.set(key, (group = { pages: [], sizeBytes: 0 }))
   return group
 }

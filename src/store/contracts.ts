@@ -288,7 +288,7 @@ export interface StoreSettings<Tables, Event = unknown> {
   readonly keepIdsMs?: number | undefined
   /**
    * Beyond this size, this instance refuses growth with TransactionError STORE_FULL. A row counts its
-   * key, its JSON and 64 bytes, and an id the JSON of its answer and 160 bytes, or 137 once erased.
+   * key, its JSON and 64 bytes, and an id the JSON of its answer and 45 bytes, or 22 once erased.
    * Default 256 MiB, at most 1 GiB.
    */
   readonly sizeBytesMax?: number | undefined

@@ -2,32 +2,49 @@
  * A store's snapshot is lines of JSON: a head, and then chunks of rows and of answers. So no string
  * grows with the store. Equal states give equal bytes. See docs/internals/store-format.md.
  */
-import { slices } from '../base/index.ts'
+import { assert } from '../base/index.ts'
 import type { FrozenState, StateDecoder } from '../machine/index.ts'
-import type { Leaf } from './sorted-map.ts'
-import { StoreState, tableOf } from './state.ts'
-
-const CHUNK_ENTRIES = 512
-const CHUNK_LENGTH = 256 * 1024
+import { groupOf } from './answers.ts'
+import { readChunk } from './chunk-reader.ts'
+import { chunksOf } from './chunk-writer.ts'
+import type { Owner } from './chunk-writer.ts'
+import type { Entry } from './pages/entry.ts'
+import { Page } from './pages/page.ts'
+import { StoreState } from './state.ts'
 
 type Head = Pick<StoreState, 'storeId' | 'position' | 'revision' | 'rowBytes'> & { timeMs: number }
-type Owner = { table: string } | { keepIdsMs: number } | { deadlineMs: number }
 
+/** Takes a reference to each page and copies none. A writer then copies a page before it changes it. */
 export function freezeState(state: StoreState): FrozenState {
-  const parts = [...encodeState(state)]
-  return { parts: () => parts, release: () => void (parts.length = 0) }
-}
-
-export function* encodeState(state: StoreState): Generator<Buffer, void> {
-  const { storeId, position, revision, rowBytes, tables, answers } = state
-  yield lineOf({ storeId, position, revision, rowBytes, timeMs: answers.timeMs } satisfies Head)
-  for (const [table, rows] of tables) yield* chunksOf({ table }, rows.leaves)
-  function* answersOf(ids: readonly string[]): Generator<Leaf<string>> {
-    for (const keys of slices(ids, CHUNK_ENTRIES))
-      yield { keys, values: keys.map((id) => answers.get(id) as string) }
+  const { storeId, position, revision, rowBytes, tables, answers, memory } = state
+  const head: Head = { storeId, position, revision, rowBytes, timeMs: answers.timeMs }
+  const lists: Array<[Owner, Int32Array]> = []
+  for (const [table, rows] of tables) lists.push([{ table }, rows.pageIds()])
+  for (const [deadlineMs, { pages }] of answers.dated)
+    lists.push([{ deadlineMs }, answers.entries.pageIdsOf(pages)])
+  for (const [keepIdsMs, { pages }] of answers.recent)
+    lists.push([{ keepIdsMs }, answers.entries.pageIdsOf(pages)])
+  for (const [, pageIds] of lists) for (const id of pageIds) memory.pages.retain(id)
+  let isReleased = false
+  const checkHeld = (): void => assert(!isReleased, 'A frozen store is not used after its release')
+  return {
+    *parts() {
+      yield Buffer.from(`${JSON.stringify(head)}\n`)
+      checkHeld()
+      for (const [owner, pageIds] of lists) {
+        for (const chunk of chunksOf(owner, memory, pageIds)) {
+          yield chunk
+          checkHeld()
+        }
+      }
+    },
+    release() {
+      checkHeld()
+      isReleased = true
+      for (const [, pageIds] of lists) for (const id of pageIds) Page.release(memory, id)
+      memory.compact()
+    },
   }
-  for (const [deadlineMs, ids] of answers.dated) yield* chunksOf({ deadlineMs }, answersOf(ids))
-  for (const [keepIdsMs, ids] of answers.recent) yield* chunksOf({ keepIdsMs }, answersOf(ids))
 }
 
 /** @param check gets the state after each line, and may throw */
@@ -36,10 +53,9 @@ export function stateDecoder(check?: (state: StoreState) => void): StateDecoder<
   let hasHead = false
   let unfinished: Buffer[] = []
   const take = (line: Buffer): void => {
-    const value: unknown = JSON.parse(line.toString())
-    if (hasHead) addChunk(state, value as Owner & Leaf<string>)
+    if (hasHead) readChunk(line, (owner) => adderOf(state, owner))
     else {
-      const { storeId, position, revision, rowBytes, timeMs } = value as Head
+      const { storeId, position, revision, rowBytes, timeMs } = JSON.parse(String(line)) as Head
       Object.assign(state, { storeId, position, revision, rowBytes })
       state.answers.timeMs = timeMs
     }
@@ -50,8 +66,10 @@ export function stateDecoder(check?: (state: StoreState) => void): StateDecoder<
   return {
     write(chunk) {
       let start = 0
-      for (let end; (end = chunk.indexOf(0x0a, start) + 1) > 0; start = end)
-        take(Buffer.concat([...unfinished, chunk.subarray(start, end)]))
+      for (let end; (end = chunk.indexOf(0x0a, start) + 1) > 0; start = end) {
+        const rest = chunk.subarray(start, end)
+        take(unfinished.length === 0 ? rest : Buffer.concat([...unfinished, rest]))
+      }
       if (start < chunk.length) unfinished.push(Buffer.from(chunk.subarray(start)))
     },
     end() {
@@ -61,33 +79,15 @@ export function stateDecoder(check?: (state: StoreState) => void): StateDecoder<
   }
 }
 
-function addChunk({ tables, answers }: StoreState, chunk: Owner & Leaf<string>): void {
-  const { keys, values } = chunk
-  if ('table' in chunk) return tableOf(tables, chunk.table).append({ keys, values })
-  const [groups, groupKey] =
-    'deadlineMs' in chunk ? [answers.dated, chunk.deadlineMs] : [answers.recent, chunk.keepIdsMs]
-  keys.forEach((id, index) => answers.add(id, values[index] as string, groups, groupKey))
-}
-
-/** The leaves differ between instances, so they are cut anew. */
-function* chunksOf(owner: Owner, leaves: Iterable<Leaf<string>>): Generator<Buffer, void> {
-  const chunk: Leaf<string> = { ...owner, keys: [], values: [] }
-  let length = 0
-  for (const { keys, values } of leaves) {
-    for (let index = 0; index < keys.length; index++) {
-      const key = keys[index] as string
-      const value = values[index] as string
-      chunk.keys.push(key)
-      chunk.values.push(value)
-      length += key.length + value.length
-      if (chunk.keys.length < CHUNK_ENTRIES && length < CHUNK_LENGTH) continue
-      yield lineOf(chunk)
-      length = chunk.keys.length = chunk.values.length = 0
-    }
+function adderOf(state: StoreState, owner: Owner): (entry: Entry) => void {
+  if ('table' in owner) {
+    const rows = state.tableOf(owner.table)
+    return (entry) => rows.append(entry)
   }
-  if (chunk.keys.length > 0) yield lineOf(chunk)
-}
-
-function lineOf(value: object): Buffer {
-  return Buffer.from(`${JSON.stringify(value)}\n`)
+  const { answers } = state
+  const group =
+    'deadlineMs' in owner
+      ? groupOf(answers.dated, owner.deadlineMs)
+      : groupOf(answers.recent, owner.keepIdsMs)
+  return (entry) => answers.add(group, entry)
 }

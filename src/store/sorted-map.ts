@@ -1,8 +1,8 @@
-/** Maps strings to values, in the order of the keys: a B+ tree of two levels. No call takes long. */
+/** Keeps a batch's pending writes in the order of their keys: a B+ tree of two levels, in the heap. */
 
 const LEAF_SIZE_MAX = 512
 
-export interface Leaf<Value> {
+interface Leaf<Value> {
   readonly keys: string[]
   readonly values: Value[]
 }
@@ -13,10 +13,6 @@ export class SortedMap<Value> {
   /** Bound `i` is the highest key that leaf `i` may have. The last leaf has none. */
   readonly #bounds: string[] = []
   size = 0
-
-  get leaves(): readonly Leaf<Value>[] {
-    return this.#leaves
-  }
 
   get(key: string): Value | undefined {
     const { keys, values } = this.#leaves[this.#leafOf(key)] as Leaf<Value>
@@ -46,15 +42,6 @@ export class SortedMap<Value> {
       }
     }
     return former
-  }
-
-  /** Takes over sorted keys, at least one, that all come after those of the map. */
-  append(leaf: Leaf<Value>): void {
-    const last = this.#leaves.at(-1)?.keys.at(-1)
-    if (last === undefined) this.#leaves.pop()
-    else this.#bounds.push(last)
-    this.#leaves.push(leaf)
-    this.size += leaf.keys.length
   }
 
   /** The entries from `first` on. The map must not change meanwhile. */

@@ -6,15 +6,21 @@ import { Prng } from '../base/index.ts'
 import { Batch } from './batch.ts'
 import { decodeRecord, encodeRecord, eventIdOf, hashesOf } from './format.ts'
 import { settingsOf } from './settings.ts'
-import { encodeState, stateDecoder } from './snapshot.ts'
+import { freezeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
 import { Stopwatch } from './stopwatch.ts'
 import type { Work } from './transaction.ts'
 
 const settings = settingsOf('test', { tables: ['t'] })
 const writer = '0123456789abcdef'
-const snapshotOf = (state: StoreState): Buffer => Buffer.concat([...encodeState(state)])
 const PREFIXES = ['', '1', '__proto__', '"\n', 'é', '\ud800', '\0', '\uffff', '1\uffff']
+
+function snapshotOf(state: StoreState): Buffer {
+  const frozen = freezeState(state)
+  const bytes = Buffer.concat([...frozen.parts()])
+  frozen.release()
+  return bytes
+}
 
 test.each(seeds(1, 3, 100))(
   'transactions, a replay and a snapshot agree with a map (seed %i)',
@@ -34,7 +40,7 @@ test.each(seeds(1, 3, 100))(
         const next = new Map(model)
         const isRefused = random.int(0, 4) === 0
         const work: Work = (tx) => {
-          // Whole leaves are emptied, and at last the table.
+          // Whole pages are emptied, and at last the table.
           const dropped =
             offset % 6 === 5
               ? tx.list('t', offset === 17 ? {} : { after: keyOf(), limit: 600 })

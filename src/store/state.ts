@@ -2,14 +2,19 @@
 import { Answers } from './answers.ts'
 import { isVisible, positionOf } from './format.ts'
 import type { StoreRecord } from './format.ts'
-import { SortedMap } from './sorted-map.ts'
+import { Memory } from './pages/memory.ts'
+import { NO_ROW, Table } from './pages/table.ts'
 
 const ROW_BYTES = 64
 
 /** By how much a write changes the store's size. Undefined stands for no row. */
 export function growthOf(key: string, before: string | undefined, after: string | undefined) {
-  const rowCount = Number(after !== undefined) - Number(before !== undefined)
-  const textBytes = Buffer.byteLength(after ?? '') - Buffer.byteLength(before ?? '')
+  return growthFrom(key, before === undefined ? NO_ROW : Buffer.byteLength(before), after)
+}
+
+function growthFrom(key: string, beforeBytes: number, after: string | undefined): number {
+  const rowCount = Number(after !== undefined) - Number(beforeBytes !== NO_ROW)
+  const textBytes = Buffer.byteLength(after ?? '') - Math.max(0, beforeBytes)
   return rowCount === 0 ? textBytes : textBytes + rowCount * (ROW_BYTES + Buffer.byteLength(key))
 }
 
@@ -20,8 +25,9 @@ export class StoreState {
   /** The offset of the last record that has changed anything. */
   revision = 0
   rowBytes = 0
+  readonly memory = new Memory()
   /** By name. A table is listed only while it has rows. Each maps its keys to JSON texts. */
-  readonly tables = new Map<string, SortedMap<string>>()
+  readonly tables = new Map<string, Table>()
   readonly answers = new Answers()
 
   get sizeBytes(): number {
@@ -40,21 +46,22 @@ export class StoreState {
     if (record.dropAnswers) answers.erase()
     for (const { id, answer, writes } of transactions) {
       for (const { table, key, text } of writes) {
-        const rows = tableOf(this.tables, table)
-        this.rowBytes += growthOf(key, rows.put(key, text), text)
+        const rows = this.tableOf(table)
+        this.rowBytes += growthFrom(key, rows.put(key, text), text)
         if (rows.size === 0) this.tables.delete(table)
       }
-      if (id !== undefined) answers.add(id, answer, answers.recent, keepIdsMs)
+      if (id !== undefined) answers.remember(id, answer, keepIdsMs)
     }
     const last = transactions.findLastIndex(isVisible)
     if (last >= 0) this.position = positionOf(offset, last, writer)
     if (elapsedMs !== undefined) answers.advance(elapsedMs)
+    this.memory.compact()
   }
-}
 
-/** Creates it if it is missing. */
-export function tableOf<T>(tables: Map<string, SortedMap<T>>, name: string): SortedMap<T> {
-  let table = tables.get(name)
-  if (table === undefined) tables.set(name, (table = new SortedMap()))
-  return table
+  /** Creates it if it is missing. */
+  tableOf(name: string): Table {
+    let table = this.tables.get(name)
+    if (table === undefined) this.tables.set(name, (table = new Table(this.memory)))
+    return table
+  }
 }

@@ -281,11 +281,11 @@ onBothLogs((run) => {
   test(
     'refuses growth when it is full, while updates, deletes, repeats and expiry work',
     run(async ({ open, world, events }) => {
-      // Each has a row of 66 bytes, and an id of 161.
-      const store = await open({ sizeBytesMax: 2 * 227, keepIdsMs: 2000 })
+      // Each has a row of 66 bytes, and an id of 46.
+      const store = await open({ sizeBytesMax: 2 * 112, keepIdsMs: 2000 })
       const create = (id: string) => answerOf(store.transact(add(id, 1), { id, request: null }))
       expect(await Promise.all(['a', 'b', 'c', 'a'].map(create))).toEqual([1, 1, 'STORE_FULL', 1])
-      expect(store.stats()).toEqual({ sizeBytes: 454, sizeBytesMax: 454, rowCount: 2, idCount: 2 })
+      expect(store.stats()).toEqual({ sizeBytes: 224, sizeBytesMax: 224, rowCount: 2, idCount: 2 })
       await store.transact((tx) => tx.delete('cents', 'b'), { id: 'delete', request: null })
       expect(await store.transact(add('a', 1))).toBe(2)
       await world.sleep(3000)

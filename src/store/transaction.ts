@@ -12,8 +12,8 @@ import {
   parseMessageKey,
   SEQUENCES_TABLE,
 } from './outbox/format.ts'
-import type { SortedMap } from './sorted-map.ts'
-import { growthOf, tableOf } from './state.ts'
+import { SortedMap } from './sorted-map.ts'
+import { growthOf } from './state.ts'
 import type { StoreState } from './state.ts'
 import { textOf } from './values.ts'
 import { checkOutbox, Rows } from './view.ts'
@@ -129,7 +129,7 @@ export class Run extends Rows {
 
   discard(): void {
     for (const write of this.writes.splice(0)) {
-      tableOf(this.#context.pending, write.table).put(write.key, write.replaced)
+      pendingOf(this.#context, write.table).put(write.key, write.replaced)
       this.#countRows(write.table, write.text, textBefore(write))
     }
     this.sizeBytes = this.events.length = 0
@@ -282,7 +282,7 @@ export class Run extends Rows {
   }
 
   #write(table: string, key: string, text: string | undefined): void {
-    const pending = tableOf(this.#context.pending, table)
+    const pending = pendingOf(this.#context, table)
     const replaced = pending.get(key)
     const textBytes = Buffer.byteLength(text ?? '')
     if (replaced?.owner === this) {
@@ -335,4 +335,11 @@ function textBefore({ replaced, storedText }: PendingWrite): string | undefined 
 /** 1 for a write that creates a row, -1 for one that deletes it, and otherwise 0. */
 function rowsAdded(before: string | undefined, after: string | undefined): number {
   return Number(after !== undefined) - Number(before !== undefined)
+}
+
+/** Creates them if the table has none. */
+function pendingOf({ pending }: RunContext, table: string): SortedMap<PendingWrite> {
+  let writes = pending.get(table)
+  if (writes === undefined) pending.set(table, (writes = new SortedMap()))
+  return writes
 }

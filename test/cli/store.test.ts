@@ -185,15 +185,14 @@ test('a missing row, table or store, and a wrong option, are each named', async 
 })
 
 test(
-  'with too small a heap the commands refuse, and log describe shows the rest',
+  'the commands load a store whose rows would not fit into their heap',
   { tags: 'ci' },
   async () => {
     const { path, store } = await openWallet()
     for (let index = 0; index < 80; index++)
       await store.transact((tx) => tx.set('notes', `${index}`, `€${'x'.repeat(900_000)}`))
     const env = { NODE_OPTIONS: '--max-old-space-size=96' }
-    const stderr = expect.stringContaining('Give the command a larger heap') as string
-    expect(await highwater(['store', 'export', path], { env })).toMatchObject({ code: 1, stderr })
-    expect(await highwater(['log', 'describe', path], { env })).toMatchObject({ code: 0, stderr })
+    const found = await highwater(['store', 'get', path, 'notes', '79'], { env })
+    expect([found.code, found.stdout.includes('€x')]).toEqual([0, true])
   },
 )

@@ -16,6 +16,13 @@ async function command(...args: string[]): Promise<string> {
   return stdout
 }
 
+/** The size of a store is not stored. Up to format 8, each of its ids counted 115 bytes more. */
+function withTodaysSize(answers: object, format: number): object {
+  const { stats } = answers as { stats?: { sizeBytes: number; idCount?: number } }
+  if (format > 8 || stats?.idCount === undefined) return answers
+  return { ...answers, stats: { ...stats, sizeBytes: stats.sizeBytes - 115 * stats.idCount } }
+}
+
 /** The story of a new format gets its first sample with the next release. */
 const released = Object.entries(STORIES).filter(([, { since }]) =>
   listReleases().some(({ format }) => format >= since),
@@ -33,7 +40,7 @@ describe.each(released)('%s', (title, story) => {
       const given = await story.ask({ format, folder, sources: join(projectRoot, 'src'), command })
       // An answer may have gained fields since.
       expect(JSON.parse(JSON.stringify(given))).toMatchObject(
-        present(answers[title], 'It has answers'),
+        withTodaysSize(present(answers[title], 'It has answers'), format),
       )
     },
   )

@@ -112,7 +112,7 @@ async function withTables(
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     // These are no faults of the log, or the description has them already. So they fail no script.
-    const isExpected = described.state !== 'ok' || ['TOO_LARGE', 'OUTDATED'].includes(error.code)
+    const isExpected = described.state !== 'ok' || error.code === 'OUTDATED'
     if (isExpected) note(`the tables are left out. ${oneLine(error.message)}`)
     const unknown = isExpected ? described.unknown : [...described.unknown, error.message]
     return { ...described, unknown, store: null }

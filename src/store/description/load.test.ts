@@ -49,10 +49,10 @@ describe.each([
         sizeBytes,
         sizeBytesMax: 256 * KIB * KIB,
         idCount,
-        idBytes: 161,
+        idBytes: 46,
         tables: [
           { name: 'cents', rowCount: 1, sizeBytes: 68 },
-          { name: 'things', rowCount: 29, sizeBytes: sizeBytes - 161 - 68 },
+          { name: 'things', rowCount: 29, sizeBytes: sizeBytes - 46 - 68 },
         ],
       })
       expect([contents.rowAt('cents', 'ada')?.text, contents.rowAt('things', '12')?.text]).toEqual([
@@ -84,7 +84,8 @@ describe.each([
       await setAll(store, 200, 0)
       expect((await read(place, limits)).names).toEqual(['things'])
       await expect(read(place, { replayBytesMax: KIB })).rejects.toThrow('since the last snapshot')
-      for (let id = 0; id < 30; id++) await store.transact(() => {}, { id: `${id}`, request: null })
+      for (let id = 0; id < 100; id++)
+        await store.transact(() => {}, { id: `${id}`, request: null })
       await expect(read(place, limits)).rejects.toThrow(refusal)
       await store.snapshot()
       await expect(read(place, limits)).rejects.toThrow(refusal)

@@ -9,7 +9,7 @@ import { nextTurn, Wakeup, within } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { describeThrown } from '../errors.ts'
-import type { SortedMap } from '../sorted-map.ts'
+import type { Table } from '../pages/table.ts'
 import { valueOf } from '../values.ts'
 import { outboxTable, parseMessageKey } from './format.ts'
 import type { Lease } from './lease.ts'
@@ -47,7 +47,7 @@ export class Worker {
   readonly #retries = new Set<Task>()
   #runningRetryCount = 0
   /** The waiting messages, as of the last step. Undefined if there are none. */
-  #rows: SortedMap<string> | undefined
+  #rows: Table | undefined
   #lastTakenKey = ''
   /** The state's revision when the retries were last compared with its rows. */
   #prunedRevision = -1

@@ -1,0 +1,111 @@
+/**
+ * A key and its value as bytes, on their way into a page or out of it.
+ *
+ * The value is UTF-8. The key is CESU-8, which encodes each UTF-16 code unit by itself. So the bytes
+ * of keys sort as JavaScript's strings do, and a lone surrogate stays what it is.
+ */
+
+const CAPACITY_MIN = 4096
+/** A larger buffer is not kept for the next use. */
+const KEPT_BYTES_MAX = 4 * 1024 * 1024
+/** Below this, a loop is faster than a call into the runtime. */
+const SHORT_BYTES = 32
+
+/** A buffer that is used again and again, by code that does not wait in between. */
+export class Scratch {
+  bytes = Buffer.alloc(0)
+
+  /** Makes room for `sizeBytes`, and keeps the first `keptBytes`. */
+  reserve(sizeBytes: number, keptBytes = 0): Buffer {
+    const { bytes } = this
+    if (sizeBytes <= bytes.length && (keptBytes > 0 || bytes.length <= KEPT_BYTES_MAX)) return bytes
+    this.bytes = Buffer.alloc(Math.max(CAPACITY_MIN, sizeBytes, 2 * keptBytes))
+    bytes.copy(this.bytes, 0, 0, keptBytes)
+    return this.bytes
+  }
+}
+
+/** The key lies in `bytes` from `start` to `keyEnd`, and the value from there to `end`. */
+export class Entry {
+  bytes: Buffer = Buffer.alloc(0)
+  start = 0
+  keyEnd = 0
+  end = 0
+  readonly scratch = new Scratch()
+
+  get keyBytes(): number {
+    return this.keyEnd - this.start
+  }
+
+  get valueBytes(): number {
+    return this.end - this.keyEnd
+  }
+
+  key(): string {
+    const { bytes, start, keyEnd } = this
+    const key = bytes.toString('utf8', start, keyEnd)
+    // Only surrogates are no valid UTF-8.
+    return key.includes('\ufffd') ? decodeCesu(bytes, start, keyEnd) : key
+  }
+
+  value(): string {
+    return this.bytes.toString('utf8', this.keyEnd, this.end)
+  }
+
+  /** @param value has no lone surrogate, as no result of `JSON.stringify` has */
+  encode(key: string, value = ''): this {
+    const bytes = this.scratch.reserve(3 * (key.length + value.length))
+    let at = 0
+    for (let index = 0; index < key.length; index++) {
+      const unit = key.charCodeAt(index)
+      if (unit < 0x80) bytes[at++] = unit
+      else {
+        if (unit < 0x800) bytes[at++] = 0xc0 | (unit >> 6)
+        else {
+          bytes[at++] = 0xe0 | (unit >> 12)
+          bytes[at++] = 0x80 | ((unit >> 6) & 0x3f)
+        }
+        bytes[at++] = 0x80 | (unit & 0x3f)
+      }
+    }
+    return this.point(bytes, 0, at, value === '' ? 0 : bytes.write(value, at))
+  }
+
+  point(bytes: Buffer, start: number, keyBytes: number, valueBytes: number): this {
+    this.bytes = bytes
+    this.start = start
+    this.keyEnd = start + keyBytes
+    this.end = start + keyBytes + valueBytes
+    return this
+  }
+
+  /** Negative if the key in these bytes comes before this entry's key, and 0 if they are equal. */
+  orderOf(other: Buffer, otherStart: number, otherBytes: number): number {
+    const { bytes, start, keyBytes } = this
+    const common = Math.min(keyBytes, otherBytes)
+    for (let index = 0; index < common; index++) {
+      const order = (other[otherStart + index] as number) - (bytes[start + index] as number)
+      if (order !== 0) return order
+    }
+    return otherBytes - keyBytes
+  }
+}
+
+export function copyBytes(from: Buffer, start: number, to: Buffer, at: number, size: number): void {
+  if (size > SHORT_BYTES) from.copy(to, at, start, start + size)
+  else for (let index = 0; index < size; index++) to[at + index] = from[start + index] as number
+}
+
+function decodeCesu(bytes: Buffer, start: number, end: number): string {
+  const units = Buffer.alloc(2 * (end - start))
+  let size = 0
+  for (let at = start; at < end;) {
+    let unit = bytes[at++] as number
+    const moreCount = unit < 0x80 ? 0 : unit < 0xe0 ? 1 : 2
+    if (moreCount > 0) unit &= 0x3f >> moreCount
+    for (let count = 0; count < moreCount; count++)
+      unit = (unit << 6) | ((bytes[at++] as number) & 0x3f)
+    size = units.writeUInt16LE(unit, size)
+  }
+  return units.toString('utf16le', 0, size)
+}

@@ -1,0 +1,79 @@
+/**
+ * The memory of one store: its pages, and the overflow blocks that hold most of each large entry.
+ * The blocks of one entry form a chain, which never changes. Its first block counts the references.
+ */
+import { Pool } from './pool.ts'
+import { Prefixes } from './prefixes.ts'
+
+/** Not a power of two, or the headers of all pages would compete for the same lines of the CPU's cache. */
+export const PAGE_BYTES = 8192 + 64
+/** A block begins with the id of the next one. */
+const LINK_BYTES = 4
+export const BLOCK_DATA_BYTES = 512
+const CHAIN_END = -1
+/** What one call of `compact` copies in each pool, in a few milliseconds. */
+const COMPACT_BYTES = 8 * 1024 * 1024
+
+export class Memory {
+  /** The slabs of both have about 1 MiB. */
+  readonly pages = new Pool(PAGE_BYTES, 7)
+  readonly #blocks = new Pool(LINK_BYTES + BLOCK_DATA_BYTES, 11)
+  readonly prefixes = new Prefixes()
+
+  /** What it holds outside the heap, in use or not. */
+  get sizeBytes(): number {
+    return this.pages.sizeBytes + this.#blocks.sizeBytes
+  }
+
+  /** Gives freed memory back. It moves pages, so no `Page` may be used across this call. */
+  compact(): void {
+    this.pages.compact(COMPACT_BYTES)
+    this.#blocks.compact(COMPACT_BYTES)
+    if (this.pages.isEmpty) this.prefixes.clear()
+  }
+
+  /** Takes a whole number of blocks, and returns the id of the first. */
+  writeChain(bytes: Buffer, start: number, end: number): number {
+    const blocks = this.#blocks
+    let next = CHAIN_END
+    for (let from = end - BLOCK_DATA_BYTES; from >= start; from -= BLOCK_DATA_BYTES) {
+      const id = blocks.allocate()
+      const slab = blocks.slabOf(id)
+      const at = blocks.startOf(id)
+      slab.view.setInt32(at, next, true)
+      bytes.copy(slab.bytes, at + LINK_BYTES, from, from + BLOCK_DATA_BYTES)
+      next = id
+    }
+    return next
+  }
+
+  /** Copies blocks to `bytes` from `start` on, until it has reached `end`. */
+  readChain(first: number, bytes: Buffer, start: number, end: number): void {
+    const blocks = this.#blocks
+    for (let id = first, to = start; to < end; id = this.#nextOf(id), to += BLOCK_DATA_BYTES) {
+      const from = blocks.startOf(id) + LINK_BYTES
+      blocks.slabOf(id).bytes.copy(bytes, to, from, from + BLOCK_DATA_BYTES)
+    }
+  }
+
+  retainChain(first: number): void {
+    this.#blocks.retain(first)
+  }
+
+  releaseChain(first: number): void {
+    if (this.#blocks.isShared(first)) return this.#blocks.release(first)
+    for (let id = first; id !== CHAIN_END;) {
+      const next = this.#nextOf(id)
+      this.#blocks.release(id)
+      id = next
+    }
+  }
+
+  get hasChains(): boolean {
+    return !this.#blocks.isEmpty
+  }
+
+  #nextOf(id: number): number {
+    return this.#blocks.slabOf(id).view.getInt32(this.#blocks.startOf(id), true)
+  }
+}
