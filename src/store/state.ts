@@ -28,7 +28,7 @@ export class StoreState {
   readonly memory = new Memory()
   /** By name. A table is listed only while it has rows. Each maps its keys to JSON texts. */
   readonly tables = new Map<string, Table>()
-  readonly answers = new Answers()
+  readonly answers = new Answers(this.memory)
 
   get sizeBytes(): number {
     return this.rowBytes + this.answers.sizeBytes
