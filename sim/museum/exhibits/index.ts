@@ -86,6 +86,9 @@ import { changeAppliedTwice } from './change-applied-twice.ts'
 import { syncTrustsADeposedLeader } from './sync-trusts-a-deposed-leader.ts'
 import { fullDiskConfirmsARead } from './full-disk-confirms-a-read.ts'
 import { failedHandlerIsSkipped } from './failed-handler-is-skipped.ts'
+import { doneWithoutItsMessage } from './done-without-its-message.ts'
+import { lateResultCounts } from './late-result-counts.ts'
+import { leaseOutlastsAPause } from './lease-outlasts-a-pause.ts'
 import { idsAgeByTheWallClock } from './ids-age-by-the-wall-clock.ts'
 import { storeAnswersWithoutSync } from './store-answers-without-sync.ts'
 import { storeIgnoresAConflict } from './store-ignores-a-conflict.ts'
@@ -234,6 +237,9 @@ export const exhibits: readonly Exhibit[] = [
   idsAgeByTheWallClock,
   failedHandlerIsSkipped,
   fullDiskConfirmsARead,
+  doneWithoutItsMessage,
+  lateResultCounts,
+  leaseOutlastsAPause,
   syncTrustsADeposedLeader,
   fencedWriterCommits,
   pipeliningPassesTheBudget,

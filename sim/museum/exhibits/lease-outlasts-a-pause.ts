@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const leaseOutlastsAPause: Exhibit = {
+  name: 'lease-outlasts-a-pause',
+  title: 'The holder of an outbox trusts its lease until it reads that another has taken it',
+  source: 'a planted bug',
+  profile: 'replicated-store',
+  needs: (run) => run.store.story === 'pause',
+  complaint: /^two holders:/,
+  seeds: 40,
+  patches: [
+    {
+      file: 'src/store/outbox/lease.ts',
+      find: 'return this.#clock.monotonicMs() < this.#heldUntilMs',
+      replace: 'return this.#claimedMs !== null',
+    },
+  ],
+}
