@@ -1,4 +1,4 @@
-/** `openStore` beside node:sqlite, with four instances, and with many rows. bench/README.md has the method. */
+/** `openStore` beside node:sqlite, with four instances, with an outbox, and with many rows. bench/README.md has the method. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
@@ -7,14 +7,19 @@ import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { Remote } from '../lib/remote.ts'
 import { inTurns } from '../lib/rounds.ts'
+import { startHighwater } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
 import { startOurs } from '../replicated/systems.ts'
+import type { Commands as OutboxCommands } from '../store/outbox-program.ts'
 import type { Commands } from '../store/program.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'store', 'program.ts')
-const LOADS = ['local', 'volume', 'instances', 'rows'].map((name) => ({ name }))
+const OUTBOX_PROGRAM = join(import.meta.dirname, '..', 'store', 'outbox-program.ts')
+const LOADS = ['local', 'volume', 'instances', 'outbox', 'rows'].map((name) => ({ name }))
 const WALLETS = ['store', 'node:sqlite, random ids', 'node:sqlite, ascending ids'] as const
 const CALLERS = 64
+/** An outbox keeps up if no more than this share of the messages waits in the end. */
+const BACKLOG_SHARE_MAX = 0.05
 const DAY_MS = 86_400_000
 
 type Program = Remote<Commands>
@@ -49,6 +54,7 @@ export async function storeCase(table: Table, options: BenchOptions): Promise<vo
     await volume.close()
   }
   if (loads.has('instances')) await instances(table, options)
+  if (loads.has('outbox')) await outbox(table, join(folder, 'outbox'), options)
   if (loads.has('rows')) await rows(table, join(folder, 'rows'), countOf(options))
   rmSync(folder, { recursive: true })
 }
@@ -114,6 +120,35 @@ async function instances(table: Table, { durationMs }: BenchOptions): Promise<vo
   }
   for (const program of programs) await end(program)
   await cluster.discard()
+}
+
+async function outbox(table: Table, folder: string, { brief }: BenchOptions): Promise<void> {
+  const durationMs = brief ? 2000 : 10_000
+  for (const store of ['embedded', 'replicated']) {
+    const node = await startHighwater()
+    const program = new Remote<OutboxCommands>([OUTBOX_PROGRAM])
+    await program.call('open', [`127.0.0.1:${node.port}`], store === 'embedded' ? folder : null)
+    await program.call('orderFor', CALLERS, durationMs / 5)
+    const { sent, queued, backlogMax, drainMs } = await program.call(
+      'orderFor',
+      CALLERS,
+      durationMs,
+    )
+    table.row({
+      'outbox of': store,
+      seconds: durationMs / 1000,
+      sent,
+      queued,
+      backlog: sent - queued,
+      'largest backlog': backlogMax,
+      'empty after, ms': Math.round(drainMs),
+    })
+    if (sent - queued > BACKLOG_SHARE_MAX * sent)
+      table.miss(`The outbox of the ${store} store has not kept up with its callers`)
+    await program.call('close')
+    await program.end()
+    await node.stop()
+  }
 }
 
 async function rows(table: Table, folder: string, rowCount: number): Promise<void> {
