@@ -1,18 +1,23 @@
 /** The accounts, and the transactions on them. Any deploy may edit these: none is ever replayed. */
-import { randomUUID } from 'node:crypto'
 import { TransactionError } from 'highwater/log'
-import type { AnyStore, Transaction } from 'highwater/log'
+import type { AnyStore, Outbox, Transaction } from 'highwater/log'
 
 export type Account = { owner: string | null; cents: number }
-export type Tables = { accounts: Account }
+export type Tables = {
+  accounts: Account
+  /** The payouts that the bank has declined, by their reference. */
+  declined: Payment
+  payouts: Outbox<Payment, Verdict>
+}
 
 /** The client chooses the id, and after any failure sends the same request again. */
 export type Payment = { id: string; account: string; cents: number }
 /** What the bank gets, and lists in its statement. */
 export type Payout = Payment & { reference: string }
+export type Verdict = 'paid' | 'declined'
 
-export type Wallet = AnyStore<Tables, Payout>
-type Tx = Transaction<Tables, Payout>
+export type Wallet = AnyStore<Tables>
+type Tx = Transaction<Tables>
 
 const PAYOUT_CENTS_MAX = 5_000
 
@@ -54,12 +59,17 @@ export function payOut(wallet: Wallet, { id, account, cents }: Payment) {
     (tx) => {
       if (cents > PAYOUT_CENTS_MAX) return tx.refuse('over the limit')
       debit(tx, account, cents)
-      const reference = randomUUID()
-      tx.emit({ id, account, cents, reference })
-      return { reference }
+      // The message is stored with the debit, or not at all. Its id is the payout's reference.
+      return { reference: tx.send('payouts', { id, account, cents }) }
     },
     { id, request: { payOut: cents, account } },
   )
+}
+
+/** Gives the money back. It runs in the transaction that deletes the message, and so exactly once. */
+export function refund(tx: Tx, reference: string, payment: Payment): void {
+  book(tx, payment.account, payment.cents)
+  tx.set('declined', reference, payment)
 }
 
 /**
@@ -70,8 +80,7 @@ export async function reconcile(wallet: Wallet, { id, account, cents, reference 
   try {
     await wallet.transact(
       (tx) => {
-        const before = tx.get('accounts', account) ?? { owner: null, cents: 0 }
-        tx.set('accounts', account, { ...before, cents: before.cents - cents })
+        book(tx, account, -cents)
         return { reference }
       },
       { id, request: { payOut: cents, account } },
@@ -90,6 +99,12 @@ export async function forget(wallet: Wallet, { account }: { account: string }) {
 
 function find(tx: Tx, account: string): Account {
   return tx.get('accounts', account) ?? tx.refuse('no such account')
+}
+
+/** It never refuses, because the bank has decided already. */
+function book(tx: Tx, account: string, cents: number): void {
+  const before = tx.get('accounts', account) ?? { owner: null, cents: 0 }
+  tx.set('accounts', account, { ...before, cents: before.cents + cents })
 }
 
 function credit(tx: Tx, account: string, cents: number): number {

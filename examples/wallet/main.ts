@@ -4,10 +4,8 @@ import { join } from 'node:path'
 import Fastify from 'fastify'
 import * as embedded from 'highwater/log'
 import * as replicated from 'highwater/log/replicated'
-import { startNode } from 'highwater/node'
-import { openQueue } from 'highwater/queue'
-import { reconcile } from './ledger.ts'
-import type { Payout, Tables } from './ledger.ts'
+import { reconcile, refund } from './ledger.ts'
+import type { Payout, Tables, Verdict } from './ledger.ts'
 import { addRoutes } from './routes.ts'
 
 const { HOST = '127.0.0.1', PORT = 3000, DATA_DIR = './data-wallet' } = process.env
@@ -16,45 +14,39 @@ const { BROKERS, BANK_URL, DATABASE_URL, STATEMENT_FILE } = process.env
 // Fastify calls the last `onClose` hook first, so each part below outlasts those that use it.
 const app = Fastify({ logger: true })
 
-/** Without a cluster, the queue uses a node in this process. */
-async function startOwnNode(): Promise<readonly string[]> {
-  mkdirSync(DATA_DIR, { recursive: true })
-  const node = await startNode({ data: join(DATA_DIR, 'node') })
-  app.addHook('onClose', () => node.close())
-  return node.addresses
+/** It may run twice for one payout. The bank drops repeats by their reference. */
+async function askBank(payout: Payout, signal: AbortSignal): Promise<Verdict> {
+  if (!BANK_URL) {
+    app.log.info(payout, 'Paid out')
+    return 'paid'
+  }
+  const headers = { 'content-type': 'application/json', 'idempotency-key': payout.reference }
+  const body = JSON.stringify(payout)
+  const response = await fetch(BANK_URL, { method: 'POST', headers, body, signal })
+  const text = await response.text()
+  if (response.ok) return 'paid'
+  if (response.status === 422) return 'declined'
+  // The bank may have paid all the same, so only another attempt can tell.
+  throw new Error(`The bank says ${response.status}: ${text}`)
 }
-const brokers = BROKERS ? BROKERS.split(',') : await startOwnNode()
 
-const payouts = await openQueue<Payout>('payouts', { brokers })
-app.addHook('onClose', () => payouts.close())
-// A job may run twice. Its id is the event's, by which the bank drops repeats.
-payouts.work(
-  async ({ id, value, signal }) => {
-    if (!BANK_URL) return app.log.info({ key: id, ...value }, 'Paid out')
-    const headers = { 'content-type': 'application/json', 'idempotency-key': id }
-    const response = await fetch(BANK_URL, {
-      method: 'POST',
-      headers,
-      body: JSON.stringify(value),
-      signal,
-    })
-    const text = await response.text()
-    if (!response.ok) throw new Error(`The bank says ${response.status}: ${text}`)
-  },
-  { concurrency: 10 },
-)
-
-const settings: Pick<embedded.StoreOptions<Tables, Payout>, 'tables' | 'subscribers'> = {
-  tables: ['accounts'],
-  subscribers: {
-    async bank({ events }) {
-      for (const { id, value } of events) await payouts.add(value, { id })
+const settings: Pick<embedded.StoreOptions<Tables>, 'tables' | 'outboxes' | 'onEvent'> = {
+  tables: ['accounts', 'declined'],
+  outboxes: {
+    payouts: {
+      concurrency: 10,
+      handle: ({ id, value, signal }) => askBank({ ...value, reference: id }, signal),
+      done(tx, verdict, { id, value }) {
+        if (verdict === 'declined') refund(tx, id, value)
+      },
     },
   },
+  onEvent: ({ level, event, message }) => app.log[level]({ event }, message),
 }
+if (!BROKERS) mkdirSync(DATA_DIR, { recursive: true })
 const wallet = BROKERS
-  ? await replicated.openStore<Tables, Payout>('wallet', { ...settings, brokers })
-  : await embedded.openStore<Tables, Payout>(join(DATA_DIR, 'wallet'), settings)
+  ? await replicated.openStore<Tables>('wallet', { ...settings, brokers: BROKERS.split(',') })
+  : await embedded.openStore<Tables>(join(DATA_DIR, 'wallet'), settings)
 app.addHook('onClose', () => wallet.close())
 
 // This comes before any request, which could spend the same money again.

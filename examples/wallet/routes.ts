@@ -25,9 +25,11 @@ export function addRoutes(app: FastifyInstance, wallet: Wallet): void {
   post('/payouts', PAYMENT, payOut)
   post('/forget', { account: NAME }, forget)
 
-  app.get<{ Querystring: { after?: string } }>('/accounts', ({ query: { after } }) =>
-    wallet.sync().then(() => wallet.read((view) => view.list('accounts', { after, limit: 100 }))),
-  )
+  // `payouts` lists those that wait for the bank. Pass the last key as `after` for the next page.
+  for (const table of ['accounts', 'payouts', 'declined'] as const)
+    app.get<{ Querystring: { after?: string } }>(`/${table}`, ({ query: { after } }) =>
+      wallet.sync().then(() => wallet.read((view) => view.list(table, { after, limit: 100 }))),
+    )
   // After a failure of its disk, only a restart opens the store again.
   let failure: LogError | undefined
   app.get('/health', () => failure ?? wallet.sync().then(() => wallet.stats()))

@@ -1,11 +1,13 @@
 /** Customers who repeat each request until it has an answer, and the checks of what they were told. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 
 import { Prng } from '../../../src/base/index.ts'
 import { firstSeed } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { PATIENCE_MS } from '../deployment.ts'
+import { DECLINED_CENTS } from './site.ts'
 import type { Answer, Site } from './site.ts'
 
 export const ACCOUNTS = ['a1', 'a2', 'a3']
@@ -72,6 +74,9 @@ export class Customers {
   /** No request may be in flight. */
   async check(): Promise<void> {
     await this.#checkRepeats()
+    const isEmpty = async () =>
+      isDeepStrictEqual((await this.#ask('/payouts')).body, []) || undefined
+    await eventually('an empty outbox', isEmpty, PATIENCE_MS)
     const accounts = this.#accounts()
     const rows = Object.entries(accounts).map(([key, value]) => ({ key, value }))
     for (let turn = 0; turn < 2; turn++) {
@@ -88,9 +93,11 @@ export class Customers {
     await eventually('the projection', hasBalances, PATIENCE_MS)
 
     const { paid } = this.#site
-    const due = this.receipts.filter(isPaidOut).map(({ request }) => request)
-    await eventually('the payouts', () => paid.size >= due.length || undefined, PATIENCE_MS)
-    const textOf = ({ id, account, cents }: Receipt['request']) => `${id} ${account} ${cents}`
+    const due = this.receipts
+      .filter(isPaidOut)
+      .map(({ request, answer }) => ({ ...request, ...answer.body }))
+    const textOf = ({ id, account, cents, reference }: (typeof due)[number]) =>
+      `${id} ${account} ${cents} ${reference}`
     assert.deepEqual([...paid.values()].map(textOf).sort(), due.map(textOf).sort())
   }
 
@@ -113,7 +120,7 @@ export class Customers {
     const accounts: Record<string, Account> = {}
     const of = (name: string): Account => (accounts[name] ??= { owner: null, cents: 0 })
     for (const { path, request, answer } of this.receipts) {
-      if (answer.status !== 200) continue
+      if (answer.status !== 200 || request.cents === DECLINED_CENTS) continue
       const { account, owner, cents = 0, to = '' } = request
       of(account).cents += path === '/deposits' ? cents : -cents
       if (path === '/transfers') of(to).cents += cents
@@ -127,6 +134,6 @@ export class Customers {
   }
 }
 
-export function isPaidOut({ path, answer }: Receipt): boolean {
-  return path === '/payouts' && answer.status === 200
+export function isPaidOut({ path, request, answer }: Receipt): boolean {
+  return path === '/payouts' && answer.status === 200 && request.cents !== DECLINED_CENTS
 }

@@ -20,6 +20,9 @@ import { Project } from '../project.ts'
 
 const PACKAGES = [`fastify@${manifest.devDependencies.fastify}`, 'pg@8.23.1']
 
+/** The bank declines each payout of this amount. */
+export const DECLINED_CENTS = 6_001
+
 export type Payout = { id: string; account: string; cents: number; reference: string }
 export type Answer = { status: number; body: { reference?: string; message?: string } }
 
@@ -28,16 +31,20 @@ export class Site extends Deployment {
   readonly paid = new Map<string, Payout>()
   /** The id of the request in each call that the bank has got. */
   readonly bankCalls: string[] = []
+  /** It then answers 503, and decides nothing. */
+  isBankDown = false
   readonly #instances: { child: Child; url: string }[] = []
   readonly #programs: string
   readonly #postgres: Postgres
   #askCount = 0
-  /** It pays, and then fails one call of ten. */
+  /** It decides, and then fails one call of ten. */
   readonly #bank = createServer((request, response) => {
     const key = String(request.headers['idempotency-key'])
     const pay = (payout: Payout): void => {
-      if (!this.paid.has(key)) this.paid.set(key, payout)
-      response.writeHead(this.bankCalls.push(payout.id) % 10 === 0 ? 500 : 200).end()
+      if (this.isBankDown) return void response.writeHead(503).end()
+      const status = payout.cents === DECLINED_CENTS ? 422 : 200
+      if (status === 200 && !this.paid.has(key)) this.paid.set(key, payout)
+      response.writeHead(this.bankCalls.push(payout.id) % 10 === 0 ? 500 : status).end()
     }
     ;(json(request) as Promise<Payout>).then(pay, () => response.destroy())
   })

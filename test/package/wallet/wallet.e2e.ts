@@ -1,12 +1,12 @@
 /** `examples/wallet` from the tarball, with a real PostgreSQL. Each event takes the steps of its README. */
-import { renameSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 
 import { byDepth } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { ALL, PATIENCE_MS } from '../deployment.ts'
 import { ACCOUNTS, Customers, isPaidOut } from './customers.ts'
-import { Site } from './site.ts'
+import { DECLINED_CENTS, Site } from './site.ts'
 
 type Event = (site: Site, customers: Customers) => Promise<void>
 
@@ -14,13 +14,13 @@ type Event = (site: Site, customers: Customers) => Promise<void>
 const RICH = 'rich'
 const ownerOf = (account: string): string => `owner-of-${account}@example.com`
 
-test('an embedded wallet stays right through edited code, kill -9 and an erasure', () =>
-  live([editCode, kill, loseTables, erase]))
+test('an embedded wallet stays right through edited code, kill -9, an outage of its bank and an erasure', () =>
+  live([editCode, kill, loseBank, loseTables, erase]))
 
 test(
   'a wallet stays right through kill -9, edited code, a move to three nodes, a restore and an erasure',
   { tags: 'long' },
-  () => live([editCode, kill, move, kill, killNode, restore, erase]),
+  () => live([editCode, kill, move, kill, loseBank, killNode, restore, erase]),
 )
 
 async function live(events: readonly Event[]): Promise<void> {
@@ -68,6 +68,25 @@ async function kill(site: Site, customers: Customers): Promise<void> {
     )
 }
 
+/** The payouts wait through a crash. The bank then declines one, which is refunded once. */
+async function loseBank(site: Site, customers: Customers): Promise<void> {
+  site.isBankDown = true
+  const declined = await customers.send('/payouts', { account: RICH, cents: DECLINED_CENTS })
+  const paid = await customers.send('/payouts', { account: RICH, cents: 33 })
+  const waiting = [declined, paid].map((it) => ({
+    id: it.answer.body.reference,
+    value: it.request,
+  }))
+  expect((await site.ask('/payouts')).body).toMatchObject(waiting)
+  await customers.payDuring(async () => {
+    await site.stopInstances('SIGKILL', 1)
+    await site.startInstance()
+    site.isBankDown = false
+  })
+  const row = { key: declined.answer.body.reference, value: declined.request }
+  expect((await site.ask('/declined')).body).toEqual([row])
+}
+
 function killNode(site: Site, customers: Customers): Promise<void> {
   return customers.payDuring(async () => {
     await site.stopNodes([1], 'SIGKILL')
@@ -82,16 +101,16 @@ function loseTables(site: Site, customers: Customers): Promise<void> {
 
 function move(site: Site, customers: Customers): Promise<void> {
   return customers.payDuring(async () => {
+    // This payout still waits when the store moves.
+    site.isBankDown = true
+    await customers.send('/payouts', { account: RICH, cents: 44 })
     await site.stopInstances('SIGTERM')
-    renameSync(site.path('data-wallet/node'), site.path('node-1'))
-    site.machines = [1]
-    await site.startNodes()
-    await site.shell('highwater log move data-wallet/wallet --to wallet')
-    site.remove('data-wallet')
-    await site.stopNodes()
+    site.isBankDown = false
     site.machines = ALL
     await site.startNodes()
-    await site.shell('highwater cluster grow')
+    await site.healthy()
+    await site.shell('highwater log move data-wallet/wallet --to wallet')
+    site.remove('data-wallet')
     await site.startInstance()
     await site.startInstance()
   })
@@ -127,7 +146,7 @@ async function restore(site: Site, customers: Customers): Promise<void> {
   // The statement has missed this one. Its repeat runs anew, and the bank knows its key.
   site.bankCalls.length = 0
   const { answer } = await customers.send('/payouts', unlisted.request)
-  expect(answer.body.reference).not.toBe(unlisted.answer.body.reference)
+  expect(answer.body.reference).toBe(unlisted.answer.body.reference)
   await expect.poll(() => site.bankCalls, { timeout: PATIENCE_MS }).toContain(unlisted.request.id)
   await customers.check()
   for (const { path, request } of lost.filter((it) => !isPaidOut(it)))
