@@ -11,9 +11,9 @@ import type { SimProcess } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { check, checkEqual } from './checks.ts'
 import { OUTBOXES } from './messages.ts'
-import type { Message, Note, OutboxName } from './messages.ts'
-import type { Tables } from './model.ts'
-import type { Settings, Store, StoreScene } from './scene.ts'
+import type { Message, OutboxName } from './messages.ts'
+import type { Attempt, Conduct, Deploy, Holder, Settings, Store, StoreScene } from './scene.ts'
+import type { Note, Tables } from './tables.ts'
 import { work } from './transactions.ts'
 
 /** As the guide says. */
@@ -22,29 +22,10 @@ const OVERDUE_MS = 60_000
 /** A process has run its overdue timers so long after a pause. */
 const THAW_MS = 100
 
-export type Deploy = 'handles' | 'has no done' | 'only sends' | 'lacks it'
-
-/** One call of `handle`. It is also the result that `done` gets. */
-export interface Attempt {
-  readonly message: Message
-  readonly number: number
-  readonly signal: AbortSignal
-  readonly process: SimProcess
-  outcome: 'running' | 'returned' | 'thrown'
-  hasReachedDone?: boolean
-}
-
-/** What a handler does: it waits, with or without regard to its signal, and then returns or throws. */
-export interface Conduct {
-  readonly forMs: number
-  readonly heedsSignal?: boolean
-  readonly throws?: boolean
-}
-
 const isRunning = (it: Attempt): boolean => it.outcome === 'running' && !it.signal.aborted
 const hasSucceeded = (it?: Attempt): boolean => it?.outcome === 'returned' && !it.signal.aborted
 
-export class Handlers {
+export class Handlers implements Holder {
   readonly process: SimProcess
   readonly declared: readonly OutboxName[]
   /** Set it as soon as the store is open. */

@@ -7,14 +7,11 @@
  */
 import type { TableReader } from '../../src/embedded/index.ts'
 import { check, checkEqual } from './checks.ts'
-import type { Run, Tables } from './model.ts'
+import type { Note, Tables } from './tables.ts'
 
 /** `mails` has a concurrency of 1, and `payouts` a greater one. */
 export const OUTBOXES = ['mails', 'payouts'] as const
 export type OutboxName = (typeof OUTBOXES)[number]
-
-/** A message's value. It names the run that has sent it, and its place among that run's messages. */
-export type Note = { readonly run: number; readonly index: number }
 
 export interface Message {
   readonly outbox: OutboxName
@@ -97,11 +94,11 @@ export class Messages {
     this.#ids.add(id)
   }
 
-  /** No message was both discarded and given to `done`, or discarded twice. */
-  checkDiscards(durable: readonly Run[]): void {
+  /** Of the durable messages, none was both discarded and given to `done`, or discarded twice. */
+  checkDiscards(sent: readonly Message[], done: readonly Message[]): void {
     for (const [id, { confirmed }] of this.#discards) {
-      const sentCount = durable.flatMap(({ sent }) => sent).filter((it) => it.id === id).length
-      const doneCount = durable.filter(({ call }) => call.finishes?.id === id).length
+      const sentCount = sent.filter((it) => it.id === id).length
+      const doneCount = done.filter((it) => it.id === id).length
       const problem = `${id} was sent ${sentCount} times, done ${doneCount} and discarded ${confirmed}`
       check(confirmed + doneCount <= sentCount, 'discard', problem)
     }

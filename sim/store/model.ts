@@ -3,14 +3,13 @@
  * So any view names the run whose rows it must show, and the runs form a tree. Once a program is told
  * of a run, that one and its ancestors are durable, and all durable runs must lie on one path.
  */
-import type { Outbox, StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
+import type { StoreStats, StoreView, TableReader } from '../../src/embedded/index.ts'
 import { check, checkEqual } from './checks.ts'
 import { checkNoneIsBack, Messages } from './messages.ts'
-import type { Message, Note, OutboxName } from './messages.ts'
+import type { Message, OutboxName } from './messages.ts'
 import type { StorePlan } from './profile.ts'
+import type { Tables, Value } from './tables.ts'
 
-export type Value = { readonly parts: readonly string[] }
-export type Tables = { rows: Value; meta: number; mails: Outbox<Note>; payouts: Outbox<Note> }
 export type Rows = ReadonlyMap<string, Value>
 
 /** A call of `transact`, or one run of `done`. */
@@ -244,7 +243,11 @@ export class Model {
   }
 
   checkDiscards(): void {
-    this.messages.checkDiscards(this.#durable.slice(1).map(({ number }) => this.run(number)))
+    const runs = this.#durable.slice(1).map(({ number }) => this.run(number))
+    this.messages.checkDiscards(
+      runs.flatMap(({ sent }) => sent),
+      runs.flatMap(({ call }) => call.finishes ?? []),
+    )
   }
 
   #lasting(messages: readonly Message[]): Message[] {

@@ -2,13 +2,40 @@ import type { AnyStore, LogError, LogEvent } from '../../src/embedded/index.ts'
 import type { StoreSettings } from '../../src/store/index.ts'
 import type { SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
-import type { Attempt, Conduct, Deploy, Handlers } from './handlers.ts'
+import type { Message } from './messages.ts'
 import { Model } from './model.ts'
-import type { Tables } from './model.ts'
 import type { StorePlan } from './profile.ts'
+import type { Tables } from './tables.ts'
 
 export type Store = AnyStore<Tables, string> & { readonly log: { readonly start: number } }
 export type Settings = StoreSettings<Tables, string> & { onEvent: (event: LogEvent) => void }
+
+/** How a program declares an outbox. */
+export type Deploy = 'handles' | 'has no done' | 'only sends' | 'lacks it'
+
+/** One call of `handle`. It is also the result that `done` gets. */
+export interface Attempt {
+  readonly message: Message
+  readonly number: number
+  readonly signal: AbortSignal
+  readonly process: SimProcess
+  outcome: 'running' | 'returned' | 'thrown'
+  hasReachedDone?: boolean
+}
+
+/** What a handler does: it waits, with or without regard to its signal, and then returns or throws. */
+export interface Conduct {
+  readonly forMs: number
+  readonly heedsSignal?: boolean
+  readonly throws?: boolean
+}
+
+/** The opening of a store whose handler runs. */
+export interface Holder {
+  readonly process: SimProcess
+  /** When its `close` ended. */
+  readonly closedMs: number | null
+}
 
 /** What differs between the two logs. */
 export interface Host {
@@ -41,7 +68,7 @@ export class StoreScene {
   /** Once it is set, all programs are deployed so, and neither their handlers nor `done` fail by chance. */
   deploy: Deploy | null = null
   /** Lets a story decide what each handler does. */
-  direct: ((handlers: Handlers) => Conduct) | null = null
+  direct: ((holder: Holder) => Conduct) | null = null
 
   constructor(world: World, plan: StorePlan, host: Host) {
     this.world = world

@@ -2,11 +2,10 @@
 import { present } from '../../src/base/index.ts'
 import type { Poller } from '../poller.ts'
 import { check } from './checks.ts'
-import type { Conduct, Deploy, Handlers } from './handlers.ts'
 import { OUTBOXES } from './messages.ts'
 import type { Story } from './profile.ts'
 import type { Program } from './program.ts'
-import type { StoreScene } from './scene.ts'
+import type { Conduct, Deploy, Holder, StoreScene } from './scene.ts'
 
 /** How soon another instance goes on. A holder that fails steps aside ever more rarely. */
 const TAKEOVER_MS = { kill: 10_000, pause: 10_000, close: 1_000, fail: Infinity }
@@ -44,17 +43,17 @@ async function replaceHolder(
   const prng = world.prng('takeover')
   // A paused holder wakes up with a result at hand, or with a handler that still runs.
   const forMs = { kill: 1, pause: prng.pick([1, 9_000]), close: 6_000, fail: 0 }[story]
-  const seen: { holder?: Handlers; struckMs?: number; replacedMs?: number } = {}
-  const strike = ({ process }: Handlers): void => {
+  const seen: { holder?: Holder; struckMs?: number; replacedMs?: number } = {}
+  const strike = ({ process }: Holder): void => {
     seen.struckMs = world.nowMs
     if (story === 'kill') process.kill()
     if (story === 'pause') process.freeze()
     if (story === 'close') programs.find((it) => it.process === process)?.reopen()
   }
-  scene.direct = (handlers): Conduct => {
-    if (seen.holder === undefined) world.schedule(0, 'nemesis: strike', () => strike(handlers))
-    seen.holder ??= handlers
-    if (handlers === seen.holder) return { forMs, throws: story === 'fail' }
+  scene.direct = (opening): Conduct => {
+    if (seen.holder === undefined) world.schedule(0, 'nemesis: strike', () => strike(opening))
+    seen.holder ??= opening
+    if (opening === seen.holder) return { forMs, throws: story === 'fail' }
     seen.replacedMs ??= world.nowMs
     return { forMs: prng.pick([0, 100]) }
   }

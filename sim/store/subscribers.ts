@@ -5,8 +5,9 @@ import type { StoredTransaction, Subscriber } from '../../src/embedded/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { Clock } from '../../src/io/index.ts'
 import { check, checkEqual } from './checks.ts'
-import type { Run, Tables } from './model.ts'
+import type { Run } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
+import type { Tables } from './tables.ts'
 
 /** True for a transaction that has only deleted a message. Subscribers get it for its position. */
 function isEmpty({ writes, events }: StoredTransaction<Tables, string>): boolean {

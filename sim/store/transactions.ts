@@ -8,8 +8,9 @@ import { check, checkEqual } from './checks.ts'
 import { rowsOf } from './messages.ts'
 import type { Message, OutboxName } from './messages.ts'
 import { grows, listOf } from './model.ts'
-import type { Call, Rows, Run, Tables, Value } from './model.ts'
+import type { Call, Rows, Run } from './model.ts'
 import type { Store, StoreScene } from './scene.ts'
+import type { Tables, Value } from './tables.ts'
 
 const KEYS = [
   'a',
