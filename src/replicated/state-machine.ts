@@ -566,7 +566,10 @@ export class ReplicatedMachine<
   /** Of the state at the call. Its data can be read afterwards only if `onTaken` holds it. */
   async #takeSnapshot(
     isOwn: boolean,
-    { keepsRecords = false, onTaken = (_: DueSnapshot): void => {} } = {},
+    {
+      keepsRecords = false,
+      onTaken,
+    }: { keepsRecords?: boolean; onTaken?: (it: DueSnapshot) => void } = {},
   ): Promise<DueSnapshot> {
     this.#status.throwIfFailed()
     const applied = this.#applied
@@ -582,7 +585,7 @@ export class ReplicatedMachine<
       keepsRecords,
       data: data instanceof Promise ? await data : data,
     }
-    onTaken(snapshot)
+    onTaken?.(snapshot)
     await this.#snapshotter.request(snapshot, isOwn)
     applied.noteSnapshot(snapshot.offset, snapshot.data.sizeBytes)
     if (isOwn) this.#shrinking.check()

@@ -130,7 +130,7 @@ test('a store that refuses writes takes them again as soon as the disk has grown
 })
 
 test('a full disk keeps the older snapshot while the newest is damaged', () => {
-  const { volume, open, set, fill, run } = shop({ snapshotBytes: 64 * MIB })
+  const { volume, events, open, set, fill, run } = shop({ snapshotBytes: 64 * MIB })
   return run(async () => {
     const store = await open()
     for (const count of [32, 33]) {
@@ -141,6 +141,7 @@ test('a full disk keeps the older snapshot while the newest is damaged', () => {
     volume.capacityBytes = volume.usedBytes
     expect(await answerOf(set(store, 33))).toBe('NO_SPACE')
     await store.close()
+    expect(events).not.toContain('log.snapshot.single')
     volume.capacityBytes = 64 * MIB
     expect((await open()).stats().rowCount).toBe(33)
   })

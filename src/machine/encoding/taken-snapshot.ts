@@ -49,7 +49,7 @@ export class FrozenSnapshot implements TakenSnapshot {
   /** Throws LogError TOO_LARGE. */
   async *chunks(): AsyncGenerator<Buffer, void> {
     const slice = new TimeSlice(this.#clock, 'background')
-    yield this.#header
+    if (this.#header.length > 0) yield this.#header
     this.#assertHeld()
     let sizeBytes = 0
     for (const part of this.#frozen.parts()) {
