@@ -215,3 +215,21 @@ describe('with a second instance', { tags: 'ci' }, () => {
     }),
   )
 })
+
+test(
+  'a sole instance steps aside ever more rarely for a message that keeps failing',
+  { tags: 'ci' },
+  replicated(async ({ open, world, io }) => {
+    const startsMs: number[] = []
+    const receiver = new Receiver(({ value }) => {
+      if (value === 'X') failing()
+      startsMs.push(io.clock.monotonicMs())
+      return world.sleep(500)
+    })
+    await send(await open(receiver.options({ concurrency: 2 })), `X${'a'.repeat(1300)}`)
+    await world.sleep(300_000)
+    const pauses = startsMs.filter((atMs, index) => atMs - (startsMs[index - 1] ?? atMs) > 1000)
+    // After 3, 6, 12, 24, 48 and 96 s. The message itself has failed 17 times or more.
+    expect([pauses.length, startsMs.length > 1150]).toEqual([6, true])
+  }),
+)
