@@ -88,6 +88,7 @@ export type {
   Row,
   RowKey,
   RowWrite,
+  SendOptions,
   StoredTransaction,
   StoreEraseOptions,
   StoreSettings,

@@ -57,6 +57,16 @@ export interface WaitingMessage<Value> extends Row<Value> {
   readonly sequence: number
 }
 
+/** Any other option is refused. */
+export interface SendOptions {
+  /**
+   * Tells this message from the others that its transaction sends to the outbox, such as 'fee' or a
+   * recipient. If the request is applied again after a restore, the same part gets the same id. Messages
+   * without a part are told apart by their order.
+   */
+  readonly part?: string
+}
+
 /** What the handler of an outbox gets. */
 export interface OutboxMessage<Value> {
   /**
@@ -172,6 +182,7 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
   send<Name extends keyof Tables & string>(
     outbox: Name,
     value: Frozen<MessageOf<Tables[Name]>>,
+    options?: SendOptions,
   ): string
   /** Stores a JSON value for the subscribers. Throws LogError INVALID if the store has none. */
   emit(event: Frozen<Event>): void

@@ -14,6 +14,7 @@ export type {
   Row,
   RowKey,
   RowWrite,
+  SendOptions,
   StoredTransaction,
   StoreEraseOptions,
   StoreStats,

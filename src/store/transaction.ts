@@ -1,7 +1,7 @@
 /** Implements {@link Transaction}: one run of a function, on the state and the pending writes. */
 import { LogError } from '../log/index.ts'
-import type { ListOptions, Transaction } from './contracts.ts'
-import { invalid, TransactionError } from './errors.ts'
+import type { ListOptions, SendOptions, Transaction } from './contracts.ts'
+import { invalid, refuseUnknown, TransactionError } from './errors.ts'
 import type { Write } from './format.ts'
 import type { StoreHost } from './host.ts'
 import {
@@ -87,8 +87,8 @@ export class Run extends Rows {
   #failure: unknown = null
   /** What the ids of its messages derive from. Without it they are random. */
   #origin: string | undefined
-  /** By outbox: how many messages it has sent. */
-  #sentCounts: Map<string, number> | undefined
+  /** By outbox: how many messages it has sent without a part, and the parts of the others. */
+  #sent: Map<string, { count: number; readonly parts: Set<string> }> | undefined
 
   constructor(context: RunContext) {
     super(context.state, context.settings.tables, context.settings.outboxes)
@@ -204,8 +204,7 @@ export class Run extends Rows {
       set: (table, key, value, options?: unknown) =>
         this.#guard(() => this.#set(table, key, value, options)),
       delete: (table: string, key: string) => this.#guard(() => this.#delete(table, key)),
-      send: (outbox, value, options?: unknown) =>
-        this.#guard(() => this.#send(outbox, value, options)),
+      send: (outbox, value, options) => this.#guard(() => this.#send(outbox, value, options)),
       emit: (event) => this.#guard(() => this.#emit(event)),
       refuse: (reason) => this.#guard(() => this.#refuse(reason)),
     }
@@ -233,22 +232,16 @@ export class Run extends Rows {
     this.#write(table, key, undefined)
   }
 
-  #send(outbox: string, value: unknown, options: unknown): string {
+  #send(outbox: string, value: unknown, options: SendOptions = {}): string {
     const { settings, io } = this.#context
     const action = `send to '${outbox}'`
     checkOutbox(action, settings.outboxes, outbox)
-    if (options !== undefined)
-      throw invalid(
-        action,
-        'send takes no options. For a delay, let the handler add a job to a queue',
-      )
     const text = textOf(value, action)
-    const index = this.#sentCounts?.get(outbox) ?? 0
-    ;(this.#sentCounts ??= new Map()).set(outbox, index + 1)
+    const part = this.#partOf(action, outbox, options)
     const id =
       this.#origin === undefined
         ? Buffer.from(io.entropy.randomBytes(16)).toString('hex')
-        : derivedId(this.state.storeId, this.#origin, outbox, index)
+        : derivedId(this.state.storeId, this.#origin, outbox, part)
     const sequence = nextSequence(
       Number(this.textAt(SEQUENCES_TABLE, outbox) ?? 0),
       io.clock.wallMs(),
@@ -256,6 +249,23 @@ export class Run extends Rows {
     this.#write(SEQUENCES_TABLE, outbox, String(sequence))
     this.#write(outboxTable(outbox), messageKey(sequence, id), text)
     return id
+  }
+
+  /** What tells a new message from the others of this run: its part, or else its number. */
+  #partOf(action: string, outbox: string, options: SendOptions): string | number {
+    refuseUnknown(action, options, { part: true })
+    const sent = this.#sent?.get(outbox) ?? { count: 0, parts: new Set<string>() }
+    ;(this.#sent ??= new Map()).set(outbox, sent)
+    if (!('part' in options)) return sent.count++
+    const { part } = options
+    if (typeof part !== 'string') throw invalid(action, `part is ${typeof part}, need a string`)
+    if (sent.parts.has(part))
+      throw invalid(
+        action,
+        'this transaction has sent that part already. Give each message its own',
+      )
+    sent.parts.add(part)
+    return part
   }
 
   #remove(removal: Removal): RemovalOutcome {

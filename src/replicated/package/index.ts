@@ -71,6 +71,7 @@ export type {
   Row,
   RowKey,
   RowWrite,
+  SendOptions,
   StoredTransaction,
   StoreEraseOptions,
   StoreSettings,

@@ -48,11 +48,17 @@ export function nextSequence(last: number, wallMs: number): number {
 }
 
 /**
- * An id that is the same each time its transaction runs, also after a restore.
+ * An id that is the same each time its transaction runs, also after a restore. The value is left out: it
+ * may contain the time or a new order number, and the receiver would then act twice for one request.
  *
  * @param origin the hash of the transaction's request, or the id of the message whose `done` it runs
- * @param index counts what the transaction has sent to this outbox before
+ * @param part as the program has named it, or else how many unnamed messages came before in this outbox
  */
-export function derivedId(storeId: string, origin: string, outbox: string, index: number): string {
-  return sha256(`${storeId},${origin},${outbox},${index}`, 'hex').slice(0, 32)
+export function derivedId(
+  storeId: string,
+  origin: string,
+  outbox: string,
+  part: string | number,
+): string {
+  return sha256(`${storeId},${origin},${outbox},${JSON.stringify(part)}`, 'hex').slice(0, 32)
 }

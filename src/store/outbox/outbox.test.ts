@@ -475,12 +475,14 @@ test.each<[string, (tx: Tx) => unknown, string]>([
   ['its stored table', (tx) => tx.delete('outbox:mails' as 'things', 'a'), 'the option tables has'],
   ['an id as after', (tx) => tx.list('mails', { after: tx.send('mails', 'a') }), 'not the id'],
   ['an id as prefix', (tx) => tx.count('mails', { prefix: tx.send('mails', 'a') }), 'not the id'],
+  ['a part twice', (tx) => ['a', 'b'].map((it) => tx.send('mails', it, { part: 'p' })), 'already'],
+  ['a missing part', (tx) => tx.send('mails', 'a', { part: undefined as never }), 'is undefined'],
   ['a send to a table', (tx) => tx.send('things', 'a'), 'the option outboxes has mails'],
   ['a message that is no JSON', (tx) => tx.send('mails', undefined as never), 'JSON cannot keep'],
   [
     'a delay',
     (tx) => tx.send(...(['mails', 'a', { delay: 1 }] as unknown as ['mails', 'a'])),
-    'takes no options',
+    "it has no option 'delay'",
   ],
 ])('a transaction with an outbox refuses %s', (_, work, message) =>
   embedded(async ({ open }) => {
@@ -520,5 +522,25 @@ test(
       { value: 'b' },
       { value: 'c' },
     ])
+  }),
+)
+
+test(
+  'a request that is applied again gives each part its id, whatever else it sends now',
+  embedded(async ({ open, world }) => {
+    const store = await open({ ...SENDS_ONLY, keepIdsMs: 1000 })
+    const apply = (work: (tx: Tx) => string[]) => store.transact(work, { id: 'r1', request: null })
+    const [charge, ada] = await apply((tx) => [
+      tx.send('mails', 'charge at 10:00'),
+      tx.send('mails', 'hi', { part: 'ada' }),
+    ])
+    await world.until(() => store.stats().idCount === 0)
+    const again = await apply((tx) => [
+      tx.send('mails', 'fee', { part: '0' }),
+      tx.send('mails', 'hi', { part: 'bob' }),
+      tx.send('mails', 'hi', { part: 'ada' }),
+      tx.send('mails', 'charge at 10:05'),
+    ])
+    expect([again.slice(2), new Set(again).size]).toEqual([[ada, charge], 4])
   }),
 )
