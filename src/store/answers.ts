@@ -92,7 +92,7 @@ export class Answers {
       const { pages } = group
       Object.assign(group, { pages: [], sizeBytes: 0 })
       this.entries.drop(pages, (entry) =>
-        this.add(group, entry.point(entry.bytes, entry.start, entry.keyBytes, 0)),
+        this.add(group, entry.point(entry.slab, entry.start, entry.keyBytes, 0)),
       )
     }
   }

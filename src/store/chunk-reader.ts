@@ -1,6 +1,8 @@
 /** Reads the entries of a snapshot's line as bytes. A string for each would double the time to open. */
+import { isPlainWord } from './chunk-writer.ts'
 import type { Owner } from './chunk-writer.ts'
 import { Entry } from './pages/entry.ts'
+import type { Slab } from './pages/pool.ts'
 
 const QUOTE = 0x22
 const COMMA = 0x2c
@@ -21,22 +23,27 @@ class Strings {
   /** The last string could be copied: it needs no more than that its backslashes are dropped. */
   isPlain = true
   readonly #line: Buffer
+  readonly #view: DataView
   #start = 0
   #at: number
 
   constructor(line: Buffer, at: number) {
     this.#line = line
+    this.#view = new DataView(line.buffer, line.byteOffset, line.length)
     this.#at = at
   }
 
   /** Copies the next string, and returns where the copy ends. A byte from `refused` on is not plain. */
-  copyNext(target: Buffer, start: number, refused: number): number {
+  copyNext({ view: target }: Slab, start: number, refused: number): number {
     const line = this.#line
+    const source = this.#view
     let at = (this.#start = this.#at)
     let to = start
     let isPlain = true
     if (!this.hasMore || line[at++] !== QUOTE) throw malformed()
     for (const end = line.length - 2; ;) {
+      for (; at + 4 < end && isPlainWord(source.getInt32(at, true)); at += 4, to += 4)
+        target.setInt32(to, source.getInt32(at, true), true)
       if (at >= end) throw malformed()
       let byte = line[at++] as number
       if (byte === QUOTE) break
@@ -44,7 +51,7 @@ class Strings {
         byte = line[at++] as number
         if (byte !== QUOTE && byte !== BACKSLASH) isPlain = false
       } else if (byte >= refused) isPlain = false
-      target[to++] = byte
+      target.setUint8(to++, byte)
     }
     this.hasMore = line[at] === COMMA
     if (!this.hasMore && line[at] !== CLOSING_BRACKET) throw malformed()
@@ -69,10 +76,10 @@ export function readChunk(line: Buffer, adderOf: (owner: Owner) => (entry: Entry
   const { owner, keys, values } = chunk
   const add = adderOf(owner)
   while (keys.hasMore || values.hasMore) {
-    const bytes = entry.scratch.reserve(chunk.sizeBytes)
-    const keyEnd = keys.copyNext(bytes, 0, ASTRAL_LEAD)
-    const end = values.copyNext(bytes, keyEnd, 0x100)
-    if (keys.isPlain && values.isPlain) add(entry.point(bytes, 0, keyEnd, end - keyEnd))
+    const slab = entry.scratch.reserve(chunk.sizeBytes)
+    const keyEnd = keys.copyNext(slab, 0, ASTRAL_LEAD)
+    const end = values.copyNext(slab, keyEnd, 0x100)
+    if (keys.isPlain && values.isPlain) add(entry.point(slab, 0, keyEnd, end - keyEnd))
     else add(entry.encode(keys.parseLast(), values.parseLast()))
   }
 }

@@ -5,6 +5,7 @@
 import { Entry, Scratch } from './pages/entry.ts'
 import type { Memory } from './pages/memory.ts'
 import { Page } from './pages/page.ts'
+import type { Slab } from './pages/pool.ts'
 
 /** A chunk ends with the entry that reaches either. The length is in UTF-16 code units. */
 const CHUNK_ENTRIES = 512
@@ -17,6 +18,14 @@ const SURROGATE_LEAD = 0xed
 
 export type Owner = { table: string } | { keepIdsMs: number } | { deadlineMs: number }
 
+/** Whether all four bytes are ASCII that JSON does not escape. */
+export function isPlainWord(word: number): boolean {
+  // A subtraction sets the highest bit of a byte that is below the byte subtracted.
+  const quotes = (word ^ 0x2222_2222) - 0x0101_0101
+  const backslashes = (word ^ 0x5c5c_5c5c) - 0x0101_0101
+  return ((word | (word - 0x2020_2020) | quotes | backslashes) & 0x8080_8080) === 0
+}
+
 /** The items of a JSON array of strings, each with a comma after it. */
 class Strings {
   /** Of the strings themselves. */
@@ -26,19 +35,21 @@ class Strings {
 
   /** Returns a view on the items without the last comma, and begins anew. */
   take(): Buffer {
-    const items = this.#scratch.bytes.subarray(0, this.#sizeBytes - 1)
+    const items = this.#scratch.slab.bytes.subarray(0, this.#sizeBytes - 1)
     this.length = this.#sizeBytes = 0
     return items
   }
 
   /** Returns false, and adds nothing, if it finds a control character or the byte `refused`. */
-  addBytes(source: Buffer, start: number, end: number, refused: number): boolean {
+  addBytes({ view: source }: Slab, start: number, end: number, refused: number): boolean {
     let to = this.#sizeBytes
-    const bytes = this.#scratch.reserve(to + 2 * (end - start) + 3, to)
+    const { bytes, view } = this.#scratch.reserve(to + 2 * (end - start) + 3, to)
     let length = end - start
     bytes[to++] = QUOTE
     for (let at = start; at < end; at++) {
-      const byte = source[at] as number
+      for (; at + 4 < end && isPlainWord(source.getInt32(at, true)); at += 4, to += 4)
+        view.setInt32(to, source.getInt32(at, true), true)
+      const byte = source.getUint8(at)
       if (byte >= 0x80) {
         if (byte === refused) return false
         if (byte < 0xc0) length -= 1
@@ -56,7 +67,7 @@ class Strings {
 
   addString(text: string): void {
     const item = `${JSON.stringify(text)},`
-    const bytes = this.#scratch.reserve(this.#sizeBytes + 3 * item.length, this.#sizeBytes)
+    const { bytes } = this.#scratch.reserve(this.#sizeBytes + 3 * item.length, this.#sizeBytes)
     this.#sizeBytes += bytes.write(item, this.#sizeBytes)
     this.length += text.length
   }
@@ -87,9 +98,9 @@ function fillChunk(memory: Memory, pageIds: Int32Array, next: { at: number; inde
     count++
   ) {
     page ??= new Page(memory, pageIds[next.at] as number)
-    const { bytes, start, keyEnd, end } = page.read(next.index++, entry)
-    if (!keys.addBytes(bytes, start, keyEnd, SURROGATE_LEAD)) keys.addString(entry.key())
-    if (!values.addBytes(bytes, keyEnd, end, -1)) values.addString(entry.value())
+    const { slab, start, keyEnd, end } = page.read(next.index++, entry)
+    if (!keys.addBytes(slab, start, keyEnd, SURROGATE_LEAD)) keys.addString(entry.key())
+    if (!values.addBytes(slab, keyEnd, end, -1)) values.addString(entry.value())
     if (next.index < page.count) continue
     page = null
     next.index = 0

@@ -80,10 +80,7 @@ export function stateDecoder(check?: (state: StoreState) => void): StateDecoder<
 }
 
 function adderOf(state: StoreState, owner: Owner): (entry: Entry) => void {
-  if ('table' in owner) {
-    const rows = state.tableOf(owner.table)
-    return (entry) => rows.append(entry)
-  }
+  if ('table' in owner) return state.tableOf(owner.table).appender()
   const { answers } = state
   const group =
     'deadlineMs' in owner

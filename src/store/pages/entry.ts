@@ -4,34 +4,41 @@
  * The value is UTF-8. The key is CESU-8, which encodes each UTF-16 code unit by itself. So the bytes
  * of keys sort as JavaScript's strings do, and a lone surrogate stays what it is.
  */
+import { newSlab } from './pool.ts'
+import type { Slab } from './pool.ts'
 
 const CAPACITY_MIN = 4096
 /** A larger buffer is not kept for the next use. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024
 /** Below this, a loop is faster than a call into the runtime. */
-const SHORT_BYTES = 32
+const SHORT_BYTES = 128
 
 /** A buffer that is used again and again, by code that does not wait in between. */
 export class Scratch {
-  bytes = Buffer.alloc(0)
+  slab = newSlab(0)
 
   /** Makes room for `sizeBytes`, and keeps the first `keptBytes`. */
-  reserve(sizeBytes: number, keptBytes = 0): Buffer {
-    const { bytes } = this
-    if (sizeBytes <= bytes.length && (keptBytes > 0 || bytes.length <= KEPT_BYTES_MAX)) return bytes
-    this.bytes = Buffer.alloc(Math.max(CAPACITY_MIN, sizeBytes, 2 * keptBytes))
-    bytes.copy(this.bytes, 0, 0, keptBytes)
-    return this.bytes
+  reserve(sizeBytes: number, keptBytes = 0): Slab {
+    const { bytes } = this.slab
+    if (sizeBytes <= bytes.length && (keptBytes > 0 || bytes.length <= KEPT_BYTES_MAX))
+      return this.slab
+    this.slab = newSlab(Math.max(CAPACITY_MIN, sizeBytes, 2 * keptBytes))
+    bytes.copy(this.slab.bytes, 0, 0, keptBytes)
+    return this.slab
   }
 }
 
-/** The key lies in `bytes` from `start` to `keyEnd`, and the value from there to `end`. */
+/** The key lies in `slab` from `start` to `keyEnd`, and the value from there to `end`. */
 export class Entry {
-  bytes: Buffer = Buffer.alloc(0)
+  readonly scratch = new Scratch()
+  slab = this.scratch.slab
   start = 0
   keyEnd = 0
   end = 0
-  readonly scratch = new Scratch()
+
+  get bytes(): Buffer {
+    return this.slab.bytes
+  }
 
   get keyBytes(): number {
     return this.keyEnd - this.start
@@ -54,7 +61,8 @@ export class Entry {
 
   /** @param value has no lone surrogate, as no result of `JSON.stringify` has */
   encode(key: string, value = ''): this {
-    const bytes = this.scratch.reserve(3 * (key.length + value.length))
+    const slab = this.scratch.reserve(3 * (key.length + value.length))
+    const { bytes } = slab
     let at = 0
     for (let index = 0; index < key.length; index++) {
       const unit = key.charCodeAt(index)
@@ -68,11 +76,11 @@ export class Entry {
         bytes[at++] = 0x80 | (unit & 0x3f)
       }
     }
-    return this.point(bytes, 0, at, value === '' ? 0 : bytes.write(value, at))
+    return this.point(slab, 0, at, value === '' ? 0 : bytes.write(value, at))
   }
 
-  point(bytes: Buffer, start: number, keyBytes: number, valueBytes: number): this {
-    this.bytes = bytes
+  point(slab: Slab, start: number, keyBytes: number, valueBytes: number): this {
+    this.slab = slab
     this.start = start
     this.keyEnd = start + keyBytes
     this.end = start + keyBytes + valueBytes
@@ -80,20 +88,29 @@ export class Entry {
   }
 
   /** Negative if the key in these bytes comes before this entry's key, and 0 if they are equal. */
-  orderOf(other: Buffer, otherStart: number, otherBytes: number): number {
-    const { bytes, start, keyBytes } = this
+  orderOf(other: DataView, otherStart: number, otherBytes: number): number {
+    const { start, keyBytes } = this
+    const { view } = this.slab
     const common = Math.min(keyBytes, otherBytes)
-    for (let index = 0; index < common; index++) {
-      const order = (other[otherStart + index] as number) - (bytes[start + index] as number)
+    let at = 0
+    while (at + 4 <= common && other.getInt32(otherStart + at) === view.getInt32(start + at))
+      at += 4
+    for (; at < common; at++) {
+      const order = other.getUint8(otherStart + at) - view.getUint8(start + at)
       if (order !== 0) return order
     }
     return otherBytes - keyBytes
   }
 }
 
-export function copyBytes(from: Buffer, start: number, to: Buffer, at: number, size: number): void {
-  if (size > SHORT_BYTES) from.copy(to, at, start, start + size)
-  else for (let index = 0; index < size; index++) to[at + index] = from[start + index] as number
+export function copyBytes(from: Slab, start: number, to: Slab, at: number, size: number): void {
+  if (size > SHORT_BYTES) return void from.bytes.copy(to.bytes, at, start, start + size)
+  const source = from.view
+  const target = to.view
+  let done = 0
+  for (; done + 4 <= size; done += 4)
+    target.setInt32(at + done, source.getInt32(start + done, true), true)
+  for (; done < size; done++) target.setUint8(at + done, source.getUint8(start + done))
 }
 
 function decodeCesu(bytes: Buffer, start: number, end: number): string {

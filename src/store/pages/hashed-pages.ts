@@ -173,10 +173,14 @@ function homeOf(hash: number, slots: Int32Array): number {
   return 2 * Math.floor(((hash >>> INDEX_BITS) * (slots.length / 2)) / HASH_RANGE)
 }
 
-/** FNV-1a, with its high bits folded into the low ones. The keys are hashes already, so nobody can aim them. */
-function hashOf({ bytes, start, keyEnd }: Entry): number {
-  let hash = 0x811c_9dc5 | 0
-  for (let at = start; at < keyEnd; at++)
-    hash = Math.imul(hash ^ (bytes[at] as number), 0x0100_0193)
-  return hash ^ (hash >>> 16)
+/** The keys are hashes already, so a simple mix will do. */
+function hashOf({ slab: { view }, start, keyEnd }: Entry): number {
+  let hash = 0
+  for (let at = start; at < keyEnd;) {
+    const isWord = at + 4 <= keyEnd
+    hash = Math.imul(hash ^ (isWord ? view.getInt32(at, true) : view.getUint8(at)), 0x9e37_79b1)
+    hash ^= hash >>> 15
+    at += isWord ? 4 : 1
+  }
+  return hash
 }

@@ -45,7 +45,7 @@ export interface Insertion {
 export class Page {
   readonly id: number
   readonly #memory: Memory
-  readonly #bytes: Buffer
+  readonly #slab: Slab
   readonly #view: DataView
   readonly #start: number
 
@@ -57,7 +57,7 @@ export class Page {
   ) {
     this.id = id
     this.#memory = memory
-    this.#bytes = slab.bytes
+    this.#slab = slab
     this.#view = slab.view
     this.#start = start
   }
@@ -102,7 +102,7 @@ export class Page {
       for (let count = 0; doneBytes < goalBytes; count++) {
         const cell = cells[index++] as number
         const size = output.#sizeOf(cell)
-        slab.bytes.copyWithin(output.#addCell(count, size), cell, cell + size)
+        copyBytes(slab, cell, slab, output.#addCell(count, size), size)
         doneBytes += SLOT_BYTES + size
       }
       newIds.push(output.#copyTo(new Page(memory, memory.pages.allocate())).id)
@@ -131,7 +131,7 @@ export class Page {
     const cell = this.#cellAt(index)
     const keyBytes = this.#numberAt(cell)
     if (keyBytes === LARGE) return this.#readLarge(cell, entry, this.valueBytesAt(index))
-    return entry.point(this.#bytes, cell + CELL_HEAD_BYTES, keyBytes, this.#numberAt(cell + 2))
+    return entry.point(this.#slab, cell + CELL_HEAD_BYTES, keyBytes, this.#numberAt(cell + 2))
   }
 
   /** As {@link read}, but the value may be missing. */
@@ -153,7 +153,7 @@ export class Page {
     const cell = this.#cellAt(index)
     const keyBytes = this.#numberAt(cell)
     if (keyBytes === LARGE) return this.#orderOfLarge(cell, entry)
-    return entry.orderOf(this.#bytes, cell + CELL_HEAD_BYTES, keyBytes)
+    return entry.orderOf(this.#view, cell + CELL_HEAD_BYTES, keyBytes)
   }
 
   /** For sorted entries: the index of the key, or else `~index` of the first entry after it. */
@@ -179,28 +179,32 @@ export class Page {
   }
 
   insert(index: number, entry: Entry): void {
-    const { bytes, start, end, keyBytes, valueBytes } = entry
+    const { slab, start, end, keyBytes, valueBytes } = entry
     const inlineBytes = inlineBytesOf(end - start)
     const isLarge = inlineBytes < end - start
     const cell = this.#addCell(index, cellBytesOf(entry))
     this.#setNumber(cell, isLarge ? LARGE : keyBytes)
     this.#setNumber(cell + 2, isLarge ? inlineBytes : valueBytes)
-    copyBytes(bytes, start, this.#bytes, cell + CELL_HEAD_BYTES, inlineBytes)
+    copyBytes(slab, start, this.#slab, cell + CELL_HEAD_BYTES, inlineBytes)
     if (!isLarge) return
     const tail = this.#tailOf(cell)
     this.#view.setInt32(tail, keyBytes, true)
     this.#view.setInt32(tail + 4, valueBytes, true)
-    this.#view.setInt32(tail + 8, this.#memory.writeChain(bytes, start + inlineBytes, end), true)
+    this.#view.setInt32(
+      tail + 8,
+      this.#memory.writeChain(slab.bytes, start + inlineBytes, end),
+      true,
+    )
   }
 
   /** Overwrites the value at `index` if the new one fits into its cell. The keys are equal. */
-  overwrite(index: number, { bytes, keyEnd, keyBytes, valueBytes }: Entry): boolean {
+  overwrite(index: number, { slab, keyEnd, keyBytes, valueBytes }: Entry): boolean {
     const cell = this.#cellAt(index)
     const spareBytes = this.#numberAt(cell + 2) - valueBytes
     if (this.#numberAt(cell) === LARGE || spareBytes < 0) return false
     this.#setNumber(cell + 2, valueBytes)
     this.#setNumber(this.#start + HEADER.usedBytes, this.usedBytes - spareBytes)
-    copyBytes(bytes, keyEnd, this.#bytes, cell + CELL_HEAD_BYTES + keyBytes, valueBytes)
+    copyBytes(slab, keyEnd, this.#slab, cell + CELL_HEAD_BYTES + keyBytes, valueBytes)
     return true
   }
 
@@ -209,7 +213,7 @@ export class Page {
     const { count, usedBytes } = this
     const cell = this.#cellAt(index)
     if (this.#numberAt(cell) === LARGE) this.#memory.releaseChain(this.#chainOf(cell))
-    this.#bytes.copyWithin(this.#slotAt(index), this.#slotAt(index + 1), this.#slotAt(count))
+    this.#slab.bytes.copyWithin(this.#slotAt(index), this.#slotAt(index + 1), this.#slotAt(count))
     this.#setNumber(this.#start + HEADER.count, count - 1)
     this.#setNumber(this.#start + HEADER.usedBytes, usedBytes - SLOT_BYTES - this.#sizeOf(cell))
   }
@@ -227,7 +231,7 @@ export class Page {
     const cellsStart = this.#cellsStart() - size
     assert(this.#slotAt(count + 1) <= this.#start + cellsStart, 'A cell fits into its page')
     if (index < count)
-      this.#bytes.copyWithin(this.#slotAt(index + 1), this.#slotAt(index), this.#slotAt(count))
+      this.#slab.bytes.copyWithin(this.#slotAt(index + 1), this.#slotAt(index), this.#slotAt(count))
     this.#setNumber(this.#slotAt(index), cellsStart)
     this.#setNumber(this.#start + HEADER.count, count + 1)
     this.#setNumber(this.#start + HEADER.cellsStart, cellsStart)
@@ -236,7 +240,7 @@ export class Page {
   }
 
   #copyTo(target: Page): Page {
-    this.#bytes.copy(target.#bytes, target.#start, this.#start, this.#start + PAGE_BYTES)
+    this.#slab.bytes.copy(target.#slab.bytes, target.#start, this.#start, this.#start + PAGE_BYTES)
     return target
   }
 
@@ -263,19 +267,25 @@ export class Page {
   #readLarge(cell: number, entry: Entry, valueBytes: number): Entry {
     const inlineBytes = this.#numberAt(cell + 2)
     const keyBytes = this.#view.getInt32(this.#tailOf(cell), true)
-    const bytes = entry.scratch.reserve(keyBytes + valueBytes + LARGE_BYTES)
-    copyBytes(this.#bytes, cell + CELL_HEAD_BYTES, bytes, 0, inlineBytes)
-    this.#memory.readChain(this.#chainOf(cell), bytes, inlineBytes, keyBytes + valueBytes)
-    return entry.point(bytes, 0, keyBytes, valueBytes)
+    const slab = entry.scratch.reserve(keyBytes + valueBytes + LARGE_BYTES)
+    copyBytes(this.#slab, cell + CELL_HEAD_BYTES, slab, 0, inlineBytes)
+    this.#memory.readChain(this.#chainOf(cell), slab.bytes, inlineBytes, keyBytes + valueBytes)
+    return entry.point(slab, 0, keyBytes, valueBytes)
   }
 
   #orderOfLarge(cell: number, entry: Entry): number {
     const keyBytes = this.#view.getInt32(this.#tailOf(cell), true)
     const inlineBytes = this.#numberAt(cell + 2)
     const start = cell + CELL_HEAD_BYTES
-    if (keyBytes <= inlineBytes) return entry.orderOf(this.#bytes, start, keyBytes)
+    if (keyBytes <= inlineBytes) return entry.orderOf(this.#view, start, keyBytes)
     const end = entry.start + Math.min(inlineBytes, entry.keyBytes)
-    const order = this.#bytes.compare(entry.bytes, entry.start, end, start, start + inlineBytes)
+    const order = this.#slab.bytes.compare(
+      entry.bytes,
+      entry.start,
+      end,
+      start,
+      start + inlineBytes,
+    )
     if (order !== 0) return order
     const { bytes } = this.#readLarge(cell, largeKey, 0)
     return bytes.compare(entry.bytes, entry.start, entry.keyEnd, 0, keyBytes)

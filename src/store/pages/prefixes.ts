@@ -15,12 +15,13 @@ export function newPrefix(): Prefix {
 }
 
 /** Fills `prefix` with integers that sort as the bytes do. */
-export function readPrefix({ bytes, start, keyEnd }: Entry, prefix: Prefix): Prefix {
-  for (let index = 0, at = start; index < WORDS; index++) {
+export function readPrefix({ slab: { view }, start, keyEnd }: Entry, prefix: Prefix): Prefix {
+  for (let index = 0, at = start; index < WORDS; index++, at += 4) {
     let word = 0
-    if (at < keyEnd)
-      for (const end = at + 4; at < end; at++)
-        word = (word << 8) | (at < keyEnd ? (bytes[at] as number) : 0)
+    if (at + 4 <= keyEnd) word = view.getInt32(at)
+    else
+      for (let byte = at; byte < keyEnd; byte++)
+        word |= view.getUint8(byte) << (24 - 8 * (byte - at))
     prefix[index] = word ^ (1 << 31)
   }
   return prefix

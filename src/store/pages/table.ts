@@ -62,17 +62,26 @@ export class Table {
       return formerBytes
     }
     if (text === undefined) return NO_ROW
-    if (at === this.#pageIds.length - 1 && ~index === page.count) this.#append(page, given)
-    else this.#insert(at, page, ~index, given)
+    if (at === this.#pageIds.length - 1 && ~index === page.count) {
+      this.#append(page, given)
+      if (at < this.#pageIds.length - 1) this.#mergeAround(at)
+    } else this.#insert(at, page, ~index, given)
     return NO_ROW
   }
 
-  /** Adds a row without a search. Throws unless its key comes after all others. */
-  append(entry: Entry): void {
-    const last = this.size === 0 ? null : this.#pageAt(this.#pageIds.length - 1)
-    if (last !== null && last.orderAt(last.count - 1, entry) >= 0)
-      throw new Error('the keys of a table do not ascend')
-    this.#append(last, entry)
+  /**
+   * Returns a function that adds a row without a search, and throws unless its key comes after all
+   * others. Nothing else may change the store while that is in use.
+   */
+  appender(): (entry: Entry) => void {
+    let last = this.size === 0 ? null : this.#pageAt(this.#pageIds.length - 1)
+    return (entry) => {
+      if (last !== null && last.orderAt(last.count - 1, entry) >= 0)
+        throw new Error('the keys of a table do not ascend')
+      this.#append(last, entry)
+      const at = this.#pageIds.length - 1
+      if (last?.id !== this.#pageIds.at(at)) last = this.#pageAt(at)
+    }
   }
 
   /** The rows from `first` on. The table must not change meanwhile. */
@@ -158,7 +167,6 @@ export class Table {
     const page = Page.create(this.#memory)
     page.insert(0, entry)
     this.#setPages(at + 1, 0, [page.id])
-    if (last !== null) this.#mergeAround(at)
   }
 
   #insert(at: number, page: Page, index: number, entry: Entry): void {
