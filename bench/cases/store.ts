@@ -1,7 +1,7 @@
 /** `openStore` beside node:sqlite, with four instances, with an outbox, and with many rows. bench/README.md has the method. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
+import { projectRoot, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { CLOUD_LIMITS, Volume } from '../../test/harness/volume.ts'
 import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
@@ -12,10 +12,16 @@ import type { Table } from '../lib/table.ts'
 import { startOurs } from '../replicated/systems.ts'
 import type { Commands as OutboxCommands } from '../store/outbox-program.ts'
 import type { Commands } from '../store/program.ts'
+import { keysAndIds, largeStore, SIZE_LOADS } from '../store/sizes.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'store', 'program.ts')
 const OUTBOX_PROGRAM = join(import.meta.dirname, '..', 'store', 'outbox-program.ts')
-const LOADS = ['local', 'volume', 'instances', 'outbox', 'rows'].map((name) => ({ name }))
+const LOADS = [
+  ...['local', 'volume', 'instances', 'outbox', 'rows', 'releases', 'keys'].map((name) => ({
+    name,
+  })),
+  ...SIZE_LOADS,
+]
 const WALLETS = ['store', 'node:sqlite, random ids', 'node:sqlite, ascending ids'] as const
 const CALLERS = 64
 /** An outbox keeps up if no more than this share of the messages waits in the end. */
@@ -27,7 +33,9 @@ type Turn = Awaited<ReturnType<Commands['transferFor']>>
 
 /** Of ids, and of rows. */
 const countOf = ({ brief }: BenchOptions): number => (brief ? 20_000 : 1_000_000)
-const newProgram = (): Program => new Remote(['--expose-gc', PROGRAM])
+const newProgram = (checkout = projectRoot): Program =>
+  new Remote(['--expose-gc', PROGRAM, checkout])
+const nameOf = (checkout: string): string => (checkout === projectRoot ? 'this' : checkout)
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
 /** Not a median, which could leave out the snapshots. */
 const rateOf = (turns: readonly Turn[]): number =>
@@ -55,7 +63,11 @@ export async function storeCase(table: Table, options: BenchOptions): Promise<vo
   }
   if (loads.has('instances')) await instances(table, options)
   if (loads.has('outbox')) await outbox(table, join(folder, 'outbox'), options)
-  if (loads.has('rows')) await rows(table, join(folder, 'rows'), countOf(options))
+  if (loads.has('rows')) await rows(table, join(folder, 'rows'), options)
+  if (loads.has('releases') && options.against.length > 0)
+    await releases(table, join(folder, 'releases'), options)
+  if (loads.has('keys')) await keysAndIds(table)
+  for (const load of SIZE_LOADS) if (loads.has(load.name)) await largeStore(table, load, options)
   rmSync(folder, { recursive: true })
 }
 
@@ -151,25 +163,62 @@ async function outbox(table: Table, folder: string, { brief }: BenchOptions): Pr
   }
 }
 
-async function rows(table: Table, folder: string, rowCount: number): Promise<void> {
-  const filler = newProgram()
-  await filler.call('fillRows', folder, rowCount)
-  await filler.end()
-  for (const source of ['the log alone', 'a snapshot']) {
-    const program = newProgram()
-    const found = await program.call('measureRows', folder)
-    await program.end()
-    if (found.rowCount !== rowCount) throw new Error(`Found ${found.rowCount} of ${rowCount} rows`)
+/** The load `local` on each checkout, from copies of one store. */
+async function releases(table: Table, folder: string, options: BenchOptions): Promise<void> {
+  const checkouts = [projectRoot, ...options.against]
+  const filler = await openWallet('store', folder, DAY_MS, options)
+  await filler.call('fillIds', countOf(options), 1000)
+  await end(filler)
+  const programs: Program[] = []
+  for (const [index, checkout] of checkouts.entries()) {
+    const [program, path] = [newProgram(checkout), join(folder, String(index))]
+    cpSync(join(folder, 'store'), path, { recursive: true })
+    await program.call('openStore', path, 1000)
+    programs.push(program)
+  }
+  const run = (it: Program) => it.call('transferFor', CALLERS, options.durationMs)
+  await inTurns(programs, 1, run)
+  await runOk('sync', ['--file-system', folder])
+  const all = [...(await inTurns(programs, options.rounds, run)).values()]
+  for (const [index, turns] of all.entries()) {
+    const cpuMicros = (1000 * sum(turns.map((it) => it.cpuMs))) / sum(turns.map((it) => it.count))
     table.row({
-      rows: rowCount,
-      from: source,
-      'open, ms': Math.round(found.openMs),
-      'counted MB': Math.round(found.sizeBytes / 1e6),
-      'heap MB': Math.round(found.heapBytes / 1e6),
-      'peak resident MB': Math.round(found.peakBytes / 1e6),
-      'snapshot: pause, ms': Math.round(found.pauseMs),
-      'longest turn, ms': Math.round(found.turnMs),
+      checkout: nameOf(checkouts[index] ?? ''),
+      'transfers/s': Math.round(rateOf(turns)),
+      'CPU for each, µs': cpuMicros.toFixed(1),
+      'longest, ms': longestOf(turns),
     })
+  }
+  for (const program of programs) await end(program)
+}
+
+async function rows(table: Table, folder: string, options: BenchOptions): Promise<void> {
+  const rowCount = countOf(options)
+  const filler = newProgram()
+  await filler.call('fillRows', join(folder, 'filled'), rowCount)
+  await filler.end()
+  for (const [index, checkout] of [projectRoot, ...options.against].entries()) {
+    const path = join(folder, String(index))
+    cpSync(join(folder, 'filled'), path, { recursive: true })
+    for (const source of ['the log alone', 'a snapshot']) {
+      const program = newProgram(checkout)
+      const found = await program.call('measureRows', path)
+      await program.end()
+      if (found.rowCount !== rowCount)
+        throw new Error(`Found ${found.rowCount} of ${rowCount} rows`)
+      table.row({
+        checkout: nameOf(checkout),
+        rows: rowCount,
+        from: source,
+        'open, ms': Math.round(found.openMs),
+        'its CPU, ms': Math.round(found.openCpuMs),
+        'counted MB': Math.round(found.sizeBytes / 1e6),
+        'heap MB': Math.round(found.heapBytes / 1e6),
+        'peak resident MB': Math.round(found.peakBytes / 1e6),
+        'snapshot: pause, ms': Math.round(found.pauseMs),
+        'longest turn, ms': Math.round(found.turnMs),
+      })
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-/** One wallet or store of the case `store`, in a process of its own. */
+/** One wallet or store of the case `store`, in a process of its own. Its argument is the checkout. */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type * as replicated from '../../src/replicated/package/index.ts'
@@ -10,7 +10,7 @@ import type { Tables, Wallet } from './wallets.ts'
 
 const OPTIONS = { tables: ['accounts'], sizeBytesMax: 2 ** 30 } as const
 const ROWS_AT_ONCE = 5000
-const { openStore } = await builtLibrary()
+const { openStore } = await builtLibrary(process.argv[2])
 let wallet: Wallet
 
 async function transferUntil(callers: number, isDone: (count: number) => boolean) {
@@ -27,9 +27,15 @@ async function transferUntil(callers: number, isDone: (count: number) => boolean
       longestMs = Math.max(longestMs, performance.now() - startMs)
     }
   }
+  const startCpuMs = cpuMs()
   const ms = await msOf(() => Promise.all(Array.from({ length: callers }, call)))
   if (wallet.gainedCents() !== 0) throw new Error('The transfers have changed the sum')
-  return { count, ms, longestMs }
+  return { count, ms, longestMs, cpuMs: cpuMs() - startCpuMs }
+}
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
 }
 
 function heapBytes(): number {
@@ -75,10 +81,11 @@ const commands = {
   /** Opens them, and takes a snapshot beside one caller. */
   async measureRows(folder: string) {
     const emptyBytes = heapBytes()
-    const startMs = performance.now()
+    const [startMs, startCpuMs] = [performance.now(), cpuMs()]
     const store = await openStore<Tables>(folder, { ...OPTIONS, snapshotBytes: Infinity })
     const opened = {
       openMs: performance.now() - startMs,
+      openCpuMs: cpuMs() - startCpuMs,
       heapBytes: heapBytes() - emptyBytes,
       ...store.stats(),
     }
