@@ -106,11 +106,14 @@ function move(site: Site, customers: Customers): Promise<void> {
     await customers.send('/payouts', { account: RICH, cents: 44 })
     await site.stopInstances('SIGTERM')
     site.isBankDown = false
-    site.machines = ALL
+    site.machines = [1]
     await site.startNodes()
-    await site.healthy()
     await site.shell('highwater log move data-wallet/wallet --to wallet')
     site.remove('data-wallet')
+    await site.stopNodes()
+    site.machines = ALL
+    await site.startNodes()
+    await site.shell('highwater cluster grow')
     await site.startInstance()
     await site.startInstance()
   })
