@@ -36,6 +36,8 @@ export class Handlers implements Holder {
   readonly #deploys: Readonly<Record<OutboxName, Deploy>>
   readonly #timeoutMs: number
   readonly #lastAttempts = new Map<Message, Attempt>()
+  /** A result must be JSON, so a handler returns its attempt's index in this list. */
+  readonly #returned: Attempt[] = []
   /** The messages whose results were reported as not stored. */
   readonly #unfinished = new Set<Message>()
   /** Failures of `handle`, less their reports. */
@@ -88,7 +90,8 @@ export class Handlers implements Holder {
     if (!event.startsWith('log.outbox.')) return
     const { host, model, world } = this.#scene
     host.count(`${event} events`)
-    if (event === 'log.outbox.failed') this.#unreportedCount -= 1
+    if (text.includes('Its sender has a done')) host.count('messages left to an instance with done')
+    else if (event === 'log.outbox.failed') this.#unreportedCount -= 1
     if (event === 'log.outbox.orphaned') this.#orphanCount += 1
     if (event === 'log.outbox.unfinished') {
       check(!text.includes('sizeBytesMax'), 'size', `done may exceed the limit: ${text}`)
@@ -110,7 +113,7 @@ export class Handlers implements Holder {
   #optionsOf(outbox: OutboxName) {
     const scene = this.#scene
     if (this.#deploys[outbox] === 'only sends') return {}
-    const done = (tx: Transaction<Tables, string>, result: Attempt, given: OutboxMessage<Note>) =>
+    const done = (tx: Transaction<Tables, string>, result: number, given: OutboxMessage<Note>) =>
       scene.failing(() => this.#done(tx, result, given))
     return {
       ...(outbox !== 'mails' && { concurrency: this.#concurrencyOf(outbox) }),
@@ -174,7 +177,7 @@ export class Handlers implements Holder {
     check(busyCount < this.#concurrencyOf(outbox), 'concurrency', problem)
   }
 
-  async #handle(attempt: Attempt): Promise<Attempt> {
+  async #handle(attempt: Attempt): Promise<number> {
     const scene = this.#scene
     const { clock } = this.process.io
     const { message, signal } = attempt
@@ -197,7 +200,7 @@ export class Handlers implements Holder {
     else if (this.#deploys[message.outbox] === 'has no done') message.isHandledWithoutDone = true
     if (throws) throw new Error('The receiver is down')
     scene.host.count('handled messages')
-    return attempt
+    return this.#returned.push(attempt) - 1
   }
 
   #drawConduct(): Conduct {
@@ -228,9 +231,10 @@ export class Handlers implements Holder {
     }
   }
 
-  #done(tx: Transaction<Tables, string>, result: Attempt, { id }: OutboxMessage<Note>): void {
+  #done(tx: Transaction<Tables, string>, index: number, { id }: OutboxMessage<Note>): void {
     const scene = this.#scene
     const prng = this.#prng
+    const result = present(this.#returned[index], 'done gets what a handler has returned')
     const { message } = result
     const isRight = id === message.id && this.#lastAttempts.get(message) === result
     check(

@@ -93,17 +93,21 @@ export interface OutboxMessage<Value> {
 export interface OutboxOptions<Tables, Value, Result = unknown, Event = unknown> {
   /**
    * Runs at least once for each message, after that is durable. When it returns, the message is deleted.
-   * If it throws or times out, the event `log.outbox.failed` reports that, and it runs again after a
+   * If it throws, returns an Error or times out, the event `log.outbox.failed` reports that, and it runs again after a
    * pause of 100 ms to 30 s. To give up, return.
    */
   readonly handle?: (message: OutboxMessage<Value>) => Result | PromiseLike<Result>
   /**
-   * A synchronous function that gets the result of `handle`, and runs in the transaction that deletes the
-   * message. So its writes are stored exactly once. They may exceed `sizeBytesMax`. If it fails, the event
+   * A synchronous function that runs in the transaction that deletes the message. It gets a frozen copy
+   * of the result of `handle`, which must then be JSON or undefined. Its writes are stored exactly once. They may exceed `sizeBytesMax`. If it fails, the event
    * `log.outbox.unfinished` reports that, and it is retried without `handle`.
    */
   readonly done?:
-    | ((tx: Transaction<Tables, Event>, result: Result, message: OutboxMessage<Value>) => void)
+    | ((
+        tx: Transaction<Tables, Event>,
+        result: Frozen<Result>,
+        message: OutboxMessage<Value>,
+      ) => void)
     | undefined
   /**
    * How many messages are handled at a time, up to 10,000. With the default of 1 they keep their order,

@@ -222,6 +222,11 @@ export class Run extends Rows {
   #set(table: string, key: string, value: unknown, options: unknown): void {
     const text = textOf(value, 'set the row')
     this.checkRow(table, key)
+    if (this.textAt(SEQUENCES_TABLE, table) !== undefined)
+      throw invalid(
+        `set a row of '${table}'`,
+        'that is the name of an outbox in this store. Declare it in outboxes and use send, or give the table another name',
+      )
     // Options are only reported, because a refusal would break programs that pass a ttl today.
     if (options !== undefined) this.#context.onSetOption()
     this.#write(table, key, text)
@@ -236,6 +241,12 @@ export class Run extends Rows {
     const { settings, io } = this.#context
     const action = `send to '${outbox}'`
     checkOutbox(action, settings.outboxes, outbox)
+    // The opening has checked this, but another instance may use the name for a table since.
+    if (this.countIn(outbox, { first: '', end: undefined }) > 0)
+      throw invalid(
+        action,
+        'another program has given a table of that name rows. Rename one of the two',
+      )
     const text = textOf(value, action)
     const part = this.#partOf(action, outbox, options)
     const id =
@@ -246,8 +257,9 @@ export class Run extends Rows {
       Number(this.textAt(SEQUENCES_TABLE, outbox) ?? 0),
       io.clock.wallMs(),
     )
+    const hasDone = settings.outboxes.get(outbox)?.done !== undefined
     this.#write(SEQUENCES_TABLE, outbox, String(sequence))
-    this.#write(outboxTable(outbox), messageKey(sequence, id), text)
+    this.#write(outboxTable(outbox), messageKey(sequence, id, hasDone), text)
     return id
   }
 

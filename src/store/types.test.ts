@@ -48,7 +48,7 @@ it('gives handle the value, and done the result', () => {
       payouts: { handle: ({ value }) => value, done: (tx, paid) => tx.set('accounts', 'a', paid) },
       mails: {
         handle: async ({ value }) => ({ sentMs: value.length }),
-        done: (_, result) => expectTypeOf(result).toEqualTypeOf<{ sentMs: number }>(),
+        done: (_, result) => expectTypeOf(result).toEqualTypeOf<{ readonly sentMs: number }>(),
       },
       // @ts-expect-error -- a table is no outbox
       accounts: {},

@@ -8,7 +8,7 @@ import { sha256 } from '../format.ts'
 /** Maps the name of each outbox that has ever had a message to its last sequence. */
 export const SEQUENCES_TABLE = 'highwater:outboxes'
 export const MESSAGE_ID = /^[0-9a-f]{32}$/
-export const MESSAGE_KEY = /^\d{16}-[0-9a-f]{32}$/
+export const MESSAGE_KEY = /^\d{16}[-_][0-9a-f]{32}$/
 
 const TABLE_PREFIX = 'outbox:'
 const SEQUENCE_DIGITS = 16
@@ -30,9 +30,18 @@ export function isProgramTable(table: string): boolean {
   return !table.includes(':')
 }
 
-/** The keys of an outbox sort in the order in which its messages were sent. */
-export function messageKey(sequence: number, id: string): string {
-  return `${String(sequence).padStart(SEQUENCE_DIGITS, '0')}-${id}`
+/**
+ * The keys of an outbox sort in the order in which its messages were sent.
+ *
+ * @param hasDone the sender has a `done` for this outbox, and so counts on it to run
+ */
+export function messageKey(sequence: number, id: string, hasDone: boolean): string {
+  return `${String(sequence).padStart(SEQUENCE_DIGITS, '0')}${hasDone ? '_' : '-'}${id}`
+}
+
+/** Whether the message's sender had a `done`. An instance without one must then leave it alone. */
+export function needsDone(key: string): boolean {
+  return key[SEQUENCE_DIGITS] === '_'
 }
 
 export function parseMessageKey(key: string): { id: string; sequence: number } {

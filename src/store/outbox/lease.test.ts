@@ -183,6 +183,35 @@ describe('with a second instance', { tags: 'ci' }, () => {
   )
 
   test(
+    'in a deploy that adds done, the old release leaves the new messages to the new one',
+    replicated(async (place) => {
+      const [first, second] = [new Receiver(() => place.world.sleep(1000)), new Receiver()]
+      const old = await openOn(place, 'holder', first.options({ done: undefined }))
+      await send(old.store, 'a')
+      await place.world.sleep(100)
+      const { store } = await openOn(place, 'other', second.options())
+      await send(store, 'bc')
+      await place.world.sleep(5000)
+      expect([first.values, second.values, bookedIn(store)]).toEqual(['a', 'bc', 'bc'])
+    }),
+  )
+
+  test(
+    'of two running programs that use one name for a table and for an outbox, the second to write is refused',
+    replicated(async ({ open }) => {
+      const names = ['mails', 'letters'] as const
+      const withTables = await open({ tables: names })
+      const withOutboxes = await open({ outboxes: { mails: {}, letters: {} } })
+      const set = (name: string) => withTables.transact((tx) => tx.set(name as 'things', 'a', 1))
+      await Promise.all([send(withOutboxes, 'a'), set('letters')])
+      await expect(set('mails')).rejects.toThrow('the name of an outbox')
+      await expect(withOutboxes.transact((tx) => tx.send('letters', 'a'))).rejects.toThrow(
+        'Rename one',
+      )
+    }),
+  )
+
+  test(
     'a message that fails everywhere does not hold up the others',
     replicated(async (place) => {
       const { world } = place

@@ -15,6 +15,7 @@ import {
   SENDS_ONLY,
   waitingIn,
 } from './outbox.fixture.ts'
+import type { MailOptions } from './outbox.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -43,10 +44,10 @@ onBothLogs((run) => {
   test(
     'hands out a message once it is durable, and deletes it with what done writes',
     run(async ({ open, world, events }) => {
-      const receiver = new Receiver(({ value }) => new Date(value.length))
+      const receiver = new Receiver(({ value }) => value.length)
       const store = await open(
         receiver.options({
-          done: (tx, date, { id }) => tx.set('things', id, (date as Date).getTime()),
+          done: (tx, length, { id }) => tx.set('things', id, length),
         }),
       )
       onCommits(async (commit) => {
@@ -542,5 +543,69 @@ test(
       tx.send('mails', 'charge at 10:05'),
     ])
     expect([again.slice(2), new Set(again).size]).toEqual([[ada, charge], 4])
+  }),
+)
+
+test(
+  'done gets a frozen copy of the result as handle has returned it',
+  embedded(async ({ open, world }) => {
+    const shared = { letter: '' }
+    const results: unknown[] = []
+    const receiver = new Receiver(({ value }) => Object.assign(shared, { letter: value }))
+    await send(await open(receiver.options({ done: (_, result) => results.push(result) })), 'ab')
+    await world.sleep(100)
+    expect([results, results.every(Object.isFrozen)]).toEqual([
+      [{ letter: 'a' }, { letter: 'b' }],
+      true,
+    ])
+  }),
+)
+
+test.each<[string, () => unknown, MailOptions, string]>([
+  ['a function', () => handle, { done: undefined }, 'it is a function'],
+  ['promises', () => [Promise.resolve()], { done: undefined }, 'Use Promise.all'],
+  ['no JSON for done', () => ({ at: new Date(0) }), {}, 'JSON cannot keep'],
+])('a message stays, and is not handled again, if handle returns %s', (_, answer, more, problem) =>
+  embedded(async ({ open, world }) => {
+    const receiver = new Receiver(answer)
+    const store = await open(receiver.options(more))
+    await send(store, 'a')
+    await world.sleep(1000)
+    expect([receiver.values, waitingIn(store)]).toEqual(['a', 'a'])
+    expect(world.events.at(-1)).toMatchObject({
+      event: 'log.outbox.unfinished',
+      message: expect.stringContaining(problem),
+    })
+  })(),
+)
+
+test(
+  'a returned Error is a failure, and without done any other object is a success',
+  embedded(async ({ open, world, events }) => {
+    const receiver = new Receiver(({ attempt }) =>
+      attempt === 1 ? new Error('down') : new Date(0),
+    )
+    const store = await open(receiver.options({ done: undefined }))
+    await send(store, 'a')
+    await world.sleep(1000)
+    expect([receiver.values, waitingIn(store), events()]).toEqual(['aa', '', ['log.outbox.failed']])
+  }),
+)
+
+test(
+  'a program without done leaves a message whose sender has one, until it passes an empty done',
+  embedded(async ({ open, world }) => {
+    const sender = await open(new Receiver(failing).options())
+    await send(sender, 'a')
+    await sender.close()
+    const receiver = new Receiver()
+    const rolledBack = await open(receiver.options({ done: undefined }))
+    await world.sleep(1000)
+    expect([receiver.values, waitingIn(rolledBack)]).toEqual(['', 'a'])
+    expect(world.events.at(-1)?.message).toContain('pass done() {}')
+    await rolledBack.close()
+    const last = await open(receiver.options({ done() {} }))
+    await world.sleep(100)
+    expect([receiver.values, waitingIn(last)]).toEqual(['a', ''])
   }),
 )

@@ -6,9 +6,10 @@
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
-import { describeThrown } from '../errors.ts'
+import { describeThrown, invalid } from '../errors.ts'
 import type { StoreContext } from '../host.ts'
 import type { Transactor } from '../transactor.ts'
+import { textOf, valueOf } from '../values.ts'
 import type { Handler, Message } from './settings.ts'
 
 export const RETRY_MS = { first: 100, max: 30_000 }
@@ -27,6 +28,7 @@ export interface OutboxContext extends StoreContext {
 interface Result {
   readonly key: string
   readonly message: Message
+  /** A frozen copy for `done`. If the result is of no use, this is an Error that says why. */
   readonly value: unknown
   failureCount: number
   dueMs: number
@@ -77,7 +79,8 @@ export class Results {
     return this.#context.handler.concurrency === 1
   }
 
-  add(key: string, message: Message, value: unknown): void {
+  add(key: string, message: Message, returned: unknown): void {
+    const value = copyOf(returned, this.#context.handler)
     this.#waiting.add({ key, message, value, failureCount: 0, dueMs: 0, mayBeStored: false })
     this.#wakeup.wake()
   }
@@ -140,9 +143,10 @@ export class Results {
   async #store(result: Result): Promise<void> {
     const { name, label, handler, transactor, report } = this.#context
     const { key, message, value } = result
+    if (value instanceof Error) throw value
     const removal = { outbox: name, key, mustBeFirst: this.#isOrdered }
     const outcome = await transactor.removeMessage(removal, (tx) =>
-      handler.done(tx, value, message),
+      handler.done?.(tx, value, message),
     )
     // An earlier result has failed. This one follows it in the next round.
     if (outcome === 'notFirst') return
@@ -154,5 +158,25 @@ export class Results {
       : 'It was discarded, or another instance has handled it too. So done does not get this result'
     const text = `The message ${message.id} was handled, but is no longer in ${label}. ${cause}`
     report({ level: 'warn', event: 'log.outbox.orphaned', message: text })
+  }
+}
+
+/**
+ * `done` may run late and several times, so it gets a copy that nobody can change. A result of no use
+ * becomes an Error. That keeps the message, but does not repeat `handle`, which may have had its effect.
+ */
+function copyOf(result: unknown, { done }: Handler): unknown {
+  try {
+    const isPending = (it: unknown): boolean =>
+      typeof Reflect.get(Object(it) as object, 'then') === 'function'
+    if (typeof result === 'function')
+      throw invalid('take the result of handle', 'it is a function, which nobody calls')
+    if (Array.isArray(result) && result.some(isPending))
+      throw invalid('take the result of handle', 'it is an array of promises. Use Promise.all')
+    if (result === undefined || done === undefined) return undefined
+    return valueOf(textOf(result, 'pass the result of handle to done'))
+  } catch (error) {
+    // A getter of the result may throw anything.
+    return error instanceof Error ? error : new Error(describeThrown(error))
   }
 }

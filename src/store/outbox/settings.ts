@@ -15,11 +15,12 @@ const CONCURRENCY_MAX = 10_000
 const TIMEOUT_MS = { byDefault: 30_000, max: 86_400_000 }
 
 export type Message = OutboxMessage<unknown>
+type Done = (tx: Transaction<AnyTables>, result: unknown, message: Message) => unknown
 
 /** The options of an outbox whose messages this instance handles. */
 export interface Handler {
   readonly handle: (message: Message) => unknown
-  readonly done: (tx: Transaction<AnyTables>, result: unknown, message: Message) => unknown
+  readonly done: Done | undefined
   readonly concurrency: number
   readonly timeoutMs: number
 }
@@ -29,7 +30,7 @@ export function handlerOf(name: string, unchecked: unknown): Handler | null {
   const action = `open the outbox '${name}'`
   refuseUnknown(action, unchecked, OUTBOX_OPTIONS)
   const options = unchecked as Readonly<Record<string, unknown>>
-  const { handle, done = () => {} } = options
+  const { handle, done } = options
   // A promise, or an instance of a class that misspells `handle`, has no own keys either.
   const prototype = Reflect.getPrototypeOf(options)
   const isPlain = prototype === null || isRootPrototype(prototype)
@@ -39,8 +40,9 @@ export function handlerOf(name: string, unchecked: unknown): Handler | null {
   // Its call would return before any of its code has run, and the message would be deleted.
   if (String(Reflect.get(handle, Symbol.toStringTag)).endsWith('GeneratorFunction'))
     throw invalid(action, 'handle is a generator, need a plain or an async function')
-  if (typeof done !== 'function') throw invalid(action, `done is ${typeof done}, need a function`)
-  if (Reflect.get(done, Symbol.toStringTag) !== undefined)
+  if (done !== undefined && typeof done !== 'function')
+    throw invalid(action, `done is ${typeof done}, need a function`)
+  if (done !== undefined && Reflect.get(done, Symbol.toStringTag) !== undefined)
     throw invalid(action, 'done runs in a transaction, and must be synchronous. Await in handle')
   const wholeNumber = (key: string, byDefault: number, max: number): number => {
     const value = options[key] ?? byDefault
@@ -51,7 +53,7 @@ export function handlerOf(name: string, unchecked: unknown): Handler | null {
   }
   return {
     handle: (handle as Handler['handle']).bind(options),
-    done: (done as Handler['done']).bind(options),
+    done: (done as Done | undefined)?.bind(options),
     concurrency: wholeNumber('concurrency', 1, CONCURRENCY_MAX),
     timeoutMs: wholeNumber('timeoutMs', TIMEOUT_MS.byDefault, TIMEOUT_MS.max),
   }

@@ -11,7 +11,7 @@ import { LogError } from '../../log/index.ts'
 import { describeThrown } from '../errors.ts'
 import type { Table } from '../pages/table.ts'
 import { valueOf } from '../values.ts'
-import { outboxTable, parseMessageKey } from './format.ts'
+import { needsDone, outboxTable, parseMessageKey } from './format.ts'
 import type { Lease } from './lease.ts'
 import { Results, RETRY_MS } from './results.ts'
 import type { OutboxContext } from './results.ts'
@@ -27,6 +27,8 @@ const SLICE_MS = 10
  * other messages, so this doubles each time, until it has helped.
  */
 const PATIENCE_MS = { first: 3000, max: 300_000 }
+const LACKS_DONE =
+  'Its sender has a done for this outbox, and this program has none, so handle is not called. Run a program with that done, or pass done() {} to do without'
 
 /** A message that this instance has taken, and has not handled yet. */
 interface Task {
@@ -175,10 +177,12 @@ export class Worker {
       stop.abort(new DOMException(problem, 'TimeoutError'))
     })
     this.#running.set(task, { stop, timer })
+    if (handler.done === undefined && needsDone(task.key)) return this.#onFailure(task, LACKS_DONE)
     // A handler may return because its signal has fired, so nothing counts after that.
     new Promise((resolve) => resolve(handler.handle(Object.freeze(message)))).then(
       (result) => {
         if (signal.aborted) return
+        if (result instanceof Error) return this.#onFailure(task, describeThrown(result))
         this.#end(task)
         this.#results.add(task.key, message, result)
         if (attempt > 1 && this.#retries.size === 0) this.#patienceMs = PATIENCE_MS.first
