@@ -38,6 +38,12 @@ function heldBytes(): number {
   return heapUsed + arrayBuffers
 }
 
+/** Unlike the clock, it does not count what other processes take. */
+function threadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
+
 /** Callers update scattered rows until `work` is done. */
 async function updateDuring(store: AnyStore<Tables>, work: () => Promise<void>) {
   const { rowCount } = store.stats()
@@ -57,12 +63,18 @@ async function updateDuring(store: AnyStore<Tables>, work: () => Promise<void>) 
   }
   const delays = monitorEventLoopDelay({ resolution: 1 })
   delays.enable()
+  const turns = { lastMs: threadCpuMs(), cpuMs: 0 }
+  const timer = setInterval(() => {
+    const nowMs = threadCpuMs()
+    Object.assign(turns, { lastMs: nowMs, cpuMs: Math.max(turns.cpuMs, nowMs - turns.lastMs) })
+  }, 1)
   const calls = Array.from({ length: UPDATES.callers }, call)
   const ms = await msOf(work)
   found.isDone = true
   await Promise.all(calls)
   delays.disable()
-  return { ...found, ms, turnMs: delays.max / 1e6 }
+  clearInterval(timer)
+  return { ...found, ms, turnMs: delays.max / 1e6, turnCpuMs: turns.cpuMs }
 }
 
 const commands = {

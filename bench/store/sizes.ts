@@ -61,6 +61,7 @@ export async function largeStore(
     'longest wait, ms': Math.round(beside.longestMs),
     'without a snapshot': Math.round(alone.longestMs),
     'longest turn, ms': Math.round(beside.turnMs),
+    'in CPU time': Math.round(beside.turnCpuMs),
   })
   if (brief) return
   if (peakBytes > allowedBytes)

@@ -1,5 +1,5 @@
 /** Reads the entries of a snapshot's line as bytes. A string for each would double the time to open. */
-import { isPlainWord } from './chunk-writer.ts'
+import { plainBytesOf } from './chunk-writer.ts'
 import type { Owner } from './chunk-writer.ts'
 import { Entry } from './pages/entry.ts'
 import type { Slab } from './pages/pool.ts'
@@ -42,13 +42,16 @@ class Strings {
     let isPlain = true
     if (!this.hasMore || line[at++] !== QUOTE) throw malformed()
     for (const end = line.length - 2; ;) {
-      for (; at + 4 < end && isPlainWord(source.getInt32(at, true)); at += 4, to += 4)
-        target.setInt32(to, source.getInt32(at, true), true)
+      for (let count = 4; count === 4 && at + 4 < end; at += count, to += count) {
+        const word = source.getInt32(at, true)
+        target.setInt32(to, word, true)
+        count = plainBytesOf(word)
+      }
       if (at >= end) throw malformed()
-      let byte = line[at++] as number
+      let byte = source.getUint8(at++)
       if (byte === QUOTE) break
       if (byte === BACKSLASH) {
-        byte = line[at++] as number
+        byte = source.getUint8(at++)
         if (byte !== QUOTE && byte !== BACKSLASH) isPlain = false
       } else if (byte >= refused) isPlain = false
       target.setUint8(to++, byte)

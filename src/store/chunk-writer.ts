@@ -18,12 +18,13 @@ const SURROGATE_LEAD = 0xed
 
 export type Owner = { table: string } | { keepIdsMs: number } | { deadlineMs: number }
 
-/** Whether all four bytes are ASCII that JSON does not escape. */
-export function isPlainWord(word: number): boolean {
-  // A subtraction sets the highest bit of a byte that is below the byte subtracted.
+/** How many bytes of a little-endian word, from the first on, are ASCII that JSON does not escape. */
+export function plainBytesOf(word: number): number {
+  // A subtraction sets the highest bit of the first byte that is below the byte subtracted.
   const quotes = (word ^ 0x2222_2222) - 0x0101_0101
   const backslashes = (word ^ 0x5c5c_5c5c) - 0x0101_0101
-  return ((word | (word - 0x2020_2020) | quotes | backslashes) & 0x8080_8080) === 0
+  const marks = (word | (word - 0x2020_2020) | quotes | backslashes) & 0x8080_8080
+  return marks === 0 ? 4 : (31 - Math.clz32(marks & ~(marks - 1))) >> 3
 }
 
 /** The items of a JSON array of strings, each with a comma after it. */
@@ -47,8 +48,11 @@ class Strings {
     let length = end - start
     bytes[to++] = QUOTE
     for (let at = start; at < end; at++) {
-      for (; at + 4 < end && isPlainWord(source.getInt32(at, true)); at += 4, to += 4)
-        view.setInt32(to, source.getInt32(at, true), true)
+      for (let count = 4; count === 4 && at + 4 < end; at += count, to += count) {
+        const word = source.getInt32(at, true)
+        view.setInt32(to, word, true)
+        count = plainBytesOf(word)
+      }
       const byte = source.getUint8(at)
       if (byte >= 0x80) {
         if (byte === refused) return false

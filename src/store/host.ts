@@ -51,12 +51,15 @@ export function rulesOf(
   leases: readonly {
     onApplied(record: StoreRecord, offset: number, state: StoreState): void
   }[] = [],
+  /** Lets the state give memory back between turns. */
+  soon: StoreState['compactor']['soon'] = null,
 ): BuiltInMachine<StoreState, StoreRecord> {
   return {
     version: STORE_VERSION,
     snapshotBytes,
     initial: () => new StoreState(),
     apply(state, record, offset) {
+      state.compactor.soon = soon
       state.apply(record, offset)
       onApplied(record)
       for (const lease of leases) lease.onApplied(record, offset, state)

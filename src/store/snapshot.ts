@@ -42,7 +42,7 @@ export function freezeState(state: StoreState): FrozenState {
       checkHeld()
       isReleased = true
       for (const [, pageIds] of lists) for (const id of pageIds) Page.release(memory, id)
-      memory.compact()
+      state.compactor.step()
     },
   }
 }

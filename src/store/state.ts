@@ -2,6 +2,7 @@
 import { Answers } from './answers.ts'
 import { isVisible, positionOf } from './format.ts'
 import type { StoreRecord } from './format.ts'
+import { Compactor } from './pages/compactor.ts'
 import { Memory } from './pages/memory.ts'
 import { NO_ROW, Table } from './pages/table.ts'
 
@@ -26,6 +27,7 @@ export class StoreState {
   revision = 0
   rowBytes = 0
   readonly memory = new Memory()
+  readonly compactor = new Compactor(this.memory)
   /** By name. A table is listed only while it has rows. Each maps its keys to JSON texts. */
   readonly tables = new Map<string, Table>()
   readonly answers = new Answers(this.memory)
@@ -55,7 +57,7 @@ export class StoreState {
     const last = transactions.findLastIndex(isVisible)
     if (last >= 0) this.position = positionOf(offset, last, writer)
     if (elapsedMs !== undefined) answers.advance(elapsedMs)
-    this.memory.compact()
+    this.compactor.step()
   }
 
   /** Creates it if it is missing. */

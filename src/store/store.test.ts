@@ -7,6 +7,7 @@ import { ReplicatedMachine } from '../replicated/index.ts'
 import { actAsApacheKafka, LIST } from '../replicated/log-world.fixture.ts'
 import { Reader } from '../replicated/partition/reader.ts'
 import { NodeConnection } from '../rpc/index.ts'
+import { StoreState } from './state.ts'
 import { add, answerOf, centsOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
 import type { TestStore, Tx } from './store-world.fixture.ts'
 
@@ -295,6 +296,23 @@ onBothLogs((run) => {
       expect(store.log.end).toBe(end)
       expect(await create('c')).toBe(1)
       expect(events()).toEqual(['log.store.filling'])
+    }),
+  )
+
+  test(
+    'gives the memory of deleted rows back, although no further write comes',
+    { tags: 'ci' },
+    run(async ({ open, world }) => {
+      const apply = vi.spyOn(StoreState.prototype, 'apply')
+      const store = await open({ snapshotBytes: Infinity })
+      const keys = Array.from({ length: 30 }, (_, index) => String(index))
+      for (const key of keys)
+        await store.transact((tx) => tx.set('things', key, 'x'.repeat(900_000)))
+      await store.transact((tx) => keys.slice(0, 15).forEach((key) => tx.delete('things', key)))
+      await world.sleep(100)
+      const { memory, sizeBytes } = apply.mock.contexts.at(-1) as StoreState
+      apply.mockRestore()
+      expect(memory.sizeBytes).toBeLessThan(1.25 * sizeBytes)
     }),
   )
 

@@ -68,7 +68,9 @@ export class OpenedStore implements AnyStore<AnyTables> {
       updateLine(line, record)
       if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
     }
-    const parts = await host.open(rulesOf(host.settings, onApplied, [...leases.values()]))
+    const soon = (work: () => void): void => host.io.clock.soon(work)
+    const rules = rulesOf(host.settings, onApplied, [...leases.values()], soon)
+    const parts = await host.open(rules)
     // The writers that the replay has shown as waiting for their turn may have ended long ago.
     line.length = 0
     const context: StoreContext = {

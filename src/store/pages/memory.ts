@@ -2,6 +2,7 @@
  * The memory of one store: its pages, and the overflow blocks that hold most of each large entry.
  * The blocks of one entry form a chain, which never changes. Its first block counts the references.
  */
+import { IntList } from './int-list.ts'
 import { Pool } from './pool.ts'
 import { Prefixes } from './prefixes.ts'
 
@@ -12,24 +13,27 @@ const LINK_BYTES = 4
 export const BLOCK_DATA_BYTES = 512
 const CHAIN_END = -1
 /** What one call of `compact` copies in each pool, in a few milliseconds. */
-const COMPACT_BYTES = 8 * 1024 * 1024
+const COMPACT_BYTES = 2 * 1024 * 1024
 
 export class Memory {
   /** The slabs of both have about 1 MiB. */
   readonly pages = new Pool(PAGE_BYTES, 7)
   readonly #blocks = new Pool(LINK_BYTES + BLOCK_DATA_BYTES, 11)
   readonly prefixes = new Prefixes()
+  /** The ids of pages that nobody uses any more, but which may still refer to chains. */
+  readonly abandoned = new IntList()
 
   /** What it holds outside the heap, in use or not. */
   get sizeBytes(): number {
     return this.pages.sizeBytes + this.#blocks.sizeBytes
   }
 
-  /** Gives freed memory back. It moves pages, so no `Page` may be used across this call. */
-  compact(): void {
+  /** Gives freed memory back, and tells whether that was all. It moves pages. */
+  compact(): boolean {
     this.pages.compact(COMPACT_BYTES)
     this.#blocks.compact(COMPACT_BYTES)
     if (this.pages.isEmpty) this.prefixes.clear()
+    return this.pages.isCompact && this.#blocks.isCompact
   }
 
   /** Takes a whole number of blocks, and returns the id of the first. */
@@ -60,13 +64,16 @@ export class Memory {
     this.#blocks.retain(first)
   }
 
-  releaseChain(first: number): void {
-    if (this.#blocks.isShared(first)) return this.#blocks.release(first)
-    for (let id = first; id !== CHAIN_END;) {
-      const next = this.#nextOf(id)
+  /** Returns how many blocks it has visited. */
+  releaseChain(first: number): number {
+    const isShared = this.#blocks.isShared(first)
+    let count = 0
+    for (let id = first; id !== CHAIN_END; count++) {
+      const next = isShared ? CHAIN_END : this.#nextOf(id)
       this.#blocks.release(id)
       id = next
     }
+    return count
   }
 
   get hasChains(): boolean {

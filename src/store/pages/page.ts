@@ -41,7 +41,7 @@ export interface Insertion {
   readonly entry: Entry
 }
 
-/** A short-lived view: see `Memory.compact`. */
+/** A short-lived view: see `Compactor.step`. */
 export class Page {
   readonly id: number
   readonly #memory: Memory
@@ -66,11 +66,19 @@ export class Page {
     return new Page(memory, memory.pages.allocate()).#clear()
   }
 
-  /** Drops one reference to a page. The last also drops the page's references to its chains. */
+  /** Drops one reference to a page. To free a page with chains takes long, so the compactor does that. */
   static release(memory: Memory, id: number): void {
-    if (memory.hasChains && !memory.pages.isShared(id))
-      for (const chain of new Page(memory, id).#chains()) memory.releaseChain(chain)
+    if (memory.hasChains && !memory.pages.isShared(id)) memory.abandoned.push(id)
+    else memory.pages.release(id)
+  }
+
+  /** Frees an abandoned page, and releases its chains. Returns how many cells and blocks it has visited. */
+  static free(memory: Memory, id: number): number {
+    const page = new Page(memory, id)
+    let visits = 1 + page.count
+    for (const chain of page.#chains()) visits += memory.releaseChain(chain)
     memory.pages.release(id)
+    return visits
   }
 
   /**
@@ -227,16 +235,19 @@ export class Page {
 
   /** Returns where the caller writes the cell. */
   #addCell(index: number, size: number): number {
-    const { count } = this
+    const { count, usedBytes } = this
+    const start = this.#start
     const cellsStart = this.#cellsStart() - size
-    assert(this.#slotAt(count + 1) <= this.#start + cellsStart, 'A cell fits into its page')
-    if (index < count)
-      this.#slab.bytes.copyWithin(this.#slotAt(index + 1), this.#slotAt(index), this.#slotAt(count))
-    this.#setNumber(this.#slotAt(index), cellsStart)
-    this.#setNumber(this.#start + HEADER.count, count + 1)
-    this.#setNumber(this.#start + HEADER.cellsStart, cellsStart)
-    this.#setNumber(this.#start + HEADER.usedBytes, this.usedBytes + SLOT_BYTES + size)
-    return this.#start + cellsStart
+    const slot = this.#slotAt(index)
+    const slotsEnd = this.#slotAt(count)
+    assert(slotsEnd + SLOT_BYTES <= start + cellsStart, 'A cell fits into its page')
+    if (slot < slotsEnd) this.#slab.bytes.copyWithin(slot + SLOT_BYTES, slot, slotsEnd)
+    const view = this.#view
+    view.setUint16(slot, cellsStart, true)
+    view.setUint16(start + HEADER.count, count + 1, true)
+    view.setUint16(start + HEADER.cellsStart, cellsStart, true)
+    view.setUint16(start + HEADER.usedBytes, usedBytes + SLOT_BYTES + size, true)
+    return start + cellsStart
   }
 
   #copyTo(target: Page): Page {

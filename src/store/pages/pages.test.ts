@@ -37,6 +37,15 @@ function remember(state: StoreState, ids: readonly Pair[], more: Partial<StoreRe
   apply(state, transactions, more)
 }
 
+/** Lets the compactor work as it does in a store that gets no further writes. */
+function rest({ compactor }: StoreState): void {
+  const turns: Array<() => void> = []
+  compactor.soon = (work) => turns.push(work)
+  compactor.step()
+  for (const turn of turns) turn()
+  compactor.soon = null
+}
+
 /** The lines as 0.6 has written them. */
 function linesOf(owner: object, pairs: readonly Pair[]): string {
   let lines = ''
@@ -157,6 +166,7 @@ test.each(seeds(3, 12, 300))(
       sorted.map(([key]) => [key, undefined]),
     )
     for (const snapshot of snapshots) snapshot.finish()
+    rest(state)
     // A page or a chain that has lost count of its references would still be there.
     expect([state.memory.pages.isEmpty, state.memory.hasChains]).toEqual([true, false])
   },
@@ -216,6 +226,7 @@ test.each(seeds(2, 10, 300))(
     remember(state, [], { elapsedMs: 0 })
     remember(state, [], { elapsedMs: 2000 })
     for (const snapshot of snapshots) snapshot.finish()
+    rest(state)
     const { memory, answers } = state
     expect([memory.pages.isEmpty, memory.hasChains]).toEqual([true, false])
     expect(answers.entries.sizeBytes).toBe(0)
@@ -245,8 +256,9 @@ test.each([
   const frozen = freezeState(state)
   expect(state.memory.sizeBytes).toBe(fullBytes)
   writeAll(keys, '2'.repeat(textBytes))
-  frozen.release()
   writeAll(keys.slice(rowCount / 20), undefined)
+  frozen.release()
+  rest(state)
   expect(state.memory.sizeBytes).toBeLessThan(fullBytes / 4)
 })
 

@@ -50,6 +50,11 @@ export class Pool {
     return this.#count === 0
   }
 
+  /** No free place lies before a block. */
+  get isCompact(): boolean {
+    return this.#ids.length === this.#count
+  }
+
   /** This and {@link startOf} hold until the next {@link compact}. */
   slabOf(id: number): Slab {
     return this.#slabs[this.#slabIndexOf(this.#places.at(id))] as Slab
@@ -100,7 +105,7 @@ export class Pool {
   /** Drops the slabs that are not needed, and copies at most `bytesMax` for that. */
   compact(bytesMax: number): void {
     const ids = this.#ids
-    if (ids.length === this.#count) return
+    if (this.isCompact) return
     this.#cutFreeEnd()
     for (let left = bytesMax; left > 0 && ids.length > this.#count; left -= this.#blockBytes) {
       this.#move(ids.at(ids.length - 1), this.#takePlace())
