@@ -29,6 +29,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   embedded: [4, 10, 200],
   'embedded-store': [2, 10, 300],
   'replicated-store': [0, 2, 300],
+  'store-on-kafka': [0, 0, 100],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
@@ -94,7 +95,7 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   'replicated-store': byDepth(
     [],
     [STORE_COMMON],
-    [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again'],
+    [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again, upgrades, UNSUITABLE errors'],
   ),
   join: byDepth([], ['commits'], [JOIN]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),

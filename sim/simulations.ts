@@ -43,6 +43,7 @@ export interface Profiles {
   embedded: EmbeddedProfile
   'embedded-store': EmbeddedStoreProfile
   'replicated-store': ReplicatedStoreProfile
+  'store-on-kafka': ReplicatedStoreProfile
 }
 
 export type ProfileName = keyof Profiles
@@ -71,6 +72,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   embedded: async () => (await import('./embedded/index.ts')).embedded,
   'embedded-store': async () => (await import('./store/index.ts')).embeddedStore,
   'replicated-store': async () => (await import('./store/index.ts')).replicatedStore,
+  'store-on-kafka': async () => (await import('./store/index.ts')).storeOnKafka,
 }
 
 /** For callers that only pass the drawn profile on, and so need not know its type. */

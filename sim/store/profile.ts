@@ -38,8 +38,19 @@ export interface EmbeddedStoreProfile extends EmbeddedProfile {
   readonly store: StorePlan
 }
 
+/** Both are shares of the time for faults. Null is never. */
+export interface FormatPlan {
+  /** From when on the programs do as if the brokers lacked conditional appends. */
+  readonly kafkaFrom: number | null
+  /** When a program calls `upgrade`. */
+  readonly upgradeAt: number | null
+}
+
+export const ALWAYS_KAFKA: FormatPlan = { kafkaFrom: 0, upgradeAt: null }
+
 export interface ReplicatedStoreProfile extends ReplicatedProfile {
   readonly store: StorePlan
+  readonly format: FormatPlan
 }
 
 /** @param gapMs the mean time between two calls of a program */
@@ -71,6 +82,15 @@ export function drawEmbeddedStore(seed: number, bounds: ProfileBounds = {}): Emb
   return { ...log, machine: null, faultGapMs: [fromMs, 5 * toMs], store }
 }
 
+function drawFormat(seed: number): FormatPlan {
+  const prng = new World({ seed }).prng('store format')
+  const share = (): number => prng.int(1, 9) / 10
+  const dice = prng.float()
+  if (dice < 0.5) return { kafkaFrom: null, upgradeAt: null }
+  if (dice < 0.65) return ALWAYS_KAFKA
+  return { kafkaFrom: dice < 0.75 ? null : share(), upgradeAt: share() }
+}
+
 export function drawReplicatedStore(
   seed: number,
   bounds: ProfileBounds = {},
@@ -85,5 +105,6 @@ export function drawReplicatedStore(
     })),
     log: { ...profile.log, mode: 'shared', ...(store.fillsDisks && { timeoutMs: TIMEOUT_MS }) },
     store,
+    format: drawFormat(seed),
   }
 }

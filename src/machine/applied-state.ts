@@ -222,6 +222,7 @@ export class AppliedState implements CheckedState {
       throw new LogError('INVALID', message)
     }
     const steps = this.#stepsTo(version)
+    if (steps.length > 0 && steps.every((it) => it.sharesCode)) return this.state
     // Only after the last version that shares a migrate is a further run one too many.
     const state = steps.reduce(
       (old, next, index) =>

@@ -54,6 +54,11 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   apply(state: State, change: Change, offset: number): unknown
   /** Takes the state of the version before. Without it, the state stays as it is. */
   migrate?(state: never): State
+  /**
+   * It has the code of the version before, and only keeps older releases out. So an upgrade copies no
+   * state, a change is encoded once for both, and a new log may stay at the version before.
+   */
+  readonly sharesCode?: boolean
   /** `encode` returns bytes of its own, and the result of `decode` keeps no reference to its bytes. */
   readonly changeFormat: Serializer<Change>
   readonly stateFormat: WholeFormat<State> | StreamedFormat<State>

@@ -78,13 +78,7 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   /** Resolves with the result of `apply`. */
   add(change: unknown, options: Options): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const { definition, version, rules } = this.#applied
-      const encodings =
-        version === definition.version
-          ? [rules.encodeChange(change)]
-          : definition.versions
-              .filter((it) => it.version >= version)
-              .map((it) => it.encodeChange(change))
+      const encodings = this.#encode(change)
       const commit: Commit<Options> = {
         index: this.#callCount++,
         options,
@@ -146,6 +140,21 @@ export class CommitQueue<Options extends { readonly signal?: AbortSignal | undef
   /** Resolves when all commits have ended, in whichever way. */
   async idle(): Promise<void> {
     while (this.#sentCount + this.#waiting.size > 0) await this.#nextDrain()
+  }
+
+  /** For the log's version, and for each later one. */
+  #encode(change: unknown): Array<Encoding | Promise<Encoding>> {
+    const { definition, version, rules } = this.#applied
+    let last = rules.encodeChange(change)
+    const encodings = [last]
+    if (version === definition.version) return encodings
+    for (const later of definition.versions) {
+      if (later.version <= version) continue
+      last =
+        later.sharesCode && 'bytes' in last ? later.adoptChange(last) : later.encodeChange(change)
+      encodings.push(last)
+    }
+    return encodings
   }
 
   #nextDrain(): Promise<void> {

@@ -2,7 +2,7 @@
 import { LogError } from '../log/index.ts'
 import type { BuiltInMachine } from './built-in.ts'
 import type { MachineOptions } from './contracts.ts'
-import { STORE_VERSION } from './format.ts'
+import { STORE_VERSIONS } from './format.ts'
 import type { HistoryOptions } from './history/contracts.ts'
 import { Rules } from './rules.ts'
 
@@ -81,7 +81,7 @@ export class MachineDefinition {
     const rules = this.versions.find((candidate) => candidate.version === version)
     if (rules !== undefined) return rules
     if (this.builtIn?.otherVersionError) throw this.builtIn.otherVersionError(this.path, version)
-    if (version >= STORE_VERSION && this.version < STORE_VERSION)
+    if (version >= STORE_VERSIONS.first && this.version < STORE_VERSIONS.first)
       throw new LogError(
         'UNSUITABLE',
         `Cannot use ${this.path}: it is a store. Open it with openStore`,

@@ -16,8 +16,11 @@ const UPGRADE_HEADER = 'hw.upgrade'
  */
 const MAGIC = Buffer.from(`\xC1${'\xFF'.repeat(10)}highwater`, 'latin1')
 
-/** A store's log begins with an upgrade to this version. The higher ones are for its later formats. */
-export const STORE_VERSION = 9_000_000_000_000_001
+/**
+ * The versions of a store's format. Its log begins with an upgrade to the first, and all higher numbers
+ * are reserved for it. Highwater 0.6 knows only the first, and Apache Kafka needs the second.
+ */
+export const STORE_VERSIONS = { first: 9_000_000_000_000_001, second: 9_000_000_000_000_002 }
 
 /** The changes after the record at `offset` are those of `version`. */
 export interface Upgrade {

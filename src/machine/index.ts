@@ -1,6 +1,6 @@
 /** What the embedded and the replicated log share. See README.md. */
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
-export type { BuiltInMachine, FrozenState, StateDecoder } from './built-in.ts'
+export type { BuiltInMachine, FrozenState, StateDecoder, VersionCode } from './built-in.ts'
 export {
   abortable,
   aborted,
@@ -51,8 +51,9 @@ export type { Fingerprint } from './fingerprint.ts'
 export {
   ANY_OFFSET,
   encodeUpgrade,
+  parseObject,
   splitSnapshot,
-  STORE_VERSION,
+  STORE_VERSIONS,
   upgradeOf,
   versionAt,
   versionOf,

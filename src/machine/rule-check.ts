@@ -187,7 +187,7 @@ export class RuleCheck {
       const message = `Version ${version} of ${path} does not check its changes: only previous has a schema, and a version inherits none. Give it one, or write schema: undefined`
       this.#report({ level: 'warn', event: 'log.schema.dropped', message })
     }
-    if (end > upgrades.length || rules.version === version) return
+    if (end > upgrades.length || rules.version === version || versions.at(-1)?.sharesCode) return
     const message = `The new log ${path} begins at version ${rules.version}, because autoUpgrade is false. So that version's schema and apply get the changes, and may drop the fields of version ${version}. Call upgrade(), unless older programs must use this log`
     this.#report({ level: 'warn', event: 'log.machine.behind', message })
   }

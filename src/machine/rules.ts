@@ -62,6 +62,8 @@ export class Rules {
   readonly hasOwnDecode: boolean = false
   /** True if the version before has the same `migrate`. */
   readonly sharesMigrate: boolean = false
+  /** See {@link VersionCode.sharesCode}. */
+  readonly sharesCode: boolean
   /** True if the version before has a schema, and this one does not name the option. */
   readonly dropsSchema: boolean = false
   /** Null if a snapshot is encoded and decoded as a whole. */
@@ -74,6 +76,7 @@ export class Rules {
   constructor(path: string, code: VersionCode) {
     this.version = code.version
     this.fields = code.listsFields ? fieldsOf(code.initial()) : []
+    this.sharesCode = code.sharesCode ?? false
     this.path = path
     this.recordOf = changeRecordsOf(code.version)
     this.code = code
@@ -139,6 +142,7 @@ export class Rules {
 
   /** Takes the state of the previous version, and may change it. Throws LogError INVALID. */
   migrate(state: object): object {
+    if (this.sharesCode) return state
     const migrate = (): object => this.code.migrate?.(state as never) ?? state
     const migrated = this.call('INVALID', `migrate the state to version ${this.version}`, migrate)
     try {
@@ -163,6 +167,11 @@ export class Rules {
     } catch (error) {
       return this.error('INVALID', ENCODE_CHANGE, error)
     }
+  }
+
+  /** With {@link sharesCode}: the change that the version before has encoded, for this version. */
+  adoptChange(change: EncodedChange): EncodedChange {
+    return { ...change, version: this.version, record: this.recordOf(change.bytes) }
   }
 
   /** @param own the change that this instance has committed at that offset, if there is one */

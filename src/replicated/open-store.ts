@@ -1,10 +1,13 @@
 /** Puts a store (`src/store`) on a replicated state machine. */
+import { nullOnError } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import type { ConnectionOptions } from '../client/options/index.ts'
+import { LogError } from '../log/index.ts'
 import type { BuiltInMachine } from '../machine/index.ts'
 import { OpenedStore, settingsOf } from '../store/index.ts'
 import type { AnyStore, StoreSettings } from '../store/index.ts'
 import type { Log, LogSettings } from './api.ts'
+import { asLogError } from './errors.ts'
 import type { ReplicatedLog } from './log.ts'
 import { ReadOnlyMachine } from './read-only/state-machine.ts'
 import { ReplicatedMachine } from './state-machine.ts'
@@ -44,8 +47,17 @@ export async function openReplicatedStore<Tables = Record<string, unknown>, Even
       : ReplicatedMachine.openBuiltIn(client, name, all, rules))
     return { machine, log: machine.log, retention: machine.retention }
   }
+  const checkErasable = async (): Promise<void> => {
+    // If no broker answers at once, the erasure itself retries, and says why it fails.
+    const node = await nullOnError(client.any(), () => {}).catch((cause: unknown) => {
+      throw asLogError(cause, `erase ${settings.label}`)
+    })
+    if (node === null || node.isHighwater) return
+    const message = `Cannot erase ${settings.label}: its broker ${node.host}:${node.port} is Apache Kafka, which cannot remove deleted records from its files on request`
+    throw new LogError('UNSUITABLE', message)
+  }
   const store: object = await OpenedStore.open(
-    { settings, io: client.io, isShared: true, timeoutMs, onEvent, open },
+    { settings, io: client.io, isShared: true, timeoutMs, onEvent, open, checkErasable },
     signal,
   )
   return store as Store<Tables, Event> & { readonly log: ReplicatedLog }

@@ -1,13 +1,11 @@
 /**
- * Stores a record only on the state on which it was decided.
- *
- * `ifEnd` alone makes that correct, but a busy instance would win every race. So who loses one joins
- * a line in the log, and the others let the first in line write. The line is a hint: it is no part of
- * the state, and each instance drops from it whoever takes too long.
+ * Stores a record so that it counts only on the state on which it was decided, and waits for this
+ * instance's turn. `revisions.ts` has the two versions of that rule, and `contention.ts` the line.
  */
-import { assert } from '../base/index.ts'
+import { assert, manualPage } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
-import { asNotStored } from '../machine/index.ts'
+import { asNotStored, STORE_VERSIONS } from '../machine/index.ts'
+import type { Attempt, Contention } from './contention.ts'
 import { hasCode } from './errors.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
@@ -16,32 +14,29 @@ const PATIENCE_MS = { min: 200, max: 2000 }
 /** A turn takes a few commits' time. */
 const PATIENCE_COMMITS = 5
 
-/** Updates the line of waiting writers. Null stands for a snapshot, which has none. */
-export function updateLine(line: string[], record: StoreRecord | null): void {
-  if (record === null) line.length = 0
-  else if (!record.waits) line.splice(0, line.indexOf(record.writer) + 1)
-  else if (!line.includes(record.writer)) line.push(record.writer)
-  if (record?.rejoins) line.push(record.writer)
-}
+type Decided = Omit<StoreRecord, 'writer'>
 
 export class Appender {
   readonly #context: StoreContext
   readonly #line: string[]
+  readonly #attempts: Set<Attempt>
   readonly #writer: string
+  #serial = 0
   #commitMs = 0
   #isPassing = false
 
-  constructor(context: StoreContext, line: string[]) {
+  constructor(context: StoreContext, { line, attempts }: Contention) {
     this.#context = context
     this.#line = line
+    this.#attempts = attempts
     this.#writer = Buffer.from(context.io.entropy.randomBytes(8)).toString('hex')
   }
 
   /**
-   * Resolves with false if the state has left `revision`. The record is then never stored. Rejects
-   * with LogError, whose `mayBeStored` speaks of this record.
+   * Resolves with false if the state has left `revision`. The record then never counts. Rejects with
+   * LogError, whose `mayBeStored` says whether this record may count.
    */
-  async append(decided: Omit<StoreRecord, 'writer'>, revision: number): Promise<boolean> {
+  async append(decided: Decided, revision: number): Promise<boolean> {
     const { machine, io } = this.#context
     for (let lostAt = -1; ;) {
       try {
@@ -50,26 +45,69 @@ export class Appender {
       } catch (error) {
         throw notStored(error)
       }
-      const ifEnd = machine.appliedEnd
+      const { appliedEnd, version } = machine
       const startMs = io.clock.monotonicMs()
       // Joining by a record of its own would take the offset on which the next in line counts.
-      const rejoins = this.#line.length > 1
-      try {
-        await machine.commit(
-          { writer: this.#writer, ...(rejoins && { rejoins }), ...decided },
-          { ifEnd },
-        )
+      const record = this.#line.length > 1 ? { rejoins: true as const, ...decided } : decided
+      const counts = await (version === STORE_VERSIONS.first
+        ? this.#appendAtEnd(record, appliedEnd)
+        : this.#appendAnywhere(record, revision))
+      if (counts) {
         this.#commitMs = io.clock.monotonicMs() - startMs
         return true
-      } catch (error) {
-        // It is stored, and this instance has got it by a snapshot.
-        if (hasCode(error, 'OUT_OF_RANGE') && error.mayBeStored && machine.appliedEnd > ifEnd)
-          return true
-        if (!hasCode(error, 'CONFLICT')) throw error
-        assert(!error.mayBeStored, 'A transaction runs again only if it is never stored')
-        lostAt = ifEnd
       }
+      lostAt = appliedEnd
     }
+  }
+
+  /** Version 1. Resolves with false if the record is never stored. */
+  async #appendAtEnd(decided: Decided, ifEnd: number): Promise<boolean> {
+    const { machine, settings } = this.#context
+    try {
+      await machine.commit({ writer: this.#writer, ...decided }, { ifEnd })
+      return true
+    } catch (error) {
+      // This instance has passed over it by a snapshot. But it is stored, and so it counts.
+      if (hasCode(error, 'OUT_OF_RANGE') && error.mayBeStored && machine.appliedEnd > ifEnd)
+        return true
+      if (hasCode(error, 'UNSUITABLE')) {
+        if (error.mayBeStored) throw needsUpgrade(settings.label, error)
+        // Another instance may just have upgraded it.
+        await machine.sync().catch((cause: unknown) => Promise.reject(notStored(cause)))
+        if (machine.version === STORE_VERSIONS.first) throw needsUpgrade(settings.label, error)
+        return false
+      }
+      if (!hasCode(error, 'CONFLICT')) throw error
+      assert(!error.mayBeStored, 'A transaction runs again only if it is never stored')
+      return false
+    }
+  }
+
+  /**
+   * Version 2. Resolves with false if another record has counted on that revision.
+   *
+   * The commit's own outcome does not decide. It may fail although the record counts, and it may name
+   * the second of two copies, which has lost against the first.
+   */
+  async #appendAnywhere(decided: Decided, revision: number): Promise<boolean> {
+    const { machine, settings } = this.#context
+    const [writer, serial] = [this.#writer, this.#serial++]
+    const attempt: Attempt = { revision, winner: null }
+    let failure: LogError | null = null
+    this.#attempts.add(attempt)
+    try {
+      await machine.commit({ writer, serial, revision, ...decided })
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      failure = error
+    } finally {
+      this.#attempts.delete(attempt)
+    }
+    const { winner } = attempt
+    if (winner !== null) return winner.writer === writer && winner.serial === serial
+    if (failure !== null && failure.code !== 'OUT_OF_RANGE') throw failure
+    const message = `Cannot tell whether the transaction counts in ${settings.label}: this instance has fallen behind, and has loaded a snapshot in place of its record. Repeat it with its id`
+    throw new LogError('UNAVAILABLE', message, failure ?? undefined, true)
   }
 
   /** Gives up this instance's turn when it comes, if it has nothing to store then. */
@@ -87,7 +125,7 @@ export class Appender {
     await machine.commit({ writer: this.#writer }).catch(notStored)
   }
 
-  /** @param lostAt the offset that another instance has taken, or -1 */
+  /** @param lostAt this instance's applied end when it sent the record that has lost, or -1 */
   async #awaitTurn(lostAt: number): Promise<void> {
     const { machine } = this.#context
     const line = this.#line
@@ -125,4 +163,9 @@ export class Appender {
 export function notStored(error: unknown): LogError {
   if (!(error instanceof LogError)) throw error
   return asNotStored(error)
+}
+
+function needsUpgrade(label: string, cause: LogError): LogError {
+  const message = `Cannot write to ${label}: its leader is Apache Kafka, which needs version 2 of the store's format. Call upgrade() on the store once. Highwater 0.6 cannot open it after that. See ${manualPage('docs/guides/store.md', 'On Apache Kafka')}`
+  return new LogError('UNSUITABLE', message, cause, cause.mayBeStored)
 }

@@ -401,7 +401,14 @@ export interface AnyStore<Tables, Event = unknown> extends ReadableStore<Tables,
   snapshot(options?: CallOptions): Promise<void>
   /**
    * Leaves only the present rows and the remembered answers on disk. Rejects with LogError BUSY if a
-   * subscriber still needs earlier transactions. After any failure you can call it again.
+   * subscriber still needs earlier transactions. After any failure you can call it again. On Apache
+   * Kafka it rejects with UNSUITABLE.
    */
   erase(options?: StoreEraseOptions): Promise<void>
+  /**
+   * Gives the store version 2 of its format, which it needs on Apache Kafka. Instances of this release
+   * go on. Those of Highwater 0.6 stop with LogError OUTDATED, and there is no way back. This instance's
+   * transactions wait until a snapshot is stored. It does nothing if the store has that version.
+   */
+  upgrade(options?: CallOptions): Promise<void>
 }

@@ -16,10 +16,11 @@ import {
 import type { Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { isFurther, nodeUtil } from '../machine/index.ts'
-import type { LogRecord, Progress, Retention } from '../machine/index.ts'
+import type { Progress, Retention } from '../machine/index.ts'
 import type { Subscriber } from './contracts.ts'
 import { hasCode } from './errors.ts'
 import { offsetAfter, recordsAt, transactionsOf } from './feed.ts'
+import type { FeedRecord } from './feed.ts'
 import { offsetOf } from './format.ts'
 import type { StoreContext } from './host.ts'
 import type { AnyTables } from './view.ts'
@@ -134,14 +135,14 @@ export class Delivery {
     await sleepUnlessAborted(io.clock, delayMs, this.#stop.signal)
   }
 
-  async #nextRecords(): Promise<LogRecord[]> {
+  async #nextRecords(): Promise<FeedRecord[]> {
     const { machine } = this.#context
     if (this.#failureCount > 0) await this.#checkReader()
     await machine.waitFor(() => machine.appliedEnd > this.#offset, { signal: this.#stop.signal })
     return recordsAt(this.#context, this.#offset)
   }
 
-  async #deliver(record: LogRecord): Promise<void> {
+  async #deliver(record: FeedRecord): Promise<void> {
     const { machine, io, report } = this.#context
     const { handler } = this.#start
     const { signal } = this.#stop

@@ -3,24 +3,55 @@
  * of a batch. An offset names a record, and a position names one transaction (format.ts).
  *
  * Only records that this instance has applied are read, so a handler's `read` already shows the
- * transaction that it gets.
+ * transaction that it gets. Records that have lost a race are left out (revisions.ts).
  */
 import { LogError } from '../log/index.ts'
-import { STORE_VERSION, versionOf } from '../machine/index.ts'
 import type { LogRecord } from '../machine/index.ts'
 import type { StoredTransaction } from './contracts.ts'
 import { hasCode } from './errors.ts'
-import { eventIdOf, isVisible, offsetOf, parseRecord, positionOf } from './format.ts'
+import { eventIdOf, isVisible, offsetOf, positionOf } from './format.ts'
 import type { StoreContext } from './host.ts'
 import { isProgramTable } from './outbox/format.ts'
+import { countingFrom, decisionOf, firstProven } from './revisions.ts'
+import type { Decision } from './revisions.ts'
 import { freeze } from './values.ts'
 import type { AnyTables } from './view.ts'
+
+/** A record of the log, as far as subscribers need it. */
+export interface FeedRecord {
+  readonly offset: number
+  /** Null unless the record has changed the state. */
+  readonly decision: Decision | null
+}
 
 /**
  * One or more consecutive records, beginning with the one at `offset`, which this instance must have
  * applied. Rejects with LogError: OUT_OF_RANGE if that record was trimmed, CORRUPT if it is missing.
  */
-export async function recordsAt(
+export async function recordsAt(context: StoreContext, offset: number): Promise<FeedRecord[]> {
+  const records = await readApplied(context, offset)
+  const { appliedEnd, state } = context.machine
+  const { revision } = state
+  const decisions = records.map(decisionOf)
+  async function* fromHereOn(): AsyncGenerator<Decision> {
+    yield* decisions.filter((it) => it !== null)
+    for (let next = offset + records.length; next < appliedEnd;) {
+      for (const record of await readApplied(context, next)) {
+        if (next++ === appliedEnd) return
+        const decision = decisionOf(record)
+        if (decision !== null) yield decision
+      }
+    }
+  }
+  const first = decisions.some((it) => it !== null) ? await firstProven(fromHereOn()) : null
+  const counts = countingFrom(first ?? revision)
+  return decisions.map((decision, index) => ({
+    offset: offset + index,
+    decision: decision !== null && counts(decision) ? decision : null,
+  }))
+}
+
+async function readApplied(
   { log, machine, settings }: StoreContext,
   offset: number,
 ): Promise<LogRecord[]> {
@@ -38,16 +69,15 @@ export function transactionsEnd({ machine }: StoreContext): number {
 
 /** The record's transactions that have written or emitted something, as a subscriber gets them. */
 export function* transactionsOf(
-  record: LogRecord,
+  { offset, decision }: FeedRecord,
   storeId: string,
 ): Generator<StoredTransaction<AnyTables>> {
-  if (versionOf(record) !== STORE_VERSION) return
-  const { writer, after, transactions = [] } = parseRecord(record.value)
-  if (after === undefined) return
+  if (decision === null) return
+  const { writer, after, transactions = [] } = decision
   let previous = after
   for (const [index, transaction] of transactions.entries()) {
     if (!isVisible(transaction)) continue
-    const position = positionOf(record.offset, index, writer)
+    const position = positionOf(offset, index, writer)
     const { request = position, writes = [], events = [] } = transaction
     yield freeze({
       writes: writes

@@ -19,6 +19,10 @@ export interface Effects {
 export interface StoreRecord<Transaction = Effects> {
   /** Random for each opening. */
   readonly writer: string
+  /** In version 2, with `after`: it numbers the writer's records, so that it knows one that is stored twice. */
+  readonly serial?: number
+  /** In version 2, with `after`: the record counts only if the state has this revision. See `revisions.ts`. */
+  readonly revision?: number
   /** The writer joins the line of waiting instances. Any other record ends its turn. */
   readonly waits?: true
   /** The writer has had its turn, and goes to the end of the line. */

@@ -1,5 +1,5 @@
 /** What a store needs from the embedded or the replicated log, and the rules that it gives them. */
-import { STORE_VERSION } from '../machine/index.ts'
+import { STORE_VERSIONS } from '../machine/index.ts'
 import type {
   AnyStateMachine,
   BuiltInMachine,
@@ -8,10 +8,12 @@ import type {
   LogRecord,
   ReadableStateMachine,
   Retention,
+  VersionCode,
 } from '../machine/index.ts'
 import { missingStore, notThisStore } from './errors.ts'
 import { decodeRecord, encodeRecord } from './format.ts'
 import type { StoreRecord } from './format.ts'
+import { hasLost } from './revisions.ts'
 import type { Settings } from './settings.ts'
 import { freezeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
@@ -35,42 +37,46 @@ export interface StoreHost {
   readonly timeoutMs: number
   readonly onEvent: ((event: LogEvent) => void) | undefined
   open(rules: BuiltInMachine): Promise<OpenedParts>
+  /** Rejects with LogError if an erasure is sure to fail. */
+  readonly checkErasable?: () => Promise<void>
 }
 
 /** What the parts of an open store share. */
 export interface StoreContext
-  extends Omit<OpenedParts, 'machine'>, Pick<StoreHost, 'settings' | 'io' | 'timeoutMs'> {
+  extends
+    Omit<OpenedParts, 'machine'>,
+    Pick<StoreHost, 'settings' | 'io' | 'timeoutMs' | 'checkErasable'> {
   readonly machine: StoreMachine
   readonly report: (event: LogEvent) => void
 }
 
-/** @param onApplied is called after each record is applied, and with null when a snapshot is loaded */
+/**
+ * Both versions of the format have the same code, because a record says itself whether it names a
+ * revision. A log gets the second only by `upgrade`.
+ *
+ * @param onApplied is called after each record, even one that has lost a race and so has changed
+ *   nothing, and with null when a snapshot is loaded
+ */
 export function rulesOf(
   { mayCreate, snapshotBytes }: Settings,
-  onApplied: (record: StoreRecord | null) => void,
+  onApplied: (record: StoreRecord | null, isLost: boolean) => void,
   leases: readonly {
     onApplied(record: StoreRecord, offset: number, state: StoreState): void
   }[] = [],
   /** Lets the state give memory back between turns. */
   soon: StoreState['compactor']['soon'] = null,
 ): BuiltInMachine<StoreState, StoreRecord> {
-  return {
-    version: STORE_VERSION,
-    snapshotBytes,
+  const code: Omit<VersionCode<StoreState, StoreRecord>, 'version'> = {
     initial: () => new StoreState(),
     apply(state, record, offset) {
       state.compactor.soon = soon
-      state.apply(record, offset)
-      onApplied(record)
+      const isLost = hasLost(record, state)
+      if (!isLost) state.apply(record, offset)
+      onApplied(record, isLost)
       for (const lease of leases) lease.onApplied(record, offset, state)
     },
     changeFormat: { encode: encodeRecord, decode: decodeRecord },
     reusesChanges: true,
-    emptyChange: { writer: '0'.repeat(16) },
-    onlyFrees: ({ transactions = [] }) =>
-      transactions.every(
-        ({ writes }) => writes.length > 0 && writes.every((it) => it.text === undefined),
-      ),
     stateFormat: {
       freeze: freezeState,
       decoder() {
@@ -78,13 +84,26 @@ export function rulesOf(
         return {
           write: (chunk) => decoder.write(chunk),
           end() {
-            onApplied(null)
+            onApplied(null, false)
             return decoder.end()
           },
         }
       },
       sizeOf: (state) => state.sizeBytes,
     },
+  }
+  return {
+    ...code,
+    version: STORE_VERSIONS.second,
+    sharesCode: true,
+    earlierVersions: [{ ...code, version: STORE_VERSIONS.first }],
+    autoUpgrade: false,
+    snapshotBytes,
+    emptyChange: { writer: '0'.repeat(16) },
+    onlyFrees: ({ transactions = [] }) =>
+      transactions.every(
+        ({ writes }) => writes.length > 0 && writes.every((it) => it.text === undefined),
+      ),
     missingError: mayCreate ? undefined : missingStore,
     otherVersionError: notThisStore,
   }

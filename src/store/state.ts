@@ -1,10 +1,10 @@
 /** What a store's records give. It has only durable writes, and follows from the log alone. */
 import { Answers } from './answers.ts'
-import { isVisible, positionOf } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import { Compactor } from './pages/compactor.ts'
 import { Memory } from './pages/memory.ts'
 import { NO_ROW, Table } from './pages/table.ts'
+import { positionAfter } from './revisions.ts'
 
 const ROW_BYTES = 64
 
@@ -38,13 +38,13 @@ export class StoreState {
 
   /** Throws for a record that no store can have written here. */
   apply(record: StoreRecord, offset: number): void {
-    const { writer, after, storeId, transactions = [], keepIdsMs = 0, elapsedMs } = record
+    const { after, storeId, transactions = [], keepIdsMs = 0, elapsedMs } = record
     const { answers } = this
     if (after === undefined) return
     if (after !== this.position) throw new Error('the record was decided on another history')
     this.revision = offset
-    if (storeId !== undefined)
-      [this.storeId, this.position] = [storeId, positionOf(offset, 0, writer)]
+    this.position = positionAfter(record, offset)
+    if (storeId !== undefined) this.storeId = storeId
     if (record.dropAnswers) answers.erase()
     for (const { id, answer, writes } of transactions) {
       for (const { table, key, text } of writes) {
@@ -54,8 +54,6 @@ export class StoreState {
       }
       if (id !== undefined) answers.remember(id, answer, keepIdsMs)
     }
-    const last = transactions.findLastIndex(isVisible)
-    if (last >= 0) this.position = positionOf(offset, last, writer)
     if (elapsedMs !== undefined) answers.advance(elapsedMs)
     this.compactor.step()
   }

@@ -1,11 +1,11 @@
 /** One story runs on an embedded and on a replicated store, in simulated time. */
-import { describe } from 'vitest'
+import { describe, vi } from 'vitest'
 import { openStateMachine, openStore } from '../embedded/index.ts'
 import type { AnyStateMachine, AnyStore, LogEvent, Transaction } from '../embedded/index.ts'
 import type { Io } from '../io/index.ts'
 import type { MachineOptions } from '../machine/index.ts'
 import { openReplicatedStore } from '../replicated/index.ts'
-import { LIST, LogWorld } from '../replicated/log-world.fixture.ts'
+import { actAsApacheKafka, LIST, LogWorld } from '../replicated/log-world.fixture.ts'
 import type { List } from '../replicated/log-world.fixture.ts'
 import type { Outbox, StoreSettings } from './index.ts'
 
@@ -68,9 +68,18 @@ export function replicated(story: Story): () => Promise<void> {
   })
 }
 
+/** A new store then gets version 2 of the format. */
+export function onApacheKafka(story: Story): () => Promise<void> {
+  return replicated((place) => {
+    actAsApacheKafka()
+    return story(place).finally(() => vi.restoreAllMocks())
+  })
+}
+
 export function onBothLogs(suite: (run: typeof embedded) => void): void {
   describe('an embedded store', () => suite(embedded))
   describe('a replicated store', { tags: 'ci' }, () => suite(replicated))
+  describe('a store without conditional appends', { tags: 'long' }, () => suite(onApacheKafka))
 }
 
 /** Adds to an account, and returns its balance. */

@@ -4,11 +4,19 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { LogError, TransactionError } from '../embedded/index.ts'
 import { OpenedMachine } from '../embedded/machine/state-machine.ts'
 import { ReplicatedMachine } from '../replicated/index.ts'
-import { actAsApacheKafka, LIST } from '../replicated/log-world.fixture.ts'
+import { LIST } from '../replicated/log-world.fixture.ts'
 import { Reader } from '../replicated/partition/reader.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { StoreState } from './state.ts'
-import { add, answerOf, centsOf, embedded, onBothLogs, replicated } from './store-world.fixture.ts'
+import {
+  add,
+  answerOf,
+  centsOf,
+  embedded,
+  onApacheKafka,
+  onBothLogs,
+  replicated,
+} from './store-world.fixture.ts'
 import type { TestStore, Tx } from './store-world.fixture.ts'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -224,9 +232,9 @@ onBothLogs((run) => {
             store.transact(pay, { id: 'old', request: null }),
           ].map(answerOf),
         )
-        expect(answers).toEqual(
-          isStored ? ['NO_SPACE?', 'NO_SPACE?', 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2],
-        )
+        // With version 2, the instance has seen its record count, which outweighs the commit's error.
+        const own = run === onApacheKafka ? 5 : 'NO_SPACE?'
+        expect(answers).toEqual(isStored ? [own, own, 5, 2, 2] : ['NO_SPACE', 'NO_SPACE', 0, 1, 2])
         expect([shown, pay.mock.calls.length]).toEqual([undefined, 1])
         expect(await store.transact(pay, { id: 'x', request: null })).toBe(5)
       })(),
@@ -514,14 +522,6 @@ describe('the instances of a replicated store', () => {
       }
       expect(counts.store).toBeGreaterThan(0)
       expect(counts.store).toBeLessThanOrEqual(counts.machine)
-    }),
-  )
-
-  test(
-    'refuse Apache Kafka',
-    replicated(async ({ open }) => {
-      actAsApacheKafka()
-      expect(await answerOf(open())).toBe('UNSUITABLE')
     }),
   )
 })

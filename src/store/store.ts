@@ -1,8 +1,14 @@
 /** Implements {@link AnyStore}, where the members are documented, on either log. */
 import { inMicrotask } from '../io/index.ts'
-import { abortable, disableWriteMethods, emitOrWarn, ERASE_OPTIONS } from '../machine/index.ts'
+import {
+  abortable,
+  CALL_OPTIONS,
+  disableWriteMethods,
+  emitOrWarn,
+  ERASE_OPTIONS,
+} from '../machine/index.ts'
 import type { CallOptions } from '../machine/index.ts'
-import { updateLine } from './appender.ts'
+import { Contention } from './contention.ts'
 import type {
   AnyStore,
   Frozen,
@@ -14,7 +20,7 @@ import type {
   Transaction,
   TransactOptions,
 } from './contracts.ts'
-import { closed, invalid, missingStore, refuseUnknown } from './errors.ts'
+import { closed, hasCode, invalid, missingStore, refuseUnknown } from './errors.ts'
 import type { StoreRecord } from './format.ts'
 import { rulesOf } from './host.ts'
 import type { StoreContext, StoreHost, StoreMachine } from './host.ts'
@@ -35,6 +41,7 @@ const WRITE_METHODS = [
   'removeSubscriber',
   'snapshot',
   'erase',
+  'upgrade',
 ]
 
 export class OpenedStore implements AnyStore<AnyTables> {
@@ -61,18 +68,18 @@ export class OpenedStore implements AnyStore<AnyTables> {
 
   /** Rejects with LogError. The package loads this file at the first call: see tools/lazy-store.ts. */
   static async open(host: StoreHost, signal?: AbortSignal): Promise<OpenedStore> {
-    const line: string[] = []
+    const contention = new Contention()
     const stopwatch = new Stopwatch(host.io.clock)
     const leases = leasesFor(host)
-    const onApplied = (record: StoreRecord | null): void => {
-      updateLine(line, record)
-      if (record === null || record.elapsedMs !== undefined) stopwatch.restart()
+    const onApplied = (record: StoreRecord | null, isLost: boolean): void => {
+      contention.onApplied(record, isLost)
+      if (record === null || (record.elapsedMs !== undefined && !isLost)) stopwatch.restart()
     }
     const soon = (work: () => void): void => host.io.clock.soon(work)
     const rules = rulesOf(host.settings, onApplied, [...leases.values()], soon)
     const parts = await host.open(rules)
     // The writers that the replay has shown as waiting for their turn may have ended long ago.
-    line.length = 0
+    contention.line.length = 0
     const context: StoreContext = {
       ...host,
       ...parts,
@@ -80,7 +87,7 @@ export class OpenedStore implements AnyStore<AnyTables> {
       // What the listener throws must not interrupt a batch or a delivery.
       report: (event) => inMicrotask(() => emitOrWarn(event, host.onEvent)),
     }
-    const store = new OpenedStore(context, new Transactor(context, line, stopwatch), leases)
+    const store = new OpenedStore(context, new Transactor(context, contention, stopwatch), leases)
     try {
       await abortable(signal, () => store.#start())
       return store
@@ -152,12 +159,19 @@ export class OpenedStore implements AnyStore<AnyTables> {
     const { dropAnswers = false, ...rest } = options
     if (typeof dropAnswers !== 'boolean')
       throw invalid('erase', `dropAnswers is ${typeof dropAnswers}, need true or false`)
+    await abortable(rest.signal, async () => this.#context.checkErasable?.())
     if (dropAnswers) {
       // A handler that gets a transaction again may repeat its own requests, and needs their answers.
       await abortable(rest.signal, () => this.#subscribers.awaitCaughtUp(rest))
       await abortable(rest.signal, () => this.#transactor.write(() => ({ dropAnswers })))
     }
     await this.#context.machine.erase(rest)
+  }
+
+  async upgrade(options: CallOptions = {}): Promise<void> {
+    this.#checkOpen()
+    refuseUnknown('upgrade', options, CALL_OPTIONS)
+    await this.#context.machine.upgrade(options)
   }
 
   close(): Promise<void> {
@@ -181,22 +195,34 @@ export class OpenedStore implements AnyStore<AnyTables> {
   }
 
   async #start(): Promise<void> {
-    const { machine, retention, settings, io } = this.#context
+    const { machine, retention, settings } = this.#context
     const isNew = (): boolean => machine.state.storeId === ''
     if (isNew() && !settings.mayCreate) throw missingStore(settings.name)
     // Subscribers may lag without limit. As an option of the machine, this would be stored before
     // the machine has checked that the log is a store's.
     if (!settings.isReadOnly)
       await retention?.configureAround({ readerLagMax: Infinity }, async () => {})
-    if (isNew()) {
-      const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
-      await this.#transactor.write(() => (isNew() ? { storeId } : null))
-    }
+    if (isNew()) await this.#create(isNew)
     this.#checkOpen()
     this.#outboxes.checkNames()
     this.#warnOfRenamedTable()
     await this.#subscribers.startDeclared()
     if (this.#closing === null) this.#outboxes.start()
+  }
+
+  /** A new store has version 1, which older releases can open too, unless the cluster needs version 2. */
+  async #create(isNew: () => boolean): Promise<void> {
+    const { machine, io } = this.#context
+    const storeId = Buffer.from(io.entropy.randomBytes(16)).toString('hex')
+    const write = () => this.#transactor.write(() => (isNew() ? { storeId } : null))
+    try {
+      await write()
+    } catch (error) {
+      if (!hasCode(error, 'UNSUITABLE')) throw error
+      // The refusal has come after a sync, so this shows if another has created it under an earlier leader.
+      if (isNew()) await machine.upgrade()
+      await write()
+    }
   }
 
   #warnOfRenamedTable(): void {

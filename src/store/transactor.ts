@@ -9,6 +9,7 @@ import { LogError } from '../log/index.ts'
 import { Appender, notStored } from './appender.ts'
 import { Batch, knownOutcome } from './batch.ts'
 import { Call } from './call.ts'
+import type { Contention } from './contention.ts'
 import type { TransactOptions } from './contracts.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
@@ -48,10 +49,10 @@ export class Transactor {
   /** Set after an unexpected error in the store's own code. All later calls reject with it. */
   #failure: LogError | null = null
 
-  constructor(context: StoreContext, line: string[], stopwatch: Stopwatch) {
+  constructor(context: StoreContext, contention: Contention, stopwatch: Stopwatch) {
     const { idleMin, idleMax } = ADVANCE_MS
     this.#context = context
-    this.#appender = new Appender(context, line)
+    this.#appender = new Appender(context, contention)
     this.#stopwatch = stopwatch
     this.#idleAdvanceMs = Math.min(idleMax, Math.max(idleMin, context.settings.keepIdsMs / 100))
     if (context.settings.isReadOnly) return

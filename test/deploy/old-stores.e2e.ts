@@ -1,4 +1,4 @@
-/** Highwater 0.6 knows no outboxes, and can use a store that has them. */
+/** Highwater 0.6 knows no outboxes, and can use a store that has them. It stops at an upgrade. */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
@@ -83,4 +83,47 @@ test('an instance of 0.6 writes, erases and takes snapshots beside one that hand
   await current.close()
   await using restarted = await old.openStore<Tables>('shop', options)
   expect([countsOf(restarted), handled, events]).toEqual([{ old: 150, done: 150 }, values, []])
+})
+
+const OUTDATED = { code: 'OUTDATED', message: expect.stringContaining('needs a newer Highwater') }
+
+test('0.6 refuses an embedded store after upgrade(), and leaves it whole', async () => {
+  const old = await importOld<typeof embedded>('log/embedded')
+  const { shared } = setUp()
+  const path = join(temporaryFolder('old-store'), 'shop')
+  await using first = await old.openStore<Tables>(path, shared)
+  await first.transact((tx) => count(tx, 'old'))
+  await first.close()
+  await using upgraded = await embedded.openStore<Tables>(path, shared)
+  await upgraded.upgrade()
+  await upgraded.close()
+  for (const readOnly of [false, true])
+    await expect(old.openStore(path, { ...shared, readOnly })).rejects.toMatchObject(OUTDATED)
+  await using last = await embedded.openStore<Tables>(path, shared)
+  await last.transact((tx) => count(tx, 'new'))
+  expect(countsOf(last)).toEqual({ old: 1, new: 1 })
+})
+
+test('a busy instance of 0.6 stops at upgrade(), and all that it has confirmed counts', async () => {
+  const old = await importOld<typeof replicated>('replicated/package')
+  const kafka = await startTestCluster({ brokers: 1 })
+  onTestFinished(async () => kafka[Symbol.asyncDispose]())
+  const options = { ...setUp().shared, brokers: kafka.bootstrap }
+  await using earlier = await old.openStore<Tables>('shop', options)
+  await using current = await replicated.openStore<Tables>('shop', options)
+  let confirmed = 0
+  const writing = (async () => {
+    for (; confirmed < 100_000; confirmed++) await earlier.transact((tx) => count(tx, 'old'))
+  })().catch((error: unknown) => error)
+  await expect.poll(() => confirmed).toBeGreaterThan(10)
+  await current.upgrade()
+  const error = await writing
+  expect(error).toMatchObject(OUTDATED)
+  await current.transact((tx) => count(tx, 'new'))
+  const inDoubt = (error as replicated.LogError).mayBeStored ? [confirmed + 1] : []
+  expect([confirmed, ...inDoubt].map((it) => ({ old: it, new: 1 }))).toContainEqual(
+    countsOf(current),
+  )
+  expect(() => countsOf(earlier)).toThrow('needs a newer Highwater')
+  await expect(old.openStore('shop', options)).rejects.toMatchObject(OUTDATED)
 })

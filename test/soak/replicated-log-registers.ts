@@ -1,6 +1,9 @@
 /** The registers of `replicated-log.ts`, in a state machine or in a store. */
+import { deepStrictEqual } from 'node:assert/strict'
+
 import { LogError, openStateMachine, openStore } from '../../src/replicated/package/index.ts'
-import type { TableReader } from '../../src/replicated/package/index.ts'
+import type { Outbox, TableReader } from '../../src/replicated/package/index.ts'
+import { eventually } from '../harness/eventually.ts'
 import type { Register } from './replicated-log-history.ts'
 
 export interface RegisterOptions {
@@ -52,7 +55,41 @@ async function inMachine({ brokers, log, usesIfEnd }: RegisterOptions): Promise<
 }
 
 /** A register has a row in each, so half a transaction would show. */
-type Tables = { values: string; writes: number }
+type Tables = { values: string; writes: number; booked: number; bookings: Outbox<number> }
+
+/** Each write sends its register's key, and `done` counts the messages of each. */
+function openRegisters(brokers: string, log: string) {
+  return openStore<Tables>(log, {
+    ...SETTINGS,
+    brokers,
+    tables: ['values', 'writes', 'booked'],
+    outboxes: {
+      bookings: {
+        concurrency: 20,
+        handle() {},
+        done(tx, _, { value }) {
+          for (const key of [`${value}`, 'all'])
+            tx.set('booked', key, (tx.get('booked', key) ?? 0) + 1)
+        },
+      },
+    },
+  })
+}
+
+/** Handles what is left, and throws unless each write was booked once. Returns what to say. */
+export async function checkBookings(brokers: string, log: string): Promise<string> {
+  await using store = await eventually(
+    'the store to open',
+    () => openRegisters(brokers, log),
+    180_000,
+  )
+  const isEmpty = () => store.read((view) => view.count('bookings') === 0 || undefined)
+  await eventually('an empty outbox', isEmpty, 180_000)
+  return store.read((view) => {
+    deepStrictEqual(view.list('booked'), view.list('writes'))
+    return `done has booked each of ${view.get('booked', 'all')} writes once`
+  })
+}
 
 function registerIn(view: TableReader<Tables>, key: number): Register {
   return { value: view.get('values', `${key}`) ?? '', writes: view.get('writes', `${key}`) ?? 0 }
@@ -60,13 +97,14 @@ function registerIn(view: TableReader<Tables>, key: number): Register {
 
 /** Half of the writes have an id, and half of the reads are transactions. */
 async function inStore({ brokers, log }: RegisterOptions): Promise<Registers> {
-  const store = await openStore<Tables>(log, { ...SETTINGS, brokers, tables: ['values', 'writes'] })
+  const store = await openRegisters(brokers, log)
   const replace = (key: number, value: string, options = {}): Promise<Register> =>
     store.transact((tx) => {
       const before = registerIn(tx, key)
       tx.set('values', `${key}`, value)
       tx.set('writes', `${key}`, before.writes + 1)
       tx.set('writes', 'all', (tx.get('writes', 'all') ?? 0) + 1)
+      tx.send('bookings', key)
       return before
     }, options)
   return {

@@ -3,10 +3,11 @@
  * leaders are killed, paused and cut off, and all nodes lose their power. Porcupine must find the
  * history linearizable, and must reject it with a planted stale read.
  *
- * With `--subject store` they share a store, and repeat requests under their ids.
+ * With `--subject store` they share a store, and repeat requests under their ids. Each write also
+ * sends a message, whose `done` must book it once.
  * With `--brokers apache` the nodes are Apache Kafka, and there are only kills and pauses.
  *
- *     node test/soak/replicated-log.ts [--operations 100000] [--rounds 1] [--subject machine|store] [--brokers highwater|apache] [--seed N]
+ *     node test/soak/replicated-log.ts [--operations 100000] [--rounds 1] [--processes 5] [--subject machine|store] [--brokers highwater|apache] [--seed N]
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,6 +23,7 @@ import { randomNumbers } from '../harness/random.ts'
 import { choiceOf, countOf, numberFlag } from './flags.ts'
 import type { CopyOptions } from './replicated-log-copy.ts'
 import { judgeHistory } from './replicated-log-history.ts'
+import { checkBookings } from './replicated-log-registers.ts'
 import { COPY_COUNT, LOG_NAME, SITES } from './replicated-log-sites.ts'
 import type { Site } from './replicated-log-sites.ts'
 import type { Note } from './rounds.ts'
@@ -33,6 +35,8 @@ export interface ReplicatedLogOptions {
   readonly rounds: number
   readonly subject: CopyOptions['subject']
   readonly brokers: keyof typeof SITES
+  /** Five at most, and by default. */
+  readonly processes?: number
   readonly seed: number
 }
 
@@ -44,21 +48,27 @@ const COPY_PAUSE_MS = 3_000
 const PATIENCE_MS = 180_000
 
 export async function replicatedLog(options: ReplicatedLogOptions, note: Note): Promise<void> {
-  const { operations, rounds, subject, brokers, seed } = options
+  const { operations, rounds, subject, brokers, seed, processes = COPY_COUNT } = options
   const [porcupine = ''] = await required(installPorcupine())
   const random = randomNumbers(seed)
   const site = await SITES[brokers](random)
-  const copies = new Copies(site, subject, (rounds * ROUND_MS * COPY_COUNT * CALLERS) / operations)
+  const copies = new Copies(
+    site,
+    subject,
+    processes,
+    (rounds * ROUND_MS * processes * CALLERS) / operations,
+  )
   try {
     const faults = Array.from({ length: rounds }, () => faultsOf(site, copies)).flat()
     for (const [index, [name, strike]] of faults.entries()) {
       await copies.reach((operations * (index + 1)) / (faults.length + 1))
       note(`${name}, after ${copies.answerCount} operations`)
-      await strike(await copies.leader(), Math.floor(random() * COPY_COUNT))
+      await strike(await copies.leader(), Math.floor(random() * processes))
     }
     await copies.reach(operations)
     await copies.finish()
     note(await judgeHistory(porcupine, copies.files, random))
+    if (subject === 'store') note(await checkBookings(site.brokers, LOG_NAME))
     await site.check?.()
   } catch (error) {
     const words = [describeError(error), copies.lastWords(), site.lastWords()]
@@ -104,11 +114,11 @@ class Copies {
   readonly #children: Child[]
   #leader: number | undefined
 
-  constructor(site: Site, subject: CopyOptions['subject'], pauseMs: number) {
+  constructor(site: Site, subject: CopyOptions['subject'], count: number, pauseMs: number) {
     this.#site = site
     this.#subject = subject
     this.#pauseMs = pauseMs
-    this.#children = Array.from({ length: COPY_COUNT }, (_, index) => this.#start(index))
+    this.#children = Array.from({ length: count }, (_, index) => this.#start(index))
   }
 
   at(index: number): Child {
@@ -187,19 +197,20 @@ if (import.meta.main) {
     options: {
       operations: numberFlag(100_000),
       rounds: numberFlag(1),
+      processes: numberFlag(COPY_COUNT),
       subject: { type: 'string', default: 'machine' },
       brokers: { type: 'string', default: 'highwater' },
       seed: numberFlag(Date.now() % 1_000_000),
     },
   })
   console.log(`seed ${values.seed}`)
-  const counts = { operations: countOf(values, 'operations'), rounds: countOf(values, 'rounds') }
+  const counts = {
+    operations: countOf(values, 'operations'),
+    rounds: countOf(values, 'rounds'),
+    processes: Math.min(COPY_COUNT, countOf(values, 'processes')),
+  }
   const brokers = choiceOf('brokers', values.brokers, ['highwater', 'apache'])
-  const subject = choiceOf(
-    'subject',
-    values.subject,
-    brokers === 'apache' ? ['machine'] : ['machine', 'store'],
-  )
+  const subject = choiceOf('subject', values.subject, ['machine', 'store'])
   await replicatedLog(
     { ...counts, subject, brokers, seed: countOf(values, 'seed', 0) },
     console.log,

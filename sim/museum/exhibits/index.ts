@@ -91,6 +91,8 @@ import { lateResultCounts } from './late-result-counts.ts'
 import { leaseOutlastsAPause } from './lease-outlasts-a-pause.ts'
 import { idsAgeByTheWallClock } from './ids-age-by-the-wall-clock.ts'
 import { storeAnswersWithoutSync } from './store-answers-without-sync.ts'
+import { lostRaceIsConfirmed } from './lost-race-is-confirmed.ts'
+import { subscriberGetsALostRecord } from './subscriber-gets-a-lost-record.ts'
 import { storeIgnoresAConflict } from './store-ignores-a-conflict.ts'
 import { fencedWriterCommits } from './fenced-writer-commits.ts'
 import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
@@ -233,6 +235,8 @@ export const exhibits: readonly Exhibit[] = [
   registryMissesTombstone,
   changeAppliedTwice,
   storeIgnoresAConflict,
+  lostRaceIsConfirmed,
+  subscriberGetsALostRecord,
   storeAnswersWithoutSync,
   idsAgeByTheWallClock,
   failedHandlerIsSkipped,

@@ -7,6 +7,7 @@ export const storeIgnoresAConflict: Exhibit = {
   profile: 'replicated-store',
   complaint: /^(lost update|stale read|id forgotten|rows|position):/,
   seeds: 40,
+  needs: ({ format }) => format.kafkaFrom === null && format.upgradeAt === null,
   patches: [
     {
       file: 'src/store/appender.ts',

@@ -5,7 +5,12 @@ import { nodeIo } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
 import type { ChangeRow, LogDescription, LogStatus } from '../../replicated/inspect/index.ts'
-import { describeStoreRecord, isStoreVersion } from '../../store/description/index.ts'
+import {
+  describeStoreRecord,
+  describeStoreVersion,
+  findLostRecords,
+  isStoreVersion,
+} from '../../store/description/index.ts'
 import type { StoreContents, StoreSummary } from '../../store/description/index.ts'
 import {
   countArgument,
@@ -84,6 +89,7 @@ async function describe(name: string, options: DescribeOptions): Promise<Describ
     from: options.from ?? null,
     count: options.changes,
     summarize: describeStoreRecord,
+    findIgnored: findLostRecords,
   }
   if (query.count > CHANGES_MAX)
     throw new UsageError(`Cannot show ${query.count} changes: allowed are 0 to ${CHANGES_MAX}`)
@@ -137,7 +143,7 @@ async function print(described: Described): Promise<void> {
   const { log, start, end, sizeBytes, version, problem, stop, keepChangesMs } = described
   const size = sizeBytes === null ? 'size unknown' : formatSize(sizeBytes)
   const isStore = isStoreVersion(version)
-  const kind = isStore ? 'a store' : `version ${version ?? 'unknown'}`
+  const kind = isStore ? describeStoreVersion(version) : `version ${version ?? 'unknown'}`
   printText(
     `Log ${oneLine(log)}: ${counted(end - start, 'record')}, start ${start}, end ${end}, ${size}, ${kind}`,
   )

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { describeLog, findLog } from '../../replicated/inspect/index.ts'
-import { describeStoreRecord } from '../../store/description/index.ts'
+import { describeStoreRecord, findLostRecords } from '../../store/description/index.ts'
 import type { LogCalls } from '../contract/index.ts'
 import { natural, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -13,6 +13,7 @@ export const logChanges: Endpoint<LogCalls['logChanges']> = {
       from,
       count,
       summarize: describeStoreRecord,
+      findIgnored: findLostRecords,
     })
     return {
       cause: stop?.message ?? null,

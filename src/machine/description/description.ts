@@ -42,7 +42,10 @@ export interface LogDescription extends LogSummary, Settings {
 export interface ChangeRow {
   readonly offset: number
   readonly timestampMs: number
-  /** No instance applies an `ignored` record: an overtaken upgrade, or a change of an old version. */
+  /**
+   * No instance applies an `ignored` record: an overtaken upgrade, a change of an old version, or a
+   * store's record that has lost a race.
+   */
   readonly kind: 'change' | 'upgrade' | 'ignored'
   readonly version: number
   /** Null for an upgrade, and for a record without a value. */
@@ -65,9 +68,15 @@ export interface ChangesQuery {
   readonly count: number
   /** Says in words what a change does. Null if it does not know the format. */
   readonly summarize?: (record: LogRecord) => string | null
+  /** The offsets of the shown changes that their own format says do not count. Rejects with LogError. */
+  readonly findIgnored?: (
+    source: RecordSource,
+    log: { readonly start: number; readonly end: number; readonly version: number },
+    shown: { readonly start: number; readonly end: number },
+  ) => Promise<ReadonlySet<number>>
 }
 
-interface RecordSource {
+export interface RecordSource {
   records(offset: number, offsetEnd: number): AsyncIterable<LogRecord>
   /** At least the first bytes of the newest snapshot. */
   newestSnapshot(): Promise<Uint8Array | undefined>
@@ -80,7 +89,7 @@ interface RecordSource {
 export async function describeRecords(
   source: RecordSource,
   { start, end, stop }: LogSummary,
-  { from, count, summarize }: ChangesQuery,
+  { from, count, summarize, findIgnored }: ChangesQuery,
 ): Promise<Pick<LogDescription, 'version' | 'changes' | 'unknown'>> {
   const unknown = new Set<string>()
   const noteUnknown = (error: unknown): null => {
@@ -91,17 +100,24 @@ export async function describeRecords(
   const upgrades = await findUpgrades(source, start, end).catch(noteUnknown)
   const wanted = from ?? Math.min(end, (stop?.offset ?? end) + 1) - count
   const first = Math.min(end, Math.max(start, wanted))
+  const shown = { start: first, end: Math.min(end, first + count) }
+  const version = upgrades && versionAt(upgrades, end)
+  const ignored =
+    version === null
+      ? null
+      : await findIgnored?.(source, { start, end, version }, shown).catch(noteUnknown)
   const changes: ChangeRow[] = []
   try {
-    for await (const record of source.records(first, Math.min(end, first + count))) {
+    for await (const record of source.records(shown.start, shown.end)) {
       const row = rowOf(record, upgrades ?? [])
       const summary = row.kind === 'change' ? summarize?.(record) : null
-      changes.push(summary ? { ...row, summary: cut(summary) } : row)
+      const kind = ignored?.has(row.offset) ? 'ignored' : row.kind
+      changes.push({ ...row, kind, ...(summary && { summary: cut(summary) }) })
     }
   } catch (error) {
     noteUnknown(error)
   }
-  return { version: upgrades && versionAt(upgrades, end), changes, unknown: [...unknown] }
+  return { version, changes, unknown: [...unknown] }
 }
 
 async function findUpgrades(source: RecordSource, start: number, end: number): Promise<Upgrade[]> {

@@ -155,11 +155,11 @@ export async function checkStateMachine<
 }
 
 /**
- * Opens the store `name` in a Highwater cluster, and creates it if it is new. `Tables` maps each
+ * Opens the store `name` in a cluster, and creates it if it is new. `Tables` maps each
  * table's name to the type of its values. Any number of programs may have it open.
  *
  * Rejects with the errors of `openLog`, and with LogError NOT_FOUND (see `create`), UNSUITABLE (the log
- * is no store's, or the broker is Apache Kafka), CORRUPT, OUTDATED (it needs a newer Highwater).
+ * is no store's), CORRUPT, OUTDATED (it needs a newer Highwater).
  */
 export function openStore<Tables = Record<string, unknown>, Event = unknown>(
   name: string,

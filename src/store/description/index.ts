@@ -2,5 +2,11 @@
 export type { RowRange, ShownRow, StoreContents, StoreSummary } from './contents.ts'
 export { loadStore } from './load.ts'
 export type { LoadLimits } from './load.ts'
+export { findLostRecords } from './lost-records.ts'
 export { keyText, startOf } from './row-text.ts'
-export { describeStoreRecord, fillOf, isStoreVersion } from './store-records.ts'
+export {
+  describeStoreRecord,
+  describeStoreVersion,
+  fillOf,
+  isStoreVersion,
+} from './store-records.ts'

@@ -59,7 +59,8 @@ class Loading {
       decoder: () => stateDecoder((state) => this.#checkState(state)),
       sizeOf: (state: StoreState) => state.sizeBytes,
     }
-    const options = { ...rules, stateFormat }
+    const earlierVersions = (rules.earlierVersions ?? []).map((it) => ({ ...it, stateFormat }))
+    const options = { ...rules, stateFormat, earlierVersions }
     this.#source = source
     this.#limits = limits
     this.#applied = new AppliedState(defineBuiltIn(source.name, options))

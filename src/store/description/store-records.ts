@@ -1,17 +1,22 @@
 /** Says what a store's records do. Their JSON begins with hashes, which tell a person nothing. */
-import { STORE_VERSION, versionOf } from '../../machine/index.ts'
+import { STORE_VERSIONS } from '../../machine/index.ts'
 import type { LogRecord } from '../../machine/index.ts'
 import { parseRecord } from '../format.ts'
 import type { ParsedTransaction } from '../format.ts'
 import { outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
+import { isStoreRecord } from '../revisions.ts'
 
 export function isStoreVersion(version: number | null): boolean {
-  return version !== null && version >= STORE_VERSION
+  return version !== null && version >= STORE_VERSIONS.first
+}
+
+export function describeStoreVersion(version: number | null): string {
+  return version === STORE_VERSIONS.second ? 'a store of version 2' : 'a store'
 }
 
 /** A line for each transaction. Null unless it is a record of a store. */
 export function describeStoreRecord(record: LogRecord): string | null {
-  if (versionOf(record) !== STORE_VERSION) return null
+  if (!isStoreRecord(record)) return null
   try {
     const { writer, transactions, storeId, dropAnswers, elapsedMs, lease } = parseRecord(
       record.value,
@@ -31,7 +36,7 @@ export function describeStoreRecord(record: LogRecord): string | null {
 
 /** How full the store was before this record, as its writer has noted. Null if it has no such note. */
 export function fillOf(record: LogRecord): { sizeBytes: number; sizeBytesMax: number } | null {
-  const fill = versionOf(record) === STORE_VERSION ? parseRecord(record.value).fill : undefined
+  const fill = isStoreRecord(record) ? parseRecord(record.value).fill : undefined
   return fill === undefined ? null : { sizeBytes: fill[0], sizeBytesMax: fill[1] }
 }
 

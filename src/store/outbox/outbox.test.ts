@@ -4,7 +4,7 @@ import { OpenedMachine } from '../../embedded/machine/state-machine.ts'
 import { LogError } from '../../log/index.ts'
 import { ReplicatedMachine } from '../../replicated/index.ts'
 import type { StoredTransaction } from '../contracts.ts'
-import { add, answerOf, embedded, onBothLogs } from '../store-world.fixture.ts'
+import { add, answerOf, embedded, onApacheKafka, onBothLogs } from '../store-world.fixture.ts'
 import type { Tables, Tx } from '../store-world.fixture.ts'
 import {
   bookedIn,
@@ -274,6 +274,8 @@ onBothLogs((run) => {
       })
       await world.sleep(1000)
       expect([receiver.values, bookedIn(store)]).toEqual(['a', 'a'])
+      // With version 2, the instance has seen its record count, which outweighs the commit's error.
+      if (run === onApacheKafka) return expect(events()).toEqual([])
       expect(events()).toEqual(['log.outbox.unfinished', 'log.outbox.orphaned'])
       expect(world.events.at(-1)?.message).toContain('Probably the attempt that seemed to fail')
     }),

@@ -1,0 +1,35 @@
+/**
+ * What the log tells an instance about its races with others: who has won, and who waits for a turn.
+ *
+ * A busy instance would win every race. So one that has lost joins a line, and the others let the
+ * first in line write. The line is a hint: it is no part of the state, and each instance drops from
+ * it whoever takes too long.
+ */
+import type { StoreRecord } from './format.ts'
+
+/** A record of version 2 that this instance is storing. */
+export interface Attempt {
+  /** The first record that has counted on its revision. Null until this instance has applied that. */
+  winner: Pick<StoreRecord, 'writer' | 'serial'> | null
+  readonly revision: number
+}
+
+export class Contention {
+  /** The writers that wait, the next one first. */
+  readonly line: string[] = []
+  readonly attempts = new Set<Attempt>()
+
+  /** @param record null for a snapshot, which has no line and names no winner */
+  onApplied(record: StoreRecord | null, isLost: boolean): void {
+    const { line } = this
+    if (record === null) return void (line.length = 0)
+    const { writer, revision } = record
+    if (record.waits || isLost) {
+      if (!line.includes(writer)) line.push(writer)
+      return
+    }
+    line.splice(0, line.indexOf(writer) + 1)
+    if (record.rejoins) line.push(writer)
+    for (const attempt of this.attempts) if (attempt.revision === revision) attempt.winner = record
+  }
+}

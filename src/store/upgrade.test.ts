@@ -1,0 +1,215 @@
+/** Version 2 of the format: how a store gets it, and what it promises without conditional appends. */
+import { afterEach, expect, test, vi } from 'vitest'
+import { openStore } from '../embedded/index.ts'
+import { STORE_VERSIONS, versionOf } from '../machine/index.ts'
+import type { LogRecord } from '../machine/index.ts'
+import { moveToCluster, moveToDirectory } from '../replicated/index.ts'
+import { describeLog, findLog } from '../replicated/inspect/index.ts'
+import { actAsApacheKafka, failureOf } from '../replicated/log-world.fixture.ts'
+import { Reader } from '../replicated/partition/reader.ts'
+import { Writer } from '../replicated/partition/writer.ts'
+import { NodeConnection } from '../rpc/index.ts'
+import { findLostRecords } from './description/index.ts'
+import { parseRecord } from './format.ts'
+import { isStoreRecord } from './revisions.ts'
+import {
+  add,
+  answerOf,
+  centsOf,
+  embedded,
+  onApacheKafka,
+  replicated,
+} from './store-world.fixture.ts'
+import type { Tables, TestStore } from './store-world.fixture.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+async function lastRecordOf({ log }: TestStore): Promise<LogRecord> {
+  const reader = log as unknown as { read(offset: number): Promise<LogRecord[]> }
+  return (await reader.read(log.end - 1))[0] as LogRecord
+}
+
+/** Each instance adds a cent so many times. Resolves with all balances, sorted. */
+async function race(stores: readonly TestStore[], count: number): Promise<number[]> {
+  const balances: number[] = []
+  await Promise.all(
+    stores.map(async (store) => {
+      for (let index = 0; index < count; index++) balances.push(await store.transact(add('a', 1)))
+    }),
+  )
+  return balances.sort((a, b) => a - b)
+}
+
+const upTo = (last: number) => Array.from({ length: last }, (_, index) => index + 1)
+
+test.for([embedded, replicated])('a store that is %o changes its format only at upgrade()', (run) =>
+  run(async ({ open, events }) => {
+    await (await open()).close()
+    const store = await open()
+    await store.transact(add('a', 1), { id: 'first', request: null })
+    const before = await lastRecordOf(store)
+    expect(versionOf(before)).toBe(STORE_VERSIONS.first)
+    expect(String(before.value)).toMatch(/^\{"writer":"\w{16}","after":"[^"]+","fill":/)
+    await store.upgrade()
+    const { end } = store.log
+    await store.upgrade()
+    expect(store.log.end).toBe(end)
+    await store.transact(add('a', 1))
+    const after = await lastRecordOf(store)
+    expect(versionOf(after)).toBe(STORE_VERSIONS.second)
+    expect(parseRecord(after.value).revision).toBe(before.offset)
+    await store.close()
+    const again = await open()
+    expect(await again.transact(add('a', 1), { id: 'first', request: null })).toBe(1)
+    expect([centsOf(again, 'a'), events()]).toEqual([2, []])
+  })(),
+)
+
+test(
+  'instances and their subscribers go on through an upgrade, and no transaction is lost or repeated',
+  replicated(async ({ open, world, events }) => {
+    const seen: unknown[] = []
+    const stores = [await open(), await open(), await open()]
+    const reader = await open({
+      readOnly: true,
+      subscribers: { all: ({ writes }) => void seen.push(writes[0]?.value) },
+    })
+    const racing = race(stores, 20)
+    await stores[0]?.transact(add('b', 0))
+    await stores[0]?.upgrade()
+    expect(await racing).toEqual(upTo(60))
+    await world.sleep(1_000)
+    expect(seen.filter((it) => it !== 0)).toEqual(upTo(60))
+    expect([centsOf(reader, 'a'), events()]).toEqual([60, []])
+  }),
+)
+
+test(
+  'a store of version 1 whose leader has become Apache Kafka is read, and asks for upgrade()',
+  replicated(async ({ open }) => {
+    const running = await open()
+    await running.transact(add('a', 1))
+    actAsApacheKafka()
+    const opened = await open()
+    for (const store of [running, opened]) {
+      const { code, mayBeStored, message } = await failureOf(store.transact(add('a', 1)))
+      expect([code, mayBeStored, centsOf(store, 'a')]).toEqual(['UNSUITABLE', false, 1])
+      expect(message).toContain('Call upgrade()')
+    }
+    const [, sum] = await Promise.all([opened.upgrade(), opened.transact(add('a', 1))])
+    expect([sum, await running.transact(add('a', 1))]).toEqual([2, 3])
+  }),
+)
+
+test(
+  'on Apache Kafka, the records that lose a race reach neither the rows nor a late subscriber',
+  onApacheKafka(async ({ open, world }) => {
+    await (await open({ subscribers: { late() {} } })).close()
+    const stores = await Promise.all([open(), open(), open()])
+    expect(await race(stores, 10)).toEqual(upTo(30))
+    const seen: unknown[] = []
+    await open({ subscribers: { late: ({ writes }) => void seen.push(writes[0]?.value) } })
+    await world.sleep(1_000)
+    expect(seen).toEqual(upTo(30))
+    const client = world.client()
+    const query = { from: 0, count: 1_000, findIgnored: findLostRecords }
+    const { changes } = await describeLog(client, await findLog(client, 'log'), query)
+    const kinds = changes.filter((it) => it.value?.text.includes('"writes"')).map((it) => it.kind)
+    expect(kinds.filter((it) => it === 'change')).toHaveLength(30)
+    expect(kinds).toContain('ignored')
+  }),
+)
+
+test(
+  'instances that create a store on Apache Kafka at once get the same one',
+  onApacheKafka(async ({ open }) => {
+    expect(await race(await Promise.all([open(), open(), open()]), 1)).toEqual([1, 2, 3])
+  }),
+)
+
+/** Replaces the next commit of a store's record. */
+function onNextRecord(
+  instead: (commit: () => Promise<number>, copy: () => Promise<number>) => Promise<number>,
+) {
+  const spy = vi.spyOn(Writer.prototype, 'commit')
+  spy.mockImplementation(function (this: Writer, records, options) {
+    spy.mockRestore()
+    expect(isStoreRecord(records[0] as LogRecord)).toBe(true)
+    return instead(
+      () => this.commit(records, options),
+      () => this.commit(records),
+    )
+  })
+}
+
+test(
+  'a record that is stored twice counts once, and its function does not run again',
+  onApacheKafka(async ({ open }) => {
+    const store = await open()
+    const work = vi.fn(add('a', 1))
+    onNextRecord((commit, copy) => copy().then(commit))
+    const { end } = store.log
+    expect(await store.transact(work)).toBe(1)
+    expect([work.mock.calls.length, centsOf(store, 'a'), store.log.end]).toEqual([1, 1, end + 2])
+  }),
+)
+
+test.for([
+  ['has won', 101],
+  ['has lost', 100],
+] as const)('a record that %s and that a snapshot hides may be stored', ([outcome, cents]) =>
+  onApacheKafka(async ({ open, world }) => {
+    const store = await open()
+    // Its follower gets no further answer, until the other instance has trimmed the log.
+    const { promise: trimmed, resolve } = Promise.withResolvers<void>()
+    const wait = vi.spyOn(Reader.prototype, 'wait')
+    wait.mockImplementationOnce(async function (this: Reader) {
+      await trimmed
+      return this.wait()
+    })
+    await store.transact(add('b', 1))
+    const other = await open()
+    if (outcome === 'has lost') await other.transact(add('a', 100))
+    const answer = answerOf(store.transact(add('a', 1)))
+    await world.sleep(500)
+    if (outcome === 'has won') await other.transact(add('a', 100))
+    for (let round = 0; round < 3; round++) {
+      await other.transact(add('b', 1))
+      await other.snapshot()
+    }
+    resolve()
+    expect([await answer, centsOf(store, 'a')]).toEqual(['UNAVAILABLE?', cents])
+  })(),
+)
+
+test(
+  'on Apache Kafka, erase is refused before it drops an answer',
+  onApacheKafka(async ({ open }) => {
+    const store = await open()
+    await store.transact(add('a', 1), { id: 'x', request: null })
+    vi.spyOn(NodeConnection.prototype, 'isHighwater', 'get').mockReturnValue(false)
+    expect(await answerOf(store.erase({ dropAnswers: true }))).toBe('UNSUITABLE')
+    expect(await store.transact(add('a', 1), { id: 'x', request: null })).toBe(1)
+  }),
+)
+
+test.for(['Highwater', 'Apache Kafka'])('a store moves to %s and back', (broker) =>
+  replicated(async ({ open, world }) => {
+    const { io } = world.machine('host').process('program')
+    const openAt = (path: string) =>
+      openStore<Tables>(path, { tables: ['cents'], io, journalBytes: 0 })
+    const first = await openAt('/first')
+    await first.transact(add('a', 1))
+    await first.close()
+    if (broker === 'Apache Kafka') actAsApacheKafka()
+    await moveToCluster({ client: world.client(), name: 'log', io, path: '/first' })
+    const shared = await open({ create: false })
+    expect(await race([shared, await open()], 3)).toEqual([2, 3, 4, 5, 6, 7])
+    await shared.transact(add('b', 1))
+    expect(versionOf(await lastRecordOf(shared))).toBe(
+      broker === 'Highwater' ? STORE_VERSIONS.first : STORE_VERSIONS.second,
+    )
+    await moveToDirectory({ client: world.client(), name: 'log', io, path: '/second' })
+    expect(await (await openAt('/second')).transact(add('a', 1))).toBe(8)
+  })(),
+)
