@@ -47,7 +47,10 @@ test('a rolling deploy from 0.6 under load, and back, loses and repeats nothing'
       brokers: kafka.bootstrap,
       tables: ['cents', 'receipts'],
       snapshotBytes: 8192,
-      onEvent: ({ level, message }) => void (level === 'error' && problems.push(message)),
+      onEvent({ level, event, message }) {
+        // An instance only warns of a snapshot that it cannot read, and loads an older one.
+        if (level === 'error' || event.startsWith('log.snapshot.')) problems.push(message)
+      },
     })
 
   const answers = new Map<number, number>()
