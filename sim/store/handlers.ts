@@ -15,6 +15,7 @@ import type { Message, OutboxName } from './messages.ts'
 import type { Attempt, Conduct, Deploy, Holder, Settings, Store, StoreScene } from './scene.ts'
 import type { Note, Tables } from './tables.ts'
 import { work } from './transactions.ts'
+import type { Author } from './transactions.ts'
 
 /** As the guide says. */
 const CLOSE_WAIT_MS = 5_000
@@ -56,6 +57,11 @@ export class Handlers implements Holder {
     this.#deploys = { mails: draw(), payouts: draw() }
     this.declared = OUTBOXES.filter((outbox) => this.#deploys[outbox] !== 'lacks it')
     this.#timeoutMs = prng.pick([300, 1_000, 30_000])
+  }
+
+  get author(): Author {
+    const outboxesWithDone = OUTBOXES.filter((outbox) => this.#deploys[outbox] === 'handles')
+    return { prng: this.#prng, outboxes: this.declared, outboxesWithDone }
   }
 
   /** False if the scene asks for another deploy by now. */
@@ -134,6 +140,8 @@ export class Handlers implements Holder {
     const message = present(sender.sent[value.index], 'Its run has sent it')
     checkEqual('messages', [outbox, id, sequence], [message.outbox, message.id, message.sequence])
     check(this.#closingMs === Infinity && !signal.aborted, 'signal', `${id} starts too late`)
+    const mayHandle = !message.needsDone || this.#deploys[outbox] === 'handles'
+    check(mayHandle, 'lost message', `${id} needs a done, which this program lacks`)
 
     const last = this.#lastAttempts.get(message)
     checkEqual('attempt', given.attempt, (last?.number ?? 0) + 1)
@@ -246,6 +254,6 @@ export class Handlers implements Holder {
     const fails = scene.deploy === null && prng.chance(0.1)
     const ending = fails ? prng.pick(['throw', 'refuse'] as const) : 'write'
     const call = { id: undefined, request: 0, depthMin: 0, startMs: 0, finishes: message }
-    work(scene, tx, { prng, outboxes: this.declared }, call, { ending })
+    work(scene, tx, this.author, call, { ending })
   }
 }

@@ -19,6 +19,8 @@ export interface Message {
   readonly id: string
   readonly sequence: number
   readonly value: Note
+  /** Its sender has a `done` for this outbox. */
+  readonly needsDone: boolean
   /** A handler has returned for it in a program that has no `done`. */
   isHandledWithoutDone?: boolean
   /** When a program was first told that it no longer waits. */

@@ -190,8 +190,7 @@ export class Program {
   }
 
   async #transact(opening: Opening, order: Order): Promise<void> {
-    const author = { prng: this.#prng, outboxes: opening.handlers.declared }
-    const run = await transact(this.#scene, opening.store, author, order)
+    const run = await transact(this.#scene, opening.store, opening.handlers.author, order)
     if (run === null) return
     opening.depth = Math.max(opening.depth, run.ending === 'write' ? run.depth : run.base.depth)
     this.#scene.host.onConfirmed()

@@ -46,6 +46,7 @@ export interface Author {
   readonly prng: Prng
   /** Those that it declares. */
   readonly outboxes: readonly OutboxName[]
+  readonly outboxesWithDone: readonly OutboxName[]
 }
 
 /** A new id, a recent one, an old one or none. */
@@ -92,7 +93,7 @@ export async function transact(
 export function work(
   scene: StoreScene,
   tx: Transaction<Tables, string>,
-  { prng, outboxes: declared }: Author,
+  { prng, outboxes: declared, outboxesWithDone }: Author,
   call: Call,
   order: Order,
 ): { run: number } {
@@ -133,9 +134,11 @@ export function work(
   if (order.event !== undefined) events.push(order.event)
   else while (prng.chance(0.4)) events.push(`event ${events.length} of ${number}`)
   for (const event of events) tx.emit(event)
-  for (const outbox of order.sends ?? []) send(scene, tx, run, boxes, outbox)
+  const sendTo = (outbox: OutboxName): void =>
+    send(scene, tx, run, boxes, outbox, outboxesWithDone.includes(outbox))
+  for (const outbox of order.sends ?? []) sendTo(outbox)
   while (order.event === undefined && declared.length > 0 && prng.chance(plan.sendChance))
-    send(scene, tx, run, boxes, prng.pick(declared))
+    sendTo(prng.pick(declared))
 
   if (ending === 'refuse') tx.refuse(String(number))
   if (ending === 'throw') throw THROWN
@@ -163,6 +166,7 @@ function send(
   { number, call }: Run,
   { waiting, sequences, sent }: Boxes,
   outbox: OutboxName,
+  needsDone: boolean,
 ): void {
   const value = { run: number, index: sent.length }
   const id = tx.send(outbox, value)
@@ -179,7 +183,7 @@ function send(
     `${sequence} follows ${last}`,
   )
   sequences.set(outbox, sequence)
-  const message = { outbox, key, id, sequence, value }
+  const message = { outbox, key, id, sequence, value, needsDone }
   waiting.push(message)
   sent.push(message)
 }
