@@ -320,7 +320,7 @@ onBothLogs((run) => {
       await world.sleep(100)
       const { memory, sizeBytes } = apply.mock.contexts.at(-1) as StoreState
       apply.mockRestore()
-      expect(memory.sizeBytes).toBeLessThan(1.25 * sizeBytes)
+      expect(memory.sizeBytes).toBeLessThan(1.5 * sizeBytes)
     }),
   )
 

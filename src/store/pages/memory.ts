@@ -16,9 +16,12 @@ const CHAIN_END = -1
 const COMPACT_BYTES = 2 * 1024 * 1024
 
 export class Memory {
-  /** The slabs of both have about 1 MiB. */
-  readonly pages = new Pool(PAGE_BYTES, 7)
-  readonly #blocks = new Pool(LINK_BYTES + BLOCK_DATA_BYTES, 11)
+  /**
+   * A full slab of either pool has just over 32 MiB. Only from that size on does glibc always map an
+   * allocation by itself, and so return it to the system when it is freed. Its unused part is not resident.
+   */
+  readonly pages = new Pool(PAGE_BYTES, 12)
+  readonly #blocks = new Pool(LINK_BYTES + BLOCK_DATA_BYTES, 16)
   readonly prefixes = new Prefixes()
   /** The ids of pages that nobody uses any more, but which may still refer to chains. */
   readonly abandoned = new IntList()
@@ -26,6 +29,11 @@ export class Memory {
   /** What it holds outside the heap, in use or not. */
   get sizeBytes(): number {
     return this.pages.sizeBytes + this.#blocks.sizeBytes
+  }
+
+  /** Of the pages and blocks that are in use. */
+  get usedBytes(): number {
+    return this.pages.usedBytes + this.#blocks.usedBytes
   }
 
   /** Gives freed memory back, and tells whether that was all. It moves pages. */

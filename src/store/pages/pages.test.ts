@@ -250,11 +250,11 @@ test.each([
       )
   }
   writeAll(keys, '1'.repeat(textBytes))
-  const fullBytes = state.memory.sizeBytes
-  expect(fullBytes).toBeLessThan(1.3 * state.sizeBytes + 2 * MIB)
+  const fullBytes = state.memory.usedBytes
+  expect(fullBytes).toBeLessThan(1.3 * state.sizeBytes)
 
   const frozen = freezeState(state)
-  expect(state.memory.sizeBytes).toBe(fullBytes)
+  expect(state.memory.usedBytes).toBe(fullBytes)
   writeAll(keys, '2'.repeat(textBytes))
   writeAll(keys.slice(rowCount / 20), undefined)
   frozen.release()

@@ -9,6 +9,7 @@ import { assert } from '../../base/index.ts'
 import { IntList } from './int-list.ts'
 
 const NO_BLOCK = -1
+const SPARE_PLACES_MAX = 256
 
 export interface Slab {
   readonly bytes: Buffer
@@ -44,6 +45,10 @@ export class Pool {
   /** Of all slabs. */
   get sizeBytes(): number {
     return this.#slabs.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  }
+
+  get usedBytes(): number {
+    return this.#count * this.#blockBytes
   }
 
   get isEmpty(): boolean {
@@ -115,8 +120,9 @@ export class Pool {
     if (ids.length === this.#count) this.#freePlaces.resize(0)
     if (this.#count === 0)
       for (const list of [this.#places, this.#referenceCounts, this.#freeIds]) list.resize(0)
-    // One more is kept, or a store that grows and shrinks by a block could make a slab each time.
-    this.#slabs.length = Math.min(this.#slabs.length, this.#slabIndexOf(ids.length) + 2)
+    // Without spare places, a store that grows and shrinks a little could make a slab each time.
+    const end = ids.length + Math.min(SPARE_PLACES_MAX, 4 + (ids.length >> 3))
+    this.#slabs.length = Math.min(this.#slabs.length, this.#slabIndexOf(end) + 1)
   }
 
   #slabIndexOf(place: number): number {
