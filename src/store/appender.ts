@@ -10,8 +10,9 @@ import { hasCode } from './errors.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 
+/** How long an instance waits for the first in line to write, before it drops that one from its line. */
 const PATIENCE_MS = { min: 200, max: 2000 }
-/** A turn takes a few commits' time. */
+/** That wait also grows by the duration of this many commits, because a turn takes a few. */
 const PATIENCE_COMMITS = 5
 
 type Decided = Omit<StoreRecord, 'writer'>
@@ -47,7 +48,8 @@ export class Appender {
       }
       const { appliedEnd, version } = machine
       const startMs = io.clock.monotonicMs()
-      // Joining by a record of its own would take the offset on which the next in line counts.
+      // If others wait, this record also puts its writer back in line. A separate record for that
+      // would take the offset at which the next in line expects to write.
       const record = this.#line.length > 1 ? { rejoins: true as const, ...decided } : decided
       const counts = await (version === STORE_VERSIONS.first
         ? this.#appendAtEnd(record, appliedEnd)

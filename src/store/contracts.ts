@@ -231,7 +231,7 @@ export interface EmittedEvent<Event> {
   readonly value: Frozen<Event>
 }
 
-/** A durable transaction that has written or emitted something. */
+/** A durable transaction that has written or emitted something. Its writes to outboxes are left out. */
 export interface StoredTransaction<Tables, Event = unknown> {
   /** Each row once. Those of tables that only another program declares are among them. */
   readonly writes: readonly RowWrite<Tables>[]

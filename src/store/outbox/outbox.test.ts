@@ -206,6 +206,7 @@ onBothLogs((run) => {
   test.each([
     ['throws', failing],
     ['refuses', (tx: Tx) => tx.refuse('no')],
+    ['returns an Error', () => new Error('no')],
     ['returns a promise', () => Promise.resolve()],
     ['writes what JSON cannot keep', (tx: Tx) => tx.set('things', 'a', NaN)],
   ])('retries only a done that %s, and lets no later one pass it', (_, fail) =>
@@ -565,6 +566,7 @@ test(
 
 test.each<[string, () => unknown, MailOptions, string]>([
   ['a function', () => handle, { done: undefined }, 'it is a function'],
+  ['a generator', () => (function* () {})(), { done: undefined }, 'it is a generator'],
   ['promises', () => [Promise.resolve()], { done: undefined }, 'Use Promise.all'],
   ['no JSON for done', () => ({ at: new Date(0) }), {}, 'JSON cannot keep'],
 ])('a message stays, and is not handled again, if handle returns %s', (_, answer, more, problem) =>
@@ -582,15 +584,20 @@ test.each<[string, () => unknown, MailOptions, string]>([
 )
 
 test(
-  'a returned Error is a failure, and without done any other object is a success',
+  'a returned Error or bad Response is a failure, and without done a result need not be JSON',
   embedded(async ({ open, world, events }) => {
-    const receiver = new Receiver(({ attempt }) =>
-      attempt === 1 ? new Error('down') : new Date(0),
+    const receiver = new Receiver(
+      ({ attempt }) =>
+        [new Error('down'), new Response('', { status: 500 }), new Response('')][attempt - 1],
     )
     const store = await open(receiver.options({ done: undefined }))
     await send(store, 'a')
     await world.sleep(1000)
-    expect([receiver.values, waitingIn(store), events()]).toEqual(['aa', '', ['log.outbox.failed']])
+    expect([receiver.values, waitingIn(store), events()]).toEqual([
+      'aaa',
+      '',
+      Array(2).fill('log.outbox.failed'),
+    ])
   }),
 )
 

@@ -6,10 +6,10 @@
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
-import { describeThrown, invalid } from '../errors.ts'
+import { describeThrown } from '../errors.ts'
 import type { StoreContext } from '../host.ts'
 import type { Transactor } from '../transactor.ts'
-import { textOf, valueOf } from '../values.ts'
+import { copyOf } from './returned.ts'
 import type { Handler, Message } from './settings.ts'
 
 export const RETRY_MS = { first: 100, max: 30_000 }
@@ -145,9 +145,11 @@ export class Results {
     const { key, message, value } = result
     if (value instanceof Error) throw value
     const removal = { outbox: name, key, mustBeFirst: this.#isOrdered }
-    const outcome = await transactor.removeMessage(removal, (tx) =>
-      handler.done?.(tx, value, message),
-    )
+    const outcome = await transactor.removeMessage(removal, (tx) => {
+      const returned = handler.done?.(tx, value, message)
+      if (returned instanceof Error) throw returned
+      return returned
+    })
     // An earlier result has failed. This one follows it in the next round.
     if (outcome === 'notFirst') return
     this.#waiting.delete(result)
@@ -158,25 +160,5 @@ export class Results {
       : 'It was discarded, or another instance has handled it too. So done does not get this result'
     const text = `The message ${message.id} was handled, but is no longer in ${label}. ${cause}`
     report({ level: 'warn', event: 'log.outbox.orphaned', message: text })
-  }
-}
-
-/**
- * `done` may run late and several times, so it gets a copy that nobody can change. A result of no use
- * becomes an Error. That keeps the message, but does not repeat `handle`, which may have had its effect.
- */
-function copyOf(result: unknown, { done }: Handler): unknown {
-  try {
-    const isPending = (it: unknown): boolean =>
-      typeof Reflect.get(Object(it) as object, 'then') === 'function'
-    if (typeof result === 'function')
-      throw invalid('take the result of handle', 'it is a function, which nobody calls')
-    if (Array.isArray(result) && result.some(isPending))
-      throw invalid('take the result of handle', 'it is an array of promises. Use Promise.all')
-    if (result === undefined || done === undefined) return undefined
-    return valueOf(textOf(result, 'pass the result of handle to done'))
-  } catch (error) {
-    // A getter of the result may throw anything.
-    return error instanceof Error ? error : new Error(describeThrown(error))
   }
 }

@@ -15,6 +15,7 @@ import { needsDone, outboxTable, parseMessageKey } from './format.ts'
 import type { Lease } from './lease.ts'
 import { Results, RETRY_MS } from './results.ts'
 import type { OutboxContext } from './results.ts'
+import { failureIn } from './returned.ts'
 
 /** No new message starts while so many wait for their deletion, or for a retry. */
 const RESULTS_MAX = 1000
@@ -182,7 +183,8 @@ export class Worker {
     new Promise((resolve) => resolve(handler.handle(Object.freeze(message)))).then(
       (result) => {
         if (signal.aborted) return
-        if (result instanceof Error) return this.#onFailure(task, describeThrown(result))
+        const problem = failureIn(result)
+        if (problem !== null) return this.#onFailure(task, problem)
         this.#end(task)
         this.#results.add(task.key, message, result)
         if (attempt > 1 && this.#retries.size === 0) this.#patienceMs = PATIENCE_MS.first
