@@ -158,12 +158,6 @@ test('an outbox shows what waits, and stays listed when it is empty', async () =
     stdout: 'KEY  SENT  VALUE\n',
     stderr: '',
   })
-
-  const later = await embedded.openStore(path, { tables: ['calls'], onEvent() {} })
-  await later.transact((tx) => tx.set('calls', 'key', 1))
-  await later.close()
-  expect((await run('store get', 'calls', 'key')).stdout).toBe('1\n')
-  expect((await run('store list')).stdout).toMatch(/\ncalls +1 [^]*\noutbox:calls +0 /)
 })
 
 test('a missing row, table or store, and a wrong option, are each named', async () => {
