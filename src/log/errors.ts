@@ -150,8 +150,10 @@ export function isDiskFull({ code, cause }: LogError): boolean {
  */
 export class CorruptLogError extends Error {
   override readonly name = 'CorruptLogError'
+  readonly offset: number
 
   constructor(offset: number, position: number, problem: string) {
     super(`Cannot read offset ${offset}: at byte ${position} of its segment ${problem}`)
+    this.offset = offset
   }
 }

@@ -31,6 +31,11 @@ async function abortedAt({ log }: Rig, offset: number, options: Partial<ReadOpti
   return read.abortedTransactions?.map(({ producerId }) => producerId)
 }
 
+/** Damages the last of the batches with which the file begins. */
+function flipLastBit({ machine }: Rig, path: string, batches: readonly Buffer[]): void {
+  machine.volume.flipBit(path, Buffer.concat(batches).length - 1, 0)
+}
+
 /** Counts the bytes that are read from the segments from now on. */
 function countReads({ log }: Rig): { bytes: number } {
   const count = { bytes: 0 }
@@ -123,8 +128,7 @@ describe.each([
 
   async function damage(rig: Rig): Promise<void> {
     rig.segment(...batches())
-    const position = Buffer.concat(batches().slice(0, 2)).length - 1
-    await restart(rig, () => rig.machine.volume.flipBit(FIRST_LOG, position, 0))
+    await restart(rig, () => flipLastBit(rig, FIRST_LOG, batches().slice(0, 2)))
   }
 
   test(
@@ -152,3 +156,43 @@ describe.each([
     }),
   )
 })
+
+test(
+  'a reader finds the aborts in the part of a corrupt range that was repaired',
+  withRig(PLAIN, async (rig) => {
+    const batches = () => [inTransaction('a=1', 1), inTransaction('b=1', 2), abort(2), commit(1)]
+    const healthy = new Rig(rig.machine.world, 'healthy', PLAIN)
+    await healthy.start()
+    for (const one of [rig, healthy]) one.segment(...batches())
+    await restart(rig, () => {
+      for (const count of [2, 3, 4]) flipLastBit(rig, FIRST_LOG, batches().slice(0, count))
+    })
+    expect(await abortedAt(rig, 0, { expectsRepair: true })).toBe('corrupt')
+    const firstTwo = Buffer.concat(batches().slice(1, 3)).length
+    for (const range of rig.log.damage) {
+      await rig.log.repair(range, async (offset) =>
+        offset === 1 ? healthy.fetch(offset, firstTwo) : { problem: 'the peer has gone' },
+      )
+    }
+    expect(rig.log.damage).toMatchObject([{ offset: 3 }])
+    expect(await abortedAt(rig, 1, { expectsRepair: true })).toEqual([2])
+  }),
+)
+
+test(
+  'damage that follows a gap between two segments is not passed over',
+  withRig({ cleanupCompact: true, minCompactionLagMs: Infinity }, async (rig) => {
+    const first = [inTransaction('a=1', 1)]
+    rig.append(first, 0)
+    const later = [abort(1), inTransaction('a=2', 1, 1), commit(1)]
+    // The segment that a follower rolls for such an offset begins there.
+    later.forEach((batch, index) => batch.writeBigInt64BE(BigInt(2 ** 32 + index)))
+    for (const batch of later) batch.writeInt32BE(0, 12)
+    expect(rig.log.appendFollower(Buffer.concat(later)).kind).toBe('appended')
+    const path = rig.log.state.segments[1]?.log.path ?? ''
+    rig.log.roll()
+    await restart(rig, () => flipLastBit(rig, path, later.slice(0, 1)))
+    expect(await abortedAt(rig, 0)).toEqual([1])
+    expect(await abortedAt(rig, 1)).toBe('corrupt')
+  }),
+)

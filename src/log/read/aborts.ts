@@ -62,7 +62,9 @@ function* scanForAborts(
   const scan = known.scanAt(offset)
   if (scan.offsetEnd < offsetEnd) scan.addBatches(read.buffer)
   if (!(yield* scanToMarkers(log, scan, search))) return null
-  const isRepaired = scan.skipped.some((range) => damageAt(log, range.offsetEnd - 1) === null)
+  const isRepaired = scan.skipped.some(
+    (range) => damageAt(log, range.offsetEnd - 1)?.offset !== range.offset,
+  )
   if (isRepaired) known.forget(scan)
   // A reader further on may have trimmed the scan during this one's reads.
   if (isRepaired || scan.offset > offset) return yield* scanForAborts(log, known, search)
@@ -93,7 +95,7 @@ function* scanToMarkers(log: LogState, scan: MarkerScan, search: AbortSearch): R
       if (next.buffer.length === 0) break
       scan.addBatches(next.buffer)
     } catch (error) {
-      const damage = error instanceof CorruptLogError ? damageAt(log, offset) : null
+      const damage = error instanceof CorruptLogError ? damageAt(log, error.offset) : null
       if (damage === null) throw error
       scan.skip(damage)
     }

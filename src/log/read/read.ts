@@ -257,7 +257,8 @@ function* startFromIndex(
     let segment = first
     let batch: BatchLocation | null = null
     while (segment !== null) {
-      batch = yield* locateBatch(log, segment, offset, inPageCache)
+      // With an offset below the segment, the search would pass over damage at its start.
+      batch = yield* locateBatch(log, segment, Math.max(offset, segment.baseOffset), inPageCache)
       if (batch !== null) break
       // Compaction leaves gaps at the end of a segment.
       segment = segmentAfter(log, segment)
