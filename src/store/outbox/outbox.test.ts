@@ -580,6 +580,11 @@ test.each<[string, () => unknown, MailOptions, string]>([
       event: 'log.outbox.unfinished',
       message: expect.stringContaining(problem),
     })
+    // The way back: once it is discarded, the next message has its turn.
+    await store.discard('mails', store.read((view) => view.list('mails'))[0]?.id ?? '')
+    await send(store, 'b')
+    await world.sleep(60_000)
+    expect(receiver.values).toBe('ab')
   })(),
 )
 

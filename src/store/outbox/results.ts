@@ -143,9 +143,10 @@ export class Results {
   async #store(result: Result): Promise<void> {
     const { name, label, handler, transactor, report } = this.#context
     const { key, message, value } = result
-    if (value instanceof Error) throw value
     const removal = { outbox: name, key, mustBeFirst: this.#isOrdered }
     const outcome = await transactor.removeMessage(removal, (tx) => {
+      // An unusable result fails only while its row exists, so that a discard ends the retries.
+      if (value instanceof Error) throw value
       const returned = handler.done?.(tx, value, message)
       if (returned instanceof Error) throw returned
       return returned
