@@ -66,11 +66,11 @@ describe('truncation of an embedded log', () => {
     let refusals = 0
     const disk = {
       ...faulty.disk,
-      removeFile: (name: string): void => {
+      removeAsync: async (name: string): Promise<void> => {
         if (name.includes('snapshot-') && refusals-- > 0) {
           throw new DiskError('NO_SPACE', 'remove', name, new Error('injected'))
         }
-        faulty.disk.removeFile(name)
+        await faulty.disk.removeAsync(name)
       },
     }
     await open(path, { io: { ...realIo, disk } })

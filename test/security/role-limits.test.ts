@@ -20,7 +20,7 @@ import {
   ReplicatedMachine,
 } from '../../src/replicated/index.ts'
 import { LIST } from '../../src/replicated/log-world.fixture.ts'
-import { Bank, pay, positionOf } from '../store/wallet.fixture.ts'
+import { Bank, openSender, pay, positionOf } from '../store/wallet.fixture.ts'
 import type { Wallet } from '../store/wallet.fixture.ts'
 
 /** The administrator prepares a queue or log of this name, and Alice makes the call on it. */
@@ -150,6 +150,12 @@ const LOG_ATTEMPTS: Record<string, Attempt> = {
   upgrade: onMachine((it) => it.upgrade()),
   erase: onMachine((it) => it.erase()),
   transact: onStore((it) => pay(it, 'b')),
+  async discard(world, name) {
+    await using admin = await openSender(world.client(), name)
+    const id = await admin.transact((tx) => tx.send('mails', 'a'))
+    await using store = await openSender(world.client('alice'), name)
+    await store.discard('mails', id)
+  },
   subscribe: onStore((it) => it.subscribe('own', () => {}, { after: positionOf(it) })),
   subscribers: onStore((it) => it.subscribers()),
   removeSubscriber: onStore((it) => it.removeSubscriber('bank', { force: true })),

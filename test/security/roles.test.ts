@@ -28,7 +28,7 @@ import {
 import { deleteLog, findLog } from '../../src/replicated/inspect/index.ts'
 import { LIST } from '../../src/replicated/log-world.fixture.ts'
 import { Snapshotter } from '../../src/replicated/snapshotter.ts'
-import { Bank, pay, payWithSnapshots, positionOf } from '../store/wallet.fixture.ts'
+import { Bank, openSender, pay, payWithSnapshots, positionOf } from '../store/wallet.fixture.ts'
 import type { Tables } from '../store/wallet.fixture.ts'
 
 const KEEPS_HISTORY = { keepHistoryMs: 86_400_000 }
@@ -338,6 +338,10 @@ const STORE_SCENES: Record<string, Scene> = {
     expect(await store.removeSubscriber('bank')).toBe(true)
     expect(await store.subscribers()).toEqual([])
     await store.close()
+    const sender = trial.noting(await openSender(trial.client, 'log'))
+    const id = await sender.transact((tx) => tx.send('mails', 'a'))
+    expect(await sender.discard('mails', id)).toBe(true)
+    await sender.close()
   },
 }
 

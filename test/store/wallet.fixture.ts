@@ -1,5 +1,7 @@
 /** A small wallet whose bank can be down, on either log. */
-import type { AnyStore, EmittedEvent } from '../../src/embedded/index.ts'
+import type { ClusterClient } from '../../src/client/index.ts'
+import type { AnyStore, EmittedEvent, Outbox } from '../../src/embedded/index.ts'
+import { openReplicatedStore } from '../../src/replicated/index.ts'
 import type { StoreSettings } from '../../src/store/index.ts'
 
 export type Tables = { accounts: { cents: number } }
@@ -24,6 +26,15 @@ export class Bank {
   get paid(): string {
     return [...new Map(this.events.map(({ id, value }) => [id, value])).values()].join('')
   }
+}
+
+/** The wallet on a cluster, with an outbox that nobody handles. */
+export function openSender(client: ClusterClient, name: string) {
+  return openReplicatedStore<Tables & { mails: Outbox<string> }>(client, name, {
+    tables: ['accounts'],
+    outboxes: { mails: {} },
+    onEvent() {},
+  })
 }
 
 /** Takes one of 100 cents, and resolves with what is left. */

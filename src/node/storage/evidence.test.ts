@@ -154,7 +154,7 @@ describe('a lost metadata log', () => {
 
   test('is not suspected in a new voter that was stopped before its first election', async () => {
     const [one, two] = await cluster([BOTH, BOTH])
-    one.restore('/a/copied-0', new Map([['00000000000000000000.log', Buffer.alloc(0)]]))
+    one.restore('/a/copied-0', new Map([['00000000000000000000.log', Buffer.from('records')]]))
     await one.startAndGiveUp()
     await one.start({}, [two])
     expect(one.warnings).toEqual([expect.stringMatching(/^log.stray/)])
