@@ -42,6 +42,9 @@ export const SHARE_VERSION = 'share.version'
 /** The share.version with dead-letter topics (KIP-1191). Apache Kafka 4.3 does not start at it. */
 export const DEAD_LETTERS_SINCE = 2
 
+/** 1: streams groups (KIP-1071). */
+export const STREAMS_VERSION = 'streams.version'
+
 /** Levels of one feature, both inclusive. */
 export interface FeatureRange {
   readonly min: number
