@@ -314,7 +314,10 @@ describe('the settings of a group', () => {
     ['share.record.lock.duration.ms', '14999'],
     ['consumer.session.timeout.ms', '60001'],
     ['consumer.session.timeout', '50000'],
-    ['streams.session.timeout.ms', '50000'],
+    ['streams.session.timeout.ms', '60001'],
+    ['streams.num.standby.replicas', '3'],
+    ['streams.num.warmup.replicas', '1'],
+    ['streams.assignor.name', 'range'],
     ['constructor', '1'],
     [DEAD_LETTERS, '__jobs'],
   ])('refuse %s=%s, and with it the whole change', (key, value) => {
@@ -334,7 +337,7 @@ describe('the settings of a group', () => {
   })
 
   it('keep what Apache Kafka has stored for a streams group', () => {
-    const stored = applyRecords(image, [config(GROUP, 'jobs', 'streams.num.standby.replicas', '1')])
+    const stored = applyRecords(image, [config(GROUP, 'jobs', 'streams.num.warmup.replicas', '1')])
     const outcome = edit(GROUP, 'jobs', [['share.delivery.count.limit', SET, '3']], stored)
     expect(Object.keys(ofGroup(outcome))).toHaveLength(2)
   })

@@ -157,7 +157,10 @@ export function describeGroupConfigs(
     .map(([name, text]) =>
       unknownRow(name, text, configSources.GROUP_CONFIG, whyIneffectiveOnGroup),
     )
-  const rows = [...groupConfigNames.map((name) => groupRow(name, settings, broker)), ...unknown]
+  const listed = groupConfigNames.filter(
+    (name) => !groupConfigs[name].internal || overrides.has(name),
+  )
+  const rows = [...listed.map((name) => groupRow(name, settings, broker)), ...unknown]
   const wanted = names === null ? null : new Set(names)
   return rows.filter(({ name }) => wanted === null || wanted.has(name))
 }

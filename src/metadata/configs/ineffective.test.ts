@@ -17,7 +17,7 @@ const broker = new BrokerSettings(
 
 test.each([
   ['log.remote.copy.lag.ms', /no remote storage/],
-  ['group.streams.assignment.interval.ms', /does not have/],
+  ['group.streams.assignor.offload.enable', /does not have/],
   ['log.retention.msec', /did you mean log\.retention\.ms\?/],
   ['listeners', /at the start/],
   ['sasl.mechanism.inter.broker.protocol', /at the start/],

@@ -29,7 +29,7 @@ export function whyIneffectiveOnTopic(key: string, text: string): string | undef
 
 /** Why a group's value changes nothing; undefined if it has an effect. */
 export function whyIneffectiveOnGroup(key: string, text: string): string | undefined {
-  if (key.startsWith('streams.')) return 'Highwater does not serve streams groups'
+  if (key === 'streams.num.warmup.replicas') return 'no warm-up tasks are assigned'
   const definition = groupConfig(key)
   if (definition === undefined) return noSuchKey(key, groupConfigNames)
   return parseConfig(key, definition, text).ok ? undefined : `wanted ${definition.wanted}`

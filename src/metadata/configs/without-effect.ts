@@ -65,6 +65,7 @@ const KEYS_BY_REASON: Readonly<Record<string, readonly (BrokerConfigName | Topic
     'alter.log.dirs.replication.quota.window.size.seconds',
   ],
   'share groups always use the assignor named simple': ['group.share.assignors'],
+  'streams groups always use the assignor named sticky': ['group.streams.assignors'],
   'two-phase commit is not served': ['transaction.two.phase.commit.enable'],
   'there is no remote storage': [
     'remote.log.copy.disable',

@@ -26,7 +26,7 @@ ${topicKeys()}
 
 ## Group keys
 
-These tune one consumer group (KIP-848) or share group, also before it exists: \`highwater config set group NAME key=value\`. They stay when the group is deleted. The range of a number is set by the broker's \`min\` and \`max\` keys; if those change, a stored value outside them counts as the nearest bound.
+These tune one consumer group (KIP-848), share group or streams group, also before it exists: \`highwater config set group NAME key=value\`. They stay when the group is deleted. The range of a number is set by the broker's \`min\` and \`max\` keys; if those change, a stored value outside them counts as the nearest bound.
 
 ${groupKeys()}
 

@@ -22,6 +22,7 @@ import { quotaConfigs } from '../../../src/metadata/configs/broker/quotas.ts'
 import { brokerReplicationConfigs } from '../../../src/metadata/configs/broker/replication.ts'
 import { securityConfigs } from '../../../src/metadata/configs/broker/security.ts'
 import { shareConfigs } from '../../../src/metadata/configs/broker/share.ts'
+import { streamsConfigs } from '../../../src/metadata/configs/broker/streams.ts'
 import { sslConfigs } from '../../../src/metadata/configs/broker/ssl.ts'
 import { topicDefaultConfigs } from '../../../src/metadata/configs/broker/topics.ts'
 import { transactionConfigs } from '../../../src/metadata/configs/broker/transactions.ts'
@@ -75,6 +76,7 @@ const BROKER_SUBJECTS: readonly Subject[] = [
   ['Backup', backupConfigs, 'operations/backup.md'],
   ['Groups and their offsets', { ...groupCoordinatorConfigs, ...offsetConfigs }],
   ['Share groups', shareConfigs],
+  ['Streams groups', streamsConfigs],
   ['Producers and transactions', transactionConfigs, 'concepts/transactions.md'],
   ['Windows of quotas', quotaConfigs, 'operations/security/quotas.md'],
   ['TLS', sslConfigs, 'operations/security/tls.md'],
@@ -122,10 +124,14 @@ export function groupKeys(): string {
   const rows = groupConfigNames.map((key) => {
     const definition = present(groupConfig(key), key)
     const { broker } = definition
-    const bounds = broker && [broker.min, broker.max].map((it) => brokerConfigs[it].defaultValue)
+    const [min, max] = [broker?.min, broker?.max].map((it) => it && brokerConfigs[it].defaultValue)
     return [
       code(key),
-      bounds === undefined ? valuesOf(definition) : `int, ${bounds.join(' to ')}`,
+      max === undefined
+        ? min === undefined
+          ? valuesOf(definition)
+          : `int from ${min}`
+        : `int, ${min ?? 0} to ${max}`,
       defaultOf(key, definition),
       broker === undefined ? '' : code(broker.fallback),
       meaningOf(definition),

@@ -13,6 +13,7 @@ import { oauthConfigs } from './oauth.ts'
 import { securityConfigs } from './security.ts'
 import { shareConfigs } from './share.ts'
 import { sslConfigs } from './ssl.ts'
+import { streamsConfigs } from './streams.ts'
 import { topicDefaultConfigs } from './topics.ts'
 import { transactionConfigs } from './transactions.ts'
 
@@ -35,6 +36,7 @@ export const brokerConfigs = {
   ...backupConfigs,
   ...groupCoordinatorConfigs,
   ...shareConfigs,
+  ...streamsConfigs,
   ...offsetConfigs,
   ...transactionConfigs,
   ...quotaConfigs,

@@ -59,7 +59,7 @@ describe('checkBrokerConfigs', () => {
 
   it('ignores the keys of features that Highwater lacks, and says so', () => {
     const props = {
-      'group.streams.max.size': '10',
+      'group.streams.num.warmup.replicas': '10',
       'remote.log.storage.system.enable': 'false',
     }
     expect(errors(props)).toEqual([])

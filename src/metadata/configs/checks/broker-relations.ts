@@ -99,6 +99,11 @@ const CONTRADICTIONS = [
     'group.share.session.timeout.ms',
     'share consumers will be removed between two heartbeats',
   ],
+  [
+    'group.streams.heartbeat.interval.ms',
+    'group.streams.session.timeout.ms',
+    'stream threads will be removed between two heartbeats',
+  ],
 ] as const
 
 /** Startup warnings for {@link CONTRADICTIONS}. */

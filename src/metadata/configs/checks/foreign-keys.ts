@@ -13,8 +13,8 @@ export type ForeignKey =
   | { readonly treatment: 'refuse'; readonly reason: string }
 
 /**
- * Keys of Apache Kafka 4.4: tiered storage, groups of Kafka Streams, the threads and classes behind
- * other groups, Java's metrics, delegation tokens, and what SASL and TLS need.
+ * Keys of Apache Kafka 4.4: tiered storage, warm-up tasks, the threads and classes behind
+ * groups, Java's metrics, delegation tokens, and what SASL and TLS need.
  */
 const OTHER_FEATURES = `
   remote. rlmm.config. rsm.config. follower.fetch.last.tiered.offset.enable share.

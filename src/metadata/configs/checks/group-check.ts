@@ -16,6 +16,7 @@ interface Cluster {
 const SESSIONS = [
   ['consumer.session.timeout.ms', 'consumer.heartbeat.interval.ms'],
   ['share.session.timeout.ms', 'share.heartbeat.interval.ms'],
+  ['streams.session.timeout.ms', 'streams.heartbeat.interval.ms'],
 ] as const
 
 /**
@@ -57,7 +58,8 @@ function whyRefused(key: string, value: unknown, cluster: Cluster): string | und
   const bounds = groupConfig(key)?.broker
   if (bounds === undefined) return undefined
   const found = value as number
-  const [min, max] = [cluster.broker.get(bounds.min), cluster.broker.get(bounds.max)]
+  const min = bounds.min === undefined ? -Infinity : cluster.broker.get(bounds.min)
+  const max = bounds.max === undefined ? Infinity : cluster.broker.get(bounds.max)
   if (found < min) return `found ${found}, wanted at least ${min}, the brokers' ${bounds.min}`
   if (found > max) return `found ${found}, wanted at most ${max}, the brokers' ${bounds.max}`
   return undefined

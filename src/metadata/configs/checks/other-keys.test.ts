@@ -9,12 +9,6 @@ const APACHE = `alter.config.policy.class.name client.quota.callback.class
   delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
   follower.fetch.last.tiered.offset.enable group.consumer.regex.refresh.interval.ms
   group.share.initialize.retry.interval.ms group.share.persister.class.name
-  group.streams.assignment.interval.ms group.streams.heartbeat.interval.ms
-  group.streams.initial.rebalance.delay.ms group.streams.max.assignment.interval.ms
-  group.streams.max.heartbeat.interval.ms group.streams.max.session.timeout.ms
-  group.streams.max.size group.streams.max.standby.replicas group.streams.min.assignment.interval.ms
-  group.streams.min.heartbeat.interval.ms group.streams.min.session.timeout.ms
-  group.streams.num.standby.replicas group.streams.session.timeout.ms
   internal.metadata.delete.delay.millis internal.metadata.log.segment.bytes
   internal.metadata.max.batch.size.in.bytes kafka.metrics.polling.interval.secs
   kafka.metrics.reporters log.initial.task.delay.ms metric.reporters metrics.num.samples

@@ -1,7 +1,4 @@
-/**
- * The keys that one group can be given (org.apache.kafka.coordinator.group.GroupConfig). Those of
- * streams groups are missing, because Highwater does not serve such groups.
- */
+/** The keys that one group can be given (org.apache.kafka.coordinator.group.GroupConfig). */
 import { brokerConfigs } from '../broker/broker-configs.ts'
 import type { BrokerConfigName, BrokerConfigValue } from '../broker/broker-configs.ts'
 import { bool, choice, int, text } from '../definition.ts'
@@ -35,17 +32,29 @@ type NumberKey = {
 
 /** The broker keys that give a group's key its default and its bounds. */
 export interface BrokerKeys {
-  readonly fallback: NumberKey
-  readonly min: NumberKey
-  readonly max: NumberKey
+  readonly fallback: BrokerConfigName
+  readonly min?: NumberKey
+  readonly max?: NumberKey
 }
 
 export type GroupConfigDefinition<T = unknown> = ConfigDefinition<T> & {
   readonly broker?: BrokerKeys
 }
 
-function bounded(broker: BrokerKeys, doc: string): GroupConfigDefinition<number> {
+function bounded(
+  broker: BrokerKeys & { readonly fallback: NumberKey },
+  doc: string,
+): GroupConfigDefinition<number> {
   return { ...int(brokerConfigs[broker.fallback].defaultValue, { min: 0, doc }), broker }
+}
+
+/** A key that takes the same values as the broker's key, within the bounds that it has. */
+function inherited<K extends BrokerConfigName>(
+  broker: BrokerKeys & { readonly fallback: K },
+  documentation: string,
+): GroupConfigDefinition<BrokerConfigValue<K>> {
+  const definition = brokerConfigs[broker.fallback] as ConfigDefinition
+  return { ...definition, documentation, broker } as GroupConfigDefinition<BrokerConfigValue<K>>
 }
 
 export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
@@ -144,6 +153,57 @@ export const groupConfigs = {
   'errors.deadletterqueue.copy.record.enable': bool(false, {
     doc: "Gives a dead letter the record's key, value and headers, and not only headers that say where it is.",
   }),
+  'streams.session.timeout.ms': bounded(
+    {
+      fallback: 'group.streams.session.timeout.ms',
+      min: 'group.streams.min.session.timeout.ms',
+      max: 'group.streams.max.session.timeout.ms',
+    },
+    'Time without a heartbeat after which a member is removed from the streams group.',
+  ),
+  'streams.heartbeat.interval.ms': bounded(
+    {
+      fallback: 'group.streams.heartbeat.interval.ms',
+      min: 'group.streams.min.heartbeat.interval.ms',
+      max: 'group.streams.max.heartbeat.interval.ms',
+    },
+    'Heartbeat interval given to the members of the streams group.',
+  ),
+  'streams.assignment.interval.ms': bounded(
+    {
+      fallback: 'group.streams.assignment.interval.ms',
+      min: 'group.streams.min.assignment.interval.ms',
+      max: 'group.streams.max.assignment.interval.ms',
+    },
+    'Shortest time between two assignments of the streams group.',
+  ),
+  'streams.initial.rebalance.delay.ms': inherited(
+    { fallback: 'group.streams.initial.rebalance.delay.ms' },
+    'How long the streams group, when it is empty, waits for more members before it assigns tasks.',
+  ),
+  'streams.num.standby.replicas': inherited(
+    { fallback: 'group.streams.num.standby.replicas', max: 'group.streams.max.standby.replicas' },
+    'How many other instances keep a copy of the state of each task. The application cannot set that.',
+  ),
+  'streams.assignor.name': text(null, {
+    oneOf: ['sticky'],
+    doc: 'The way of assigning tasks to the members of the streams group. Without a value it is sticky too.',
+  }),
+  'streams.rack.aware.assignment.tags': inherited(
+    { fallback: 'group.streams.rack.aware.assignment.tags' },
+    'Client tags that each member should have. One that lacks a tag is told so. The assignor does not place tasks by them.',
+  ),
+  'streams.task.offset.interval.ms': inherited(
+    {
+      fallback: 'group.streams.task.offset.interval.ms',
+      min: 'group.streams.min.task.offset.interval.ms',
+    },
+    'How often the members are asked to report the offsets of their stores.',
+  ),
+  'streams.acceptable.recovery.lag': inherited(
+    { fallback: 'group.streams.acceptable.recovery.lag' },
+    'The members are told that a store has caught up if it lacks at most this many records.',
+  ),
 }
 
 export type GroupConfigName = keyof typeof groupConfigs

@@ -23,7 +23,7 @@ describe("a group's settings", () => {
   })
 
   it('are described with the value in effect and where it comes from', () => {
-    const own = values({ [LOCK]: '90000', 'streams.num.standby.replicas': '1' })
+    const own = values({ [LOCK]: '90000', 'streams.num.warmup.replicas': '1' })
     const names = [...own.keys(), 'share.delivery.count.limit', 'share.isolation.level']
     const broker = brokerWith({ 'group.share.delivery.count.limit': '7' })
     const rows = describeGroupConfigs(own, broker, names)
@@ -31,9 +31,21 @@ describe("a group's settings", () => {
       [LOCK, '60000', configSources.GROUP_CONFIG],
       ['share.delivery.count.limit', '7', configSources.STATIC_BROKER_CONFIG],
       ['share.isolation.level', 'read_uncommitted', configSources.DEFAULT_CONFIG],
-      ['streams.num.standby.replicas', '1', configSources.GROUP_CONFIG],
+      ['streams.num.warmup.replicas', '1', configSources.GROUP_CONFIG],
     ])
-    expect(rows.at(-1)?.documentation).toContain('does not serve streams groups')
+    expect(rows.at(-1)?.documentation).toContain('no warm-up tasks')
+  })
+
+  it('of a streams group follow the broker, within the one bound that some have', () => {
+    const broker = brokerWith({ 'group.streams.rack.aware.assignment.tags': 'zone,rack' })
+    const own = { 'streams.num.standby.replicas': '5', 'streams.task.offset.interval.ms': '1' }
+    const settings = new GroupSettings(values(own), broker)
+    expect(settings.get('streams.rack.aware.assignment.tags')).toEqual(['zone', 'rack'])
+    expect(settings.get('streams.num.standby.replicas')).toBe(2)
+    expect(settings.get('streams.task.offset.interval.ms')).toBe(15_000)
+    const listed = describeGroupConfigs(values(own), broker).map(({ name }) => name)
+    expect(listed).toContain('streams.task.offset.interval.ms')
+    expect(listed).not.toContain('streams.acceptable.recovery.lag')
   })
 
   it('refuse a session that would end between two heartbeats', () => {

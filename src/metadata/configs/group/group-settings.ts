@@ -42,9 +42,11 @@ export class GroupSettings {
     const definition = groupConfigs[key] as GroupConfigDefinition
     const parsed = parseConfig(key, definition, text)
     if (!parsed.ok) return undefined
-    if (definition.broker === undefined) return parsed.value
-    const { min, max } = definition.broker
-    return Math.min(Math.max(parsed.value as number, this.#broker.get(min)), this.#broker.get(max))
+    const { min, max } = definition.broker ?? {}
+    let value = parsed.value
+    if (min !== undefined) value = Math.max(value as number, this.#broker.get(min))
+    if (max !== undefined) value = Math.min(value as number, this.#broker.get(max))
+    return value
   }
 }
 
