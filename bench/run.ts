@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--loads REGEX] [--nodes 1,3] [--warm-seconds N] [--backlog-mb N] [--waiting-jobs N] [--state-mb N] [--versions N,...] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
+ * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--loads REGEX] [--nodes 1,3] [--disk local|volume] [--settings default,tuned] [--warm-seconds N] [--backlog-mb N] [--waiting-jobs N] [--state-mb N] [--versions N,...] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold.
  * bench/README.md explains the options and the rows.
@@ -8,10 +8,12 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { kafkaJars } from '../test/harness/apache.ts'
 import { endAllChildren, runOk } from '../test/harness/processes.ts'
+import { tuningNamed } from './calls/loads.ts'
 import { backupPointsCase } from './cases/backup-points.ts'
 import { backupRestoreCase } from './cases/backup-restore.ts'
 import { backupCase } from './cases/backup.ts'
 import { burstCase } from './cases/burst.ts'
+import { callsCase } from './cases/calls.ts'
 import { cleaningCase } from './cases/cleaning.ts'
 import { clientsCase } from './cases/clients.ts'
 import { clusterTransactionsCase } from './cases/cluster-transactions.ts'
@@ -62,6 +64,7 @@ function withApache(run: Case): Case {
 const CASES: Readonly<Record<string, Case>> = {
   day: dayCase,
   limit: limitCase,
+  calls: callsCase,
   layers: layersCase,
   clients: clientsCase,
   start: startCase,
@@ -106,13 +109,14 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst`, `clients` and `day` need librdkafka, `layers` perf, and `store` and `volume` root, so they run only when named. */
+/** `burst`, `clients` and `day` need librdkafka, `calls` Java, `layers` perf, and `store` and `volume` root, so they run only when named. */
 const DEFAULT_CASES = Object.keys(CASES).filter(
-  (name) => !['burst', 'clients', 'day', 'layers', 'store', 'volume'].includes(name),
+  (name) => !['burst', 'calls', 'clients', 'day', 'layers', 'store', 'volume'].includes(name),
 )
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */
 const SHORT_TURNS: Readonly<Record<string, object>> = {
+  calls: { seconds: 0.25 },
   day: { seconds: 2, rounds: 6 },
   embedded: { seconds: 0.2, rounds: 12 },
   layers: { seconds: 1.5, rounds: 8 },
@@ -137,6 +141,8 @@ const { values } = parseArgs({
     rounds: { type: 'string' },
     loads: { type: 'string', default: '.*' },
     nodes: { type: 'string', default: '1' },
+    disk: { type: 'string', default: 'local' },
+    settings: { type: 'string', default: 'default,tuned' },
     'warm-seconds': { type: 'string', default: '180' },
     'backlog-mb': { type: 'string', default: '500' },
     'waiting-jobs': { type: 'string', default: '1000000' },
@@ -146,6 +152,8 @@ const { values } = parseArgs({
     'busy-loops': { type: 'string', default: '0' },
   },
 })
+if (values.disk !== 'local' && values.disk !== 'volume')
+  throw new Error(`--disk ${values.disk}: allowed are local and volume`)
 const options: Omit<BenchOptions, 'rounds' | 'durationMs'> = {
   apache: values.apache,
   peers: values.peers,
@@ -155,6 +163,8 @@ const options: Omit<BenchOptions, 'rounds' | 'durationMs'> = {
   busyLoops: Number(values['busy-loops']),
   loads: values.loads,
   nodes: values.nodes.split(',').map(Number),
+  disk: values.disk,
+  tunings: [...new Set(values.settings.split(','))].map(tuningNamed),
   warmUpMsMax: Number(values['warm-seconds']) * 1000,
   backlogBytes: Number(values['backlog-mb']) * 1e6,
   waitingJobs: Number(values['waiting-jobs']),

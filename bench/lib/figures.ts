@@ -35,11 +35,17 @@ function tickedSecondsOf(pid: number): number {
   return (Number(stat[11]) + Number(stat[12])) / TICKS_PER_SECOND
 }
 
-function threadSecondsOf(pid: number): number {
+/** Of the threads in which these JVMs compile. The kernel keeps 15 characters of a thread's name. */
+export function compilerSecondsOf(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + threadSecondsOf(pid, /^C[12] CompilerThre/), 0)
+}
+
+function threadSecondsOf(pid: number, name?: RegExp): number {
   let nanos = 0
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    const read = (file: string) => readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8')
     try {
-      nanos += parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'))
+      if (name?.test(read('comm')) !== false) nanos += parseInt(read('schedstat'))
     } catch (error) {
       // The thread has just ended, or the kernel keeps no such figures.
       const { code } = error as NodeJS.ErrnoException

@@ -1,3 +1,5 @@
+import type { Tuning } from '../calls/loads.ts'
+
 export interface BenchOptions {
   /** Apache Kafka runs beside. */
   readonly apache: boolean
@@ -11,11 +13,15 @@ export interface BenchOptions {
   readonly idlePartitions: number
   /** How many processes spin beside the loads of the cases `overload` and `burst`. */
   readonly busyLoops: number
-  /** For the cases `day`, `limit`, `clients`, `queue` and `registry`: a regular expression for the whole name of a load. */
+  /** For the cases `day`, `limit`, `calls`, `clients`, `queue` and `registry`: a regular expression for the whole name of a load. */
   readonly loads: string
-  /** For the case `limit`: the sizes of its clusters. */
+  /** For the cases `limit` and `calls`: the sizes of their clusters. */
   readonly nodes: readonly number[]
-  /** For the cases `day` and `limit`: the longest warm-up of a server. */
+  /** For the case `calls`: where the servers keep their data. */
+  readonly disk: 'local' | 'volume'
+  /** For the case `calls`: the settings of the clients and of Apache Kafka. */
+  readonly tunings: readonly Tuning[]
+  /** For the cases `day`, `limit` and `calls`: the longest warm-up of a server. */
   readonly warmUpMsMax: number
   readonly backlogBytes: number
   /** For the case `queue`: the backlog whose memory is measured. */

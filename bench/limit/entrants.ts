@@ -45,12 +45,11 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
       nodes === 1
         ? startHighwater(ours, checkout, checkout)
         : startHighwaterCluster(ours, undefined, checkout)
-    entrants.push(entrantOf(await server, nodes, HIGHWATER_FLUSHING, NODE_WARM_UP_MS_MIN))
+    entrants.push(highwaterEntrant(await server, nodes))
   }
   if (options.apache) {
     const server = nodes === 1 ? startApache(theirs) : startApacheCluster(theirs)
-    const warmUpMsMin = nodes === 1 ? JVM_WARM_UP_MS_MIN : JVM_CLUSTER_WARM_UP_MS_MIN
-    entrants.push(entrantOf(await server, nodes, APACHE_FLUSHING, warmUpMsMin))
+    entrants.push(apacheEntrant(await server, nodes))
   }
   if (nodes === 1 && !options.brief) entrants.push(await startFloor())
   return entrants
@@ -66,6 +65,15 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
 export function warmUpGroups<T>(all: readonly T[], { against }: BenchOptions): T[][] {
   const peers = all.slice(1 + against.length).map((peer) => [peer])
   return [...peers.toReversed(), all.slice(0, 1 + against.length)]
+}
+
+export function highwaterEntrant(server: Node | Cluster, nodes: number): Entrant {
+  return entrantOf(server, nodes, HIGHWATER_FLUSHING, NODE_WARM_UP_MS_MIN)
+}
+
+export function apacheEntrant(server: Node | Cluster, nodes: number): Entrant {
+  const warmUpMsMin = nodes === 1 ? JVM_WARM_UP_MS_MIN : JVM_CLUSTER_WARM_UP_MS_MIN
+  return entrantOf(server, nodes, APACHE_FLUSHING, warmUpMsMin)
 }
 
 function entrantOf(

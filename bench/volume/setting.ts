@@ -11,23 +11,29 @@ export interface Checkout {
 /** By the label of the row, and then by the name of the column. */
 export type Figures = Record<string, Record<string, number>>
 
-/** Runs `work` under the volume's limits. Starts and warm-ups are quicker without them. */
-export type Limited = <T>(work: () => Promise<T>) => Promise<T>
+/**
+ * Runs `work` under the volume's limits. Starts and warm-ups are quicker without them.
+ * Throws if nothing has reached the volume, unless `flushes` is false.
+ */
+export type Limited = <T>(work: () => Promise<T>, flushes?: boolean) => Promise<T>
 
 const SIZE_MIB = 4096
 
 /** While `work` runs, the temporary directory is a new volume, so every server keeps its data there. */
-export async function onVolume<T>(work: (limited: Limited) => Promise<T>): Promise<T> {
-  const volume = await Volume.mount(temporaryFolder('mounted'), SIZE_MIB)
+export async function onVolume<T>(
+  work: (limited: Limited) => Promise<T>,
+  sizeMib = SIZE_MIB,
+): Promise<T> {
+  const volume = await Volume.mount(temporaryFolder('mounted'), sizeMib)
   const before = process.env['TMPDIR']
   process.env['TMPDIR'] = volume.path
   try {
-    return await work(async (measure) => {
+    return await work(async (measure, flushes = true) => {
       await runOk('sync', ['--file-system', volume.path])
       const { operations } = volume.counts()
       volume.limit(CLOUD_LIMITS)
       const result = await measure().finally(() => volume.limit({}))
-      if (volume.counts().operations === operations)
+      if (flushes && volume.counts().operations === operations)
         throw new Error('The measured program has not used the volume')
       return result
     })
