@@ -10,6 +10,8 @@ import { IntList } from './int-list.ts'
 
 const NO_BLOCK = -1
 const SPARE_PLACES_MAX = 256
+/** Node 24 takes a write of a view's last four bytes for out of bounds, and stops inlining that call. */
+const VIEW_SPARE_BYTES = 8
 
 export interface Slab {
   readonly bytes: Buffer
@@ -17,8 +19,8 @@ export interface Slab {
 }
 
 export function newSlab(sizeBytes: number): Slab {
-  const buffer = new ArrayBuffer(sizeBytes)
-  return { bytes: Buffer.from(buffer), view: new DataView(buffer) }
+  const buffer = new ArrayBuffer(sizeBytes + VIEW_SPARE_BYTES)
+  return { bytes: Buffer.from(buffer, 0, sizeBytes), view: new DataView(buffer) }
 }
 
 export class Pool {
