@@ -160,6 +160,7 @@ export class OpenedLog implements Log {
       partition: parts.partition,
       // The truncation history, from which a backup learns that records it has read were removed.
       cuts: this.#truncations,
+      uploads: parts.snapshots.uploads,
       state: () => (this.#closing !== null ? 'closed' : this.#isTruncating ? 'truncating' : 'open'),
     }
     Object.defineProperty(this, LOG_INTERNALS, { value: internals })

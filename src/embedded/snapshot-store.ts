@@ -21,7 +21,13 @@ import type {
   SnapshotReader,
   StateAt,
 } from '../machine/index.ts'
-import { decodeSnapshot, readSnapshotFile, writeSnapshotFile } from './snapshot-file.ts'
+import {
+  decodeSnapshot,
+  FREED_BYTES_MAX,
+  readSnapshotFile,
+  shrinkInSteps,
+  writeSnapshotFile,
+} from './snapshot-file.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING_SUFFIX = '.pending'
@@ -34,9 +40,13 @@ export const COPY_SUFFIX = '.copy'
  * because it may be all that is left of the state.
  */
 const STRAY_SUFFIX = '.stray'
+/** The suffix of a file that is being written or removed. Opening the log removes such files. */
+const TEMPORARY_SUFFIX = '.tmp'
 const SNAPSHOTS_RETAINED = 2
 
 export class SnapshotStore {
+  /** The backup's running uploads. Their files must keep their bytes, also after a removal. */
+  readonly uploads = { count: 0 }
   readonly #disk: Disk
   readonly #path: string
   readonly #onEvent: OpenLogOptions['onEvent']
@@ -68,7 +78,7 @@ export class SnapshotStore {
       this.#pendingOffset = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
       if (this.#pendingOffset !== null) this.#register(this.#pendingOffset)
       for (const name of names) {
-        const isLeftover = name.startsWith(PREFIX) && name.endsWith('.tmp')
+        const isLeftover = name.startsWith(PREFIX) && name.endsWith(TEMPORARY_SUFFIX)
         if (isLeftover) this.#disk.removeFile(`${this.#path}/${name}`)
       }
     })
@@ -147,7 +157,7 @@ export class SnapshotStore {
     data: SnapshotData,
     { isPending = false, isCopy = false, disk = this.#disk } = {},
   ): Promise<{ sizeBytes: number }> {
-    const temporary = this.#pathOf(offset, '.tmp')
+    const temporary = this.#pathOf(offset, TEMPORARY_SUFFIX)
     try {
       const sizeBytes = await writeSnapshotFile(disk, temporary, offset, data)
       await this.#removed
@@ -245,7 +255,7 @@ export class SnapshotStore {
     const obsolete = this.#offsets
       .slice(SNAPSHOTS_RETAINED)
       .filter((candidate) => candidate !== oldestCovering && candidate < heldStart)
-    return this.#remove(obsolete)
+    return this.#remove(obsolete, (offset) => this.#removeInSteps(offset))
   }
 
   /**
@@ -280,12 +290,12 @@ export class SnapshotStore {
     return this.dropAbove(offset)
   }
 
-  /** Removes what {@link setAsideAbove} has kept, without a sync. Throws LogError. */
+  /** Removes what {@link setAsideAbove} has kept, or a failure has left, without a sync. Throws LogError. */
   removeStrays(): void {
     withLogErrors(() => {
       for (const { name } of this.#disk.list(this.#path)) {
-        if (name.startsWith(PREFIX) && name.endsWith(STRAY_SUFFIX))
-          this.#disk.removeFile(`${this.#path}/${name}`)
+        const isStray = name.endsWith(STRAY_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX)
+        if (name.startsWith(PREFIX) && isStray) this.#disk.removeFile(`${this.#path}/${name}`)
       }
     })
   }
@@ -296,7 +306,10 @@ export class SnapshotStore {
   }
 
   /** Off the event loop. The snapshots leave the list at once, so that no reader chooses one of them. */
-  #remove(offsets: readonly number[]): Promise<void> {
+  #remove(
+    offsets: readonly number[],
+    removeFile = (offset: number) => this.#disk.removeAsync(this.#pathOf(offset)),
+  ): Promise<void> {
     this.#offsets = this.#offsets.filter((it) => !offsets.includes(it))
     const removing = this.#removed.then(async () => {
       for (const [index, offset] of offsets.entries()) {
@@ -304,7 +317,7 @@ export class SnapshotStore {
           if (this.#copiedOffsets.has(offset))
             await this.#disk.removeAsync(this.#pathOf(offset, COPY_SUFFIX))
           this.#copiedOffsets.delete(offset)
-          await this.#disk.removeAsync(this.#pathOf(offset))
+          await removeFile(offset)
         } catch (error) {
           // A later truncation or erasure must still find them.
           for (const remaining of offsets.slice(index)) this.#register(remaining)
@@ -314,6 +327,25 @@ export class SnapshotStore {
     })
     this.#removed = removing.catch(() => undefined)
     return removing
+  }
+
+  /** A reader that still has a large file open then finds it short, and takes a newer snapshot. */
+  #removeInSteps(offset: number): Promise<void> {
+    const disk = this.#disk
+    const path = this.#pathOf(offset)
+    if ((disk.stat(path)?.sizeBytes ?? 0) <= FREED_BYTES_MAX) return disk.removeAsync(path)
+    const temporary = this.#pathOf(offset, TEMPORARY_SUFFIX)
+    let name = path
+    const shrink = async (): Promise<void> => {
+      disk.rename(path, temporary)
+      name = temporary
+      // A power cut must not bring a shortened file back under a snapshot's name.
+      await this.sync()
+      if (this.uploads.count === 0) await shrinkInSteps(disk, temporary)
+    }
+    // The steps only spare the commits a wait. The file must go without them too, as on a full disk.
+    const remove = () => disk.removeAsync(name)
+    return shrink().then(remove, remove)
   }
 
   #warnOfDamage(offset: number): void {

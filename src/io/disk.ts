@@ -143,6 +143,8 @@ export interface FileStat {
   readonly modifiedMs: number
   /** The same for all paths of one file system. Absent where the disk cannot tell. */
   readonly device?: number
+  /** How many names the file has: more than one if it has hard links. Absent where there are none. */
+  readonly linkCount?: number
 }
 
 export interface DirectoryEntry {

@@ -126,6 +126,8 @@ export class LogSource implements Source {
 
   async *#readSnapshot(name: string, offset: number, version: string): AsyncGenerator<Buffer> {
     const file = this.#log.io.disk.open(`${this.#path}/${name}`, 'read')
+    const { uploads = { count: 0 } } = this.#log
+    uploads.count++
     try {
       const chunks = snapshotFileChunks(file, offset)
       const { value: header } = await chunks.next()
@@ -136,6 +138,7 @@ export class LogSource implements Source {
       this.#damaged.add(version)
       throw new Error('it is damaged')
     } finally {
+      uploads.count--
       file.close()
     }
   }

@@ -51,6 +51,8 @@ export interface LogInternals {
    * an offset. Other versions of the backup library rely on both names.
    */
   readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>
+  /** The backup counts here the snapshot files that it has open. A log of 0.6 has no such count. */
+  readonly uploads?: { count: number }
   /**
    * While the state is `truncating`, the records and the snapshots may be inconsistent with each
    * other.

@@ -36,6 +36,7 @@ export function fileStatOf(stats: Stats): FileStat {
     sizeBytes: stats.size,
     modifiedMs: stats.mtimeMs,
     device: stats.dev,
+    linkCount: stats.nlink,
   }
 }
 
