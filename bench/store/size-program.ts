@@ -1,6 +1,7 @@
 /** A large store in a process of its own, whose heap has a cap. bench/README.md has the method. */
 import { randomUUID } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { AnyStore } from '../../src/embedded/index.ts'
 import type * as replicated from '../../src/replicated/package/index.ts'
 import { msOf, peakBytesOf } from '../lib/figures.ts'
@@ -92,15 +93,16 @@ const commands = {
     return { peakBytes: peakBytesOf(process.pid) }
   },
 
-  /** Opens it, and updates it: first alone, and then beside a snapshot. */
-  async measure(place: Place, aloneMs: number) {
+  /** Opens it, and updates it: beside snapshots, and then for as long without. */
+  async measure(place: Place, warmMs: number, snapshotCount: number) {
     const startMs = performance.now()
     const store = await open(place)
     const openMs = performance.now() - startMs
-    const rest = () => new Promise<void>((resolve) => setTimeout(resolve, aloneMs))
-    await updateDuring(store, rest)
-    const alone = await updateDuring(store, rest)
-    const beside = await updateDuring(store, () => store.snapshot())
+    await updateDuring(store, () => sleep(warmMs))
+    const beside = await updateDuring(store, async () => {
+      for (let count = 0; count < snapshotCount; count++) await store.snapshot()
+    })
+    const alone = await updateDuring(store, () => sleep(beside.ms))
     globalThis.gc?.()
     const found = { ...store.stats(), heapBytes: process.memoryUsage().heapUsed }
     await store.close()

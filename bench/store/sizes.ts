@@ -43,7 +43,9 @@ export async function largeStore(
   )
   // What the filling has left in the page cache is not to be written during the measurement.
   await runOk('sync', ['--file-system', folder])
-  const found = await inNewProcess((it) => it.call('measure', place, durationMs / 3))
+  // An embedded store's second snapshot removes the one of the filling. Brokers remove files later.
+  const snapshotCount = cluster === null ? 2 : 1
+  const found = await inNewProcess((it) => it.call('measure', place, durationMs / 3, snapshotCount))
   await cluster?.discard()
   rmSync(folder, { recursive: true })
   const { sizeBytes, alone, beside } = found
@@ -56,7 +58,7 @@ export async function largeStore(
     'heap MiB': mibOf(found.heapBytes),
     'peak resident MiB': mibOf(peakBytes),
     'allowed MiB': mibOf(allowedBytes),
-    'snapshot, ms': Math.round(beside.ms),
+    'snapshot, ms': Math.round(beside.ms / snapshotCount),
     'rows updated meanwhile': beside.updateCount,
     'longest wait, ms': Math.round(beside.longestMs),
     'without a snapshot': Math.round(alone.longestMs),
