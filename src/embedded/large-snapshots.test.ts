@@ -50,7 +50,7 @@ test('a hard link keeps all its bytes', async () => {
   await prepare(await open())
   linkSync(`${path}/${nameOf(1)}`, `${path}/kept`)
   await save(log)
-  expect(decodeSnapshot(readFileSync(`${path}/kept`), 1)?.data.equals(LARGE)).toBe(true)
+  expect(LARGE.equals(decodeSnapshot(readFileSync(`${path}/kept`), 1)!.data)).toBe(true)
   expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])
 })
 
@@ -61,7 +61,7 @@ test('an upload that has begun gets all its bytes', async () => {
   const chunks: Buffer[] = []
   for await (const chunk of files.get(nameOf(1))!.read() as AsyncIterable<Buffer>)
     if (chunks.push(chunk) === 2) await save(log)
-  expect(decodeSnapshot(Buffer.concat(chunks), 1)?.data.equals(LARGE)).toBe(true)
+  expect(LARGE.equals(decodeSnapshot(Buffer.concat(chunks), 1)!.data)).toBe(true)
   expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])
   expect(internals.uploads).toEqual({ count: 0 })
 })
