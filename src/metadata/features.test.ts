@@ -5,9 +5,7 @@ import {
   METADATA_VERSION_MIN,
   metadataVersionLevel,
   metadataVersionName,
-  registeredRanges,
   supportedFeatures,
-  supportOf,
 } from './features.ts'
 
 describe('metadata.version', () => {
@@ -58,31 +56,18 @@ describe('features', () => {
       versions.map((version) => defaultFeatureLevels(version).get(name))
     expect(levelsOf('group.version', [21, 22])).toEqual([undefined, 1])
     expect(levelsOf('share.version', [27, 28, 30, 31])).toEqual([undefined, 1, 1, 2])
+    expect(levelsOf('streams.version', [28, 29, 30])).toEqual([undefined, 1, 1])
   })
 
-  it.each([
-    ['metadata.version', 6, 'unknown'],
-    ['metadata.version', 33, 'implemented'],
-    ['metadata.version', 34, 'unknown'],
-    ['kraft.version', 2, 'unknown'],
-    ['transaction.version', 2, 'implemented'],
-    ['transaction.version', 3, 'unknown'],
-    ['eligible.leader.replicas.version', 1, 'implemented'],
-    ['group.version', 0, 'implemented'],
-    ['group.version', 1, 'implemented'],
-    ['group.version', 2, 'unknown'],
-    ['share.version', 2, 'implemented'],
-    ['share.version', 3, 'unknown'],
-    ['streams.version', 1, 'tolerated'],
-    ['constructor', 1, 'unknown'],
-  ])('%s %i is %s', (name, level, kind) => {
-    expect(supportOf(name, level).kind).toBe(kind)
-  })
-
-  it('are claimed up to a tolerated level that the cluster has, and never up to an unknown one', () => {
-    const levels = { 'metadata.version': 34, 'streams.version': 1, 'group.version': 2, other: 1 }
-    const ranges = registeredRanges(Object.entries(levels))
-    expect(ranges).toEqual(new Map([...supportedFeatures, ['streams.version', { min: 0, max: 1 }]]))
-    expect(ranges.get('metadata.version')).toEqual({ min: 7, max: 33 })
+  it('are implemented up to the highest levels of Apache Kafka 4.4', () => {
+    expect(Object.fromEntries(supportedFeatures)).toEqual({
+      'metadata.version': { min: 7, max: 33 },
+      'kraft.version': { min: 0, max: 1 },
+      'transaction.version': { min: 0, max: 2 },
+      'eligible.leader.replicas.version': { min: 0, max: 1 },
+      'group.version': { min: 0, max: 1 },
+      'share.version': { min: 0, max: 2 },
+      'streams.version': { min: 0, max: 1 },
+    })
   })
 })

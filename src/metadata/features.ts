@@ -76,16 +76,9 @@ export function metadataVersionLevel(name: string): number | undefined {
 interface Feature {
   /** Highwater serves all that these levels promise to clients and to other nodes. */
   readonly implemented: FeatureRange
-  /**
-   * Higher levels, up to `max`. Highwater runs in a cluster that has one, refuses the feature's
-   * requests and keeps its records. It never turns one on. `consequence` is for the operator.
-   */
-  readonly tolerated?: { readonly max: number; readonly consequence: string }
   /** A new cluster gets the last level whose `since` its metadata.version reaches. Default: 0. */
   readonly initial?: ReadonlyArray<{ readonly level: number; readonly since: number }>
 }
-
-const OFF: FeatureRange = { min: 0, max: 0 }
 
 /**
  * The features of Apache Kafka 4.4. Any other feature or level is unknown: it may change what
@@ -114,14 +107,7 @@ const features: ReadonlyMap<string, Feature> = new Map(
         { level: DEAD_LETTERS_SINCE, since: 31 },
       ],
     },
-    'streams.version': {
-      implemented: OFF,
-      tolerated: {
-        max: 1,
-        consequence:
-          'Kafka Streams with group.protocol=streams cannot join a group that it coordinates',
-      },
-    },
+    [STREAMS_VERSION]: { implemented: { min: 0, max: 1 }, initial: [{ level: 1, since: 29 }] },
   }),
 )
 
@@ -129,38 +115,6 @@ const features: ReadonlyMap<string, Feature> = new Map(
 export const supportedFeatures: ReadonlyMap<string, FeatureRange> = new Map(
   Array.from(features, ([name, { implemented }]) => [name, implemented]),
 )
-
-/** The finalized levels of a cluster, by feature. */
-type Levels = Iterable<readonly [name: string, level: number]>
-
-export type LevelSupport =
-  | { readonly kind: 'implemented' }
-  | { readonly kind: 'tolerated'; readonly consequence: string }
-  /** `known` are the levels that are implemented or tolerated; null for an unknown feature. */
-  | { readonly kind: 'unknown'; readonly known: FeatureRange | null }
-
-export function supportOf(name: string, level: number): LevelSupport {
-  const feature = features.get(name)
-  if (feature === undefined) return { kind: 'unknown', known: null }
-  const { implemented, tolerated } = feature
-  const known = { min: implemented.min, max: tolerated?.max ?? implemented.max }
-  if (level < known.min || level > known.max) return { kind: 'unknown', known }
-  if (tolerated === undefined || level <= implemented.max) return { kind: 'implemented' }
-  return { kind: 'tolerated', consequence: tolerated.consequence }
-}
-
-/**
- * The ranges with which a node registers in a cluster that has these levels. A tolerated level is
- * included only if the cluster has it already. So the node is admitted, and no controller raises a
- * feature to a level that the node does not implement.
- */
-export function registeredRanges(finalized: Levels): Map<string, FeatureRange> {
-  const ranges = new Map(supportedFeatures)
-  for (const [name, level] of finalized) {
-    if (supportOf(name, level).kind === 'tolerated') ranges.set(name, { min: 0, max: level })
-  }
-  return ranges
-}
 
 /**
  * The levels that a new cluster is formatted with, level 0 left out. kraft.version is among them

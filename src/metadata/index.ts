@@ -77,11 +77,9 @@ export {
   KRAFT_VERSION_1_SINCE,
   metadataVersionLevel,
   metadataVersionName,
-  registeredRanges,
   SHARE_VERSION,
   STREAMS_VERSION,
   supportedFeatures,
-  supportOf,
   TRANSACTION_VERSION,
   UNREGISTER_CONTROLLER_SINCE,
 } from './features.ts'

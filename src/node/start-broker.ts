@@ -93,7 +93,6 @@ export async function startBroker(
         config,
         ports,
         logs,
-        image: metadata.image,
       }),
     metadataOffset: (): number => removals.metadataOffset,
     offlineDirs: () =>

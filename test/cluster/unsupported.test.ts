@@ -9,7 +9,7 @@ import { formatDirectories } from '../../src/quorum/index.ts'
 import { buildBatch, offsetEndOf, wholeBatches } from '../../src/records/index.ts'
 import { singleNodeSettings } from '../harness/broker.ts'
 import type { Settings } from '../harness/broker.ts'
-import { apiNamed, ask, errorsIn, valuesIn } from '../harness/rights/requests.ts'
+import { ask, errorsIn, valuesIn } from '../harness/rights/requests.ts'
 import type { Fields } from '../harness/rights/requests.ts'
 
 const FIRST_SEGMENT = '00000000000000000000.log'
@@ -146,6 +146,7 @@ describe('a single node', () => {
   const unknown: ReadonlyArray<readonly [named: string, record: Buffer]> = [
     ['metadata.version=34 (known: 7 to 33)', level('metadata.version', 34)],
     ['share.version=3 (known: 0 to 2)', level('share.version', 3)],
+    ['streams.version=2 (known: 0 to 1)', level('streams.version', 2)],
     ['future.version=1 (known: no such feature)', level('future.version', 1)],
     ['its type is 30', Buffer.of(1, 30, 0, 0)],
     ['its setting diskless.enable', setting('diskless.enable', 'true')],
@@ -177,27 +178,6 @@ describe('a single node', () => {
     scene.write(level('share.version', 0), setting('confluent.tier.enable', 'false'))
     await scene.start(1)
     expect(await scene.errors(1, 'Produce')).toEqual([])
-  })
-
-  scenario('keeps tolerated levels, warns of them, and refuses their requests', async (scene) => {
-    await scene.fill()
-    const levels = { 'streams.version': 1 }
-    scene.write(...Object.entries(levels).map((pair) => level(...pair)))
-    await scene.start(1)
-    expect(
-      scene
-        .lines('feature.tolerated')
-        .join('\n')
-        .match(/\w+\.version=\d/g)
-        ?.sort(),
-    ).toEqual(Object.entries(levels).map((pair) => pair.join('=')))
-    const connection = await scene.connectTo(1)
-    expect(await scene.errors(1, 'StreamsGroupHeartbeat')).toEqual([35])
-    expect(connection.versionOf(apiNamed('StreamsGroupDescribe').request)).toBeNull()
-    const { finalizedFeatures, supportedFeatures } = present(connection.apiVersions, 'It has said')
-    const finalized = finalizedFeatures.map((it) => [it.name, it.maxVersionLevel])
-    expect(Object.fromEntries(finalized)).toMatchObject(levels)
-    expect(supportedFeatures.filter(({ name }) => name in levels)).toEqual([])
   })
 })
 

@@ -120,10 +120,6 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'This node has read a partition of an internal topic, and coordinates its groups or transactions. At level debug if it was empty.',
   ],
   'envelope.failed': ['The controller could not encode its answer to a forwarded request.', BUG],
-  'feature.tolerated': [
-    'The cluster has a feature level that this broker does not implement. The message says what follows.',
-    'See [Apache Kafka](../operations/apache-kafka.md).',
-  ],
   'group.downgraded': [
     'A consumer group has only classic members left, and is a classic group again.',
   ],

@@ -77,17 +77,16 @@ describe('updateFeatures', () => {
     expect(response.errorMessage).toContain('Records of 4.4-IV2 would be lost')
   })
 
-  it('keeps and lowers a tolerated level, but does not raise it', () => {
-    const features = [{ name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion: 2 }]
-    const image = applyRecords(emptyImage, [
-      metadataRecord('featureLevel', { name: 'streams.version', featureLevel: 1 }),
-      brokerRecord(1, { features }),
-    ])
-    const to = (level: number, kind: number) =>
-      update(image, level, kind, { feature: 'streams.version' })
-    expect(
-      [to(2, UPGRADE), to(1, UPGRADE), to(0, SAFE_DOWNGRADE)].map(({ error }) => error),
-    ).toEqual(['INVALID_UPDATE_VERSION', 'NONE', 'NONE'])
+  it('turns streams groups on only when no broker of Highwater 0.6 is left', () => {
+    const upgrade = (...maxima: number[]) => {
+      const brokers = maxima.map((maxSupportedVersion, index) => {
+        const features = [{ name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion }]
+        return brokerRecord(index + 1, { features })
+      })
+      return update(applyRecords(emptyImage, brokers), 1, UPGRADE, { feature: 'streams.version' })
+    }
+    expect(upgrade(1, 0).response.errorMessage).toContain('Broker 2 supports only versions 0 to 0')
+    expect(upgrade(1, 1).error).toBe('NONE')
   })
 
   it('goes by the last mention of a feature, and says so once', () => {

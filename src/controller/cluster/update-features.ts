@@ -9,7 +9,7 @@ import {
   METADATA_VERSION_MIN,
   metadataRecord,
   metadataVersionName,
-  registeredRanges,
+  supportedFeatures,
 } from '../../metadata/index.ts'
 import type { FeatureRange, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes, UpdateFeaturesApi } from '../../protocol/index.ts'
@@ -173,7 +173,7 @@ function unsupportedBy(
     if (level >= range.min && level <= range.max) return null
     return `${who} supports only versions ${range.min} to ${range.max}.`
   }
-  const own = problem('The controller', registeredRanges(features.levels).get(feature))
+  const own = problem('The controller', supportedFeatures.get(feature))
   if (own !== null) return own
   for (const broker of cluster.brokers.values()) {
     const found = problem(`Broker ${broker.id}`, broker.features.get(feature))

@@ -116,7 +116,7 @@ export class BrokerLifecycle {
         this.#epoch = brokerEpoch
         break
       }
-      // In a new cluster, the request may have been built before the first feature levels arrived.
+      // Once the feature levels have arrived, `SupportCheck` names the one that this node lacks.
       const wasEarly = errorCode === errorCodes.UNSUPPORTED_VERSION && !knewFeatures
       if ((FINAL.has(errorCode) && !wasEarly) || clock.monotonicMs() > endMs) {
         throw new ConfigError(`Cannot register node ${nodeId}: ${errorName(errorCode)}`)

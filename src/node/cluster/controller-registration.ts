@@ -58,7 +58,7 @@ export class ControllerRegistration {
         securityProtocol:
           securityProtocolIds[this.#options.protocols.get(endpoint.name) ?? 'PLAINTEXT'],
       })),
-      features: featureRanges(metadata.image),
+      features: featureRanges(),
     })
     if (errorCode === errorCodes.NONE) await this.#whenUnregistered()
     if (!this.#isClosed) this.#timer = clock.after(RETRY_MS, () => this.start())

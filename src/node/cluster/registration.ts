@@ -2,8 +2,7 @@
 import type { Uuid } from '../../base/index.ts'
 import type { RequestOf } from '../../controller/index.ts'
 import type { LogManager } from '../../log/index.ts'
-import { BACKUP_FEATURE, registeredRanges, securityProtocolIds } from '../../metadata/index.ts'
-import type { MetadataImage } from '../../metadata/index.ts'
+import { BACKUP_FEATURE, securityProtocolIds, supportedFeatures } from '../../metadata/index.ts'
 import type { BrokerRegistrationRequest } from '../../protocol/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 
@@ -15,7 +14,6 @@ export interface Registration {
   /** Bound ports by listener name. */
   readonly ports: ReadonlyMap<string, number>
   readonly logs: LogManager
-  readonly image: MetadataImage
 }
 
 export function registrationRequest(
@@ -30,7 +28,7 @@ export function registrationRequest(
     clusterId,
     incarnationId,
     listeners: advertisedListeners(registration),
-    features: [...featureRanges(registration.image), ...backupFeature(config)],
+    features: [...featureRanges(), ...backupFeature(config)],
     rack: config.settings.get('broker.rack'),
     isMigratingZkBroker: false,
     logDirs: directories.sort(),
@@ -55,8 +53,8 @@ function backupFeature({ settings }: NodeConfig) {
 }
 
 /** The feature ranges of a broker's or controller's registration. */
-export function featureRanges({ features }: MetadataImage) {
-  return Array.from(registeredRanges(features.levels), ([name, { min, max }]) => ({
+export function featureRanges() {
+  return Array.from(supportedFeatures, ([name, { min, max }]) => ({
     name,
     minSupportedVersion: min,
     maxSupportedVersion: max,

@@ -1,6 +1,6 @@
 /**
- * Stops a node in a cluster that uses a level or setting which the node does not know, and warns of
- * the levels that it only tolerates (`metadata/features.ts`).
+ * Stops a node in a cluster that uses a level or setting which the node does not know
+ * (`metadata/features.ts`).
  *
  * The quorum asks only about current metadata. An earlier state does not count, so lowering the
  * level is a way out.
@@ -10,7 +10,7 @@ import {
   applyRecords,
   emptyImage,
   KRAFT_VERSION,
-  supportOf,
+  supportedFeatures,
   unknownTopicSetting,
 } from '../../metadata/index.ts'
 import type { FeaturesImage, MetadataImage } from '../../metadata/index.ts'
@@ -41,9 +41,6 @@ export class SupportCheck {
       (before === null ? this.#unknownSetting(image) : null)
     if (refusal !== null) return refusal
     this.#passed = { features, kraftVersion }
-    for (const [name, level] of features.levels) {
-      if (level !== before?.features.level(name)) this.#warnIfTolerated(name, level)
-    }
     return null
   }
 
@@ -63,20 +60,12 @@ export class SupportCheck {
     }
     return null
   }
-
-  #warnIfTolerated(feature: string, level: number): void {
-    const support = supportOf(feature, level)
-    if (support.kind !== 'tolerated' || !this.#config.isBroker) return
-    const message = `The cluster has ${feature}=${level}, which this broker does not implement: ${support.consequence}`
-    this.#io.telemetry.log('warn', 'feature.tolerated', message, { feature })
-  }
 }
 
 function unknownLevels(levels: ReadonlyArray<readonly [string, number]>): string | null {
   const unknown = levels.flatMap(([name, level]) => {
-    const support = supportOf(name, level)
-    if (support.kind !== 'unknown') return []
-    const { known } = support
+    const known = supportedFeatures.get(name)
+    if (known !== undefined && level >= known.min && level <= known.max) return []
     return `${name}=${level} (known: ${known ? `${known.min} to ${known.max}` : 'no such feature'})`
   })
   if (unknown.length === 0) return null

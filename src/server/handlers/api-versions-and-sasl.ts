@@ -60,8 +60,6 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
         .filter(([, range]) => range.max > 0 && (apiVersion >= 4 || range.min > 0))
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
-      // Report the cluster's finalized levels as they are, including a level above the range in
-      // `supportedFeatures`: this node can run in such a cluster without implementing that level.
       finalizedFeatures: [...levels].map(([name, level]) => ({
         name,
         maxVersionLevel: level,

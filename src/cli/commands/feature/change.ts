@@ -15,6 +15,7 @@ const BROUGHT: ReadonlyArray<readonly [feature: string, level: number, what: str
   ['group.version', 1, 'consumer groups of the new protocol'],
   ['share.version', 1, 'queues'],
   ['share.version', 2, 'dead letters'],
+  ['streams.version', 1, 'streams groups'],
 ]
 
 /** What `feature upgrade` and `feature downgrade` have in common. */
