@@ -2,6 +2,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { temporaryFolder } from '../../../test/harness/processes.ts'
 import { readInput, toRecord } from './record-input.ts'
 import type { InputOptions } from './record-input.ts'
 
@@ -28,6 +29,39 @@ function read(text: string, changes: Partial<InputOptions> = {}): unknown {
   const { key, value, ...rest } = record
   return { ...rest, key: key?.toString() ?? null, value: value?.toString() ?? null }
 }
+
+describe('a key delimiter that does not fit the file', () => {
+  async function warningsOf(text: string, changes: Partial<InputOptions> = {}): Promise<string> {
+    const file = join(temporaryFolder('keys'), 'in')
+    writeFileSync(file, text)
+    const warnings: string[] = []
+    const options = { ...plain, keyDelimiter: Buffer.from(','), ...changes }
+    const warn = (message: string): void => void warnings.push(message.replaceAll(file, 'in'))
+    for await (const _ of readInput([file], { ...options, warn }, new AbortController().signal));
+    return warnings.join('\n')
+  }
+
+  it.each([
+    [
+      'a;1\r\nb;2\r\nc,3\r\n',
+      /^no key delimiter ',' in 2 of 3 lines of in .*line 1.*\n.*semicolon.*-K ';'$/,
+    ],
+    ['a\t12:00\nb\t13:00\n', /2 of 2 lines.*\n.*a tab.*-K '\\t'$/],
+    ['a;1,50\nb;2,75\n', /^the lines of in seem to be cut by a semicolon/],
+    ['a,1\nTotal\nb,2\n', /^no key delimiter ',' in 1 of 3 lines of in \(first: line 2\)[^\n]*$/],
+    ['\uFEFF"a","1"\n"b",2\nc,3\n', /^the quotes became part of the key in 2 of 3 lines/],
+    ['a,1\n"Doe, Jo",2\n', /^the key was cut at a delimiter within quotes in 1 of 2 lines.*line 2/],
+  ])('gets a warning: %j', async (text, warning) => {
+    expect(await warningsOf(text)).toMatch(warning)
+  })
+
+  it('gets none where all is as it should be', async () => {
+    expect(await warningsOf('user:1,a;b\n\nuser:2,"c"\n,d\n')).toBe('')
+    expect(await warningsOf('a;1\n"b"\n', { keyDelimiter: null })).toBe('')
+    const encoders = { key: (text: string) => Buffer.from(text), value: null }
+    expect(await warningsOf('"a",1\n', { encoders })).toBe('')
+  })
+})
 
 describe('toRecord', () => {
   it('takes a line as the value', () => {

@@ -13,6 +13,7 @@ import { encodeRecord, fieldsToEncode } from './encode.ts'
 import type { Encoders } from './encode.ts'
 import { JsonReader } from './json-reader.ts'
 import type { Place } from './json-reader.ts'
+import { KeyCheck } from './key-check.ts'
 import { linesOf, splitAt } from './split.ts'
 
 export interface InputOptions {
@@ -68,9 +69,15 @@ async function* readStream(
   signal: AbortSignal,
 ): AsyncGenerator<ProducedRecord[]> {
   const place: Place = { number: 0 }
+  const { form, keyDelimiter, encoders } = options
+  const keys =
+    form === 'text' && keyDelimiter !== null
+      ? new KeyCheck(keyDelimiter, encoders.key !== null)
+      : null
+  const unit = options.isWhole || options.delimiter !== null ? 'record' : 'line'
   try {
     const chunks = addAbortSignal(signal, stream) as AsyncIterable<Buffer>
-    for await (const addTo of arrivals(chunks, options, place)) {
+    for await (const addTo of arrivals(chunks, options, place, keys)) {
       const records: ProducedRecord[] = []
       try {
         addTo(records)
@@ -81,10 +88,11 @@ async function* readStream(
     }
   } catch (error) {
     if (signal.aborted) return
-    const unit = options.isWhole || options.delimiter !== null ? 'record' : 'line'
     const isBad = error instanceof InputError && place.number > 0
     const where = isBad ? `${unit} ${place.number} of ${name}` : name
     throw new InputError(`Cannot read ${where}: ${(error as Error).message}`)
+  } finally {
+    for (const warning of keys?.warnings(name, unit) ?? []) options.warn(warning)
   }
 }
 
@@ -95,6 +103,7 @@ async function* arrivals(
   chunks: AsyncIterable<Buffer>,
   options: InputOptions,
   place: Place,
+  keys: KeyCheck | null,
 ): AsyncGenerator<Arrival> {
   const { delimiter, isWhole, form } = options
   if (form !== 'text' && !isWhole && delimiter === null)
@@ -103,6 +112,7 @@ async function* arrivals(
     yield (records) => {
       for (const piece of pieces) {
         place.number += 1
+        if (piece.length > 0) keys?.add(piece, place.number)
         const record = toRecord(piece, options)
         if (record !== null) records.push(record)
       }
