@@ -1,7 +1,12 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../base/index.ts'
-import { FetchLoop, planPartitions } from '../../client/consumer/index.ts'
+import {
+  FetchLoop,
+  followingNewTopics,
+  planPartitions,
+  withTopicIds,
+} from '../../client/consumer/index.ts'
 import type { FetchLoopOptions, PartitionPlan } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { partitionsOf } from '../../client/offsets/index.ts'
@@ -136,17 +141,20 @@ async function consume(
     const reading = { ...common, groupId: options.group, topics, range, printer, isGiven }
     return consumeInGroup(client, reading, options)
   }
-  const partitions = await partitionsOf(client, topics, options.partitions ?? null)
+  const numbers = options.partitions ?? null
+  const partitions = await withTopicIds(client, await partitionsOf(client, topics, numbers))
   const plans = await planPartitions(client, partitions, {
     ...common,
     range,
     stopsAtEnd: options.exit === true || (filter !== null && options.follow !== true),
   })
+  const onDeleted =
+    offsetsIn(plans) === null ? followingNewTopics(client, numbers, common) : undefined
   if (filter !== null) {
     const narrowed = await narrowToTime(client, plans, filter)
-    return search(client, narrowed, { ...common, filter, decoder, printer })
+    return search(client, narrowed, { ...common, onDeleted, filter, decoder, printer })
   }
-  await readWithProgress(client, plans, { ...common, take })
+  await readWithProgress(client, plans, { ...common, onDeleted, take })
 }
 
 /** Shows a progress bar if stdout is redirected. A range has a known number of offsets, but not of records. */

@@ -88,6 +88,7 @@ export function register(program: Command): void {
 const INPUT_HELP = `
 Input: UTF-8 or UTF-16, with or without a byte order mark; lines may end as on Windows. Of text, all other bytes stay as
   they are, and with -D or --whole each of them.
+Keys: -K cuts a line at the first delimiter, and knows no quotes. A line without it is all value. Both get a warning.
 JSON records: {"key":"k","payload":"v","headers":["name","value"],"ts":1700000000000}
   One a line, over several lines, or in a list. Key, payload and header values are strings, null, or {"base64":"..."};
   all may be left out. "value" stands for "payload". Lines of 'consume --format json' are such records; with
@@ -180,6 +181,7 @@ async function produce(
       codec: options.compression === 'none' ? 'uncompressed' : options.compression,
       compressionLevel: options.compressionLevel ?? null,
       idempotence: idempotenceOf(options),
+      warn: note,
       onAcked: (partition, baseOffset, count) => {
         progress.add(count)
         addTo(summary, partition, baseOffset, count)

@@ -1,5 +1,11 @@
 /** `kafka-console-producer` and `kafka-console-consumer`. */
-import { consumeAsGroup, FetchLoop, planPartitions } from '../../client/consumer/index.ts'
+import {
+  consumeAsGroup,
+  FetchLoop,
+  followingNewTopics,
+  planPartitions,
+  withTopicIds,
+} from '../../client/consumer/index.ts'
 import type { FetchLoopOptions } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { partitionsOf } from '../../client/offsets/index.ts'
@@ -110,9 +116,11 @@ async function read(
   const endless = { ...options, stopsAtEnd: false }
   if (groupId !== undefined)
     return consumeAsGroup(client, { ...endless, groupId, topics: [topic], from })
-  const chosen = await partitionsOf(client, [topic], partition === undefined ? null : [partition])
+  const numbers = partition === undefined ? null : [partition]
+  const chosen = await withTopicIds(client, await partitionsOf(client, [topic], numbers))
   const plans = await planPartitions(client, chosen, { ...endless, range: { from, to: null } })
-  await new FetchLoop(client, plans, options).run()
+  const onDeleted = followingNewTopics(client, numbers, options)
+  await new FetchLoop(client, plans, { ...options, onDeleted }).run()
 }
 
 /** Turns each `--property key=value` into an option `--key=value`, which is taken like any other. */

@@ -7,6 +7,8 @@ import type { ClusterClient } from '../cluster-client.ts'
 import type { Commit } from '../offsets/commit.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
 import { listStartAndEndOffsets, resolveOffsets } from '../offsets/resolve.ts'
+import { nullOnError } from '../partial.ts'
+import { findDeletions, withTopicIds } from './deleted-topics.ts'
 import { FetchLoop } from './fetch-loop.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 
@@ -25,10 +27,11 @@ export interface GroupConsumerOptions extends FetchLoopOptions {
 /** Begins each partition at its committed offset, or at `from` if it has none. */
 export async function planAssigned(
   client: ClusterClient,
-  assigned: readonly TopicPartition[],
+  partitions: readonly TopicPartition[],
   { groupId, from, stopsAtEnd, isolation, warn }: GroupConsumerOptions,
 ): Promise<PartitionPlan[]> {
-  if (assigned.length === 0) return []
+  if (partitions.length === 0) return []
+  const assigned = await withTopicIds(client, partitions)
   const committed = await committedOffsets(client, groupId, assigned, { requireStable: true })
   const known = new Map(committed.map((item) => [partitionName(item), item.offset]))
   const ends = await listStartAndEndOffsets(client, assigned, isolation)
@@ -57,7 +60,7 @@ export async function readAndCommit(
   send: SendCommits,
 ): Promise<PartitionPlan[]> {
   const loop = new FetchLoop(client, plans, options)
-  const committer = new PositionCommitter(send, plans)
+  const committer = new PositionCommitter(client, send, plans)
   const timer = repeat(client.io.clock, COMMIT_INTERVAL_MS, () => {
     committer.commit(loop).catch(() => {
       // If the error persists, the final commit reports it.
@@ -77,11 +80,13 @@ export async function readAndCommit(
 
 /** Commits the positions that have changed, one request at a time. */
 class PositionCommitter {
+  readonly #client: ClusterClient
   readonly #send: SendCommits
   readonly #committed: Map<string, number>
   #running: Promise<void> = Promise.resolve()
 
-  constructor(send: SendCommits, plans: readonly PartitionPlan[]) {
+  constructor(client: ClusterClient, send: SendCommits, plans: readonly PartitionPlan[]) {
+    this.#client = client
     this.#send = send
     this.#committed = new Map(plans.map((plan) => [partitionName(plan), plan.from]))
   }
@@ -96,8 +101,11 @@ class PositionCommitter {
   }
 
   async #commitNow({ positions }: FetchLoop): Promise<void> {
-    const changed = positions
-      .filter((item) => this.#committed.get(partitionName(item)) !== item.position)
+    const moved = positions.filter((it) => this.#committed.get(partitionName(it)) !== it.position)
+    // A commit names its topic, so it would hide the first records of a new one of that name.
+    const deletions = (await nullOnError(findDeletions(this.#client, moved), () => {})) ?? []
+    const changed = moved
+      .filter((it) => !deletions.some(({ topic }) => topic === it.topic))
       .map(({ topic, partition, position }) => ({ topic, partition, offset: position }))
     if (!(await this.#send(changed))) return
     for (const item of changed) this.#committed.set(partitionName(item), item.offset)

@@ -1,13 +1,14 @@
 /** Turns a requested range into start and end offsets for each partition. */
 import { partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { END, listOffsets } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetRange } from '../offsets/offset-spec.ts'
-import { listStartAndEndOffsets, resolveOffsets } from '../offsets/resolve.ts'
-import type { PartitionPlan } from './fetch-loop.ts'
+import { listStartAndEndOffsets, partitionsOf, resolveOffsets } from '../offsets/resolve.ts'
+import { untilCreatedAgain, withTopicIds } from './deleted-topics.ts'
+import type { IdentifiedPartition } from './deleted-topics.ts'
+import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 
 export interface PlanOptions {
   readonly range: OffsetRange
@@ -20,7 +21,7 @@ export interface PlanOptions {
 /** Where to begin and end in each partition. */
 export async function planPartitions(
   client: ClusterClient,
-  partitions: readonly TopicPartition[],
+  partitions: readonly IdentifiedPartition[],
   options: PlanOptions,
 ): Promise<PartitionPlan[]> {
   const { range, stopsAtEnd, isolation, warn } = options
@@ -29,7 +30,7 @@ export async function planPartitions(
   const ends = await listStartAndEndOffsets(client, partitions, isolation)
   const froms = await resolveOffsets(client, partitions, range.from, ends, options)
   const tos = range.to && (await resolveOffsets(client, partitions, range.to, ends, options))
-  return partitions.map(({ topic, partition }) => {
+  return partitions.map(({ topic, partition, topicId }) => {
     const name = partitionName(topic, partition)
     const known = ends.get(name) ?? { start: 0, end: 0 }
     const asked = froms.get(name) ?? known.start
@@ -45,6 +46,19 @@ export async function planPartitions(
       )
     }
     const to = Math.min(rangeEnd, stopsAtEnd ? known.end : Infinity)
-    return { topic, partition, from, to: to === Infinity ? null : to }
+    return { topic, partition, ...(topicId && { topicId }), from, to: to === Infinity ? null : to }
   })
+}
+
+/** An `onDeleted` for a reader without an end: it goes on at the start of a new topic of the same name. */
+export function followingNewTopics(
+  client: ClusterClient,
+  numbers: readonly number[] | null,
+  options: Pick<FetchLoopOptions, 'signal' | 'warn'>,
+): NonNullable<FetchLoopOptions['onDeleted']> {
+  return async (deletion) => {
+    if (!(await untilCreatedAgain(client, deletion, options))) return []
+    const found = await withTopicIds(client, await partitionsOf(client, [deletion.topic], numbers))
+    return found.map((it) => ({ ...it, from: 0, to: null }))
+  }
 }

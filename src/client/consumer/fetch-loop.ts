@@ -1,14 +1,17 @@
 /**
  * Reads partitions continuously: one loop for each leader, so that a slow or idle one never holds
  * up another. Survives moves of leaders and restarts of brokers, and notices a log that was cut.
+ * If a plan has its topic's id, it also notices that the topic was deleted.
  */
-import { partitionName } from '../../base/index.ts'
+import { partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { errorCodes, isRetriable as isRetriableCode } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, isRetriable } from '../errors.ts'
-import { batchesOf, fetchOnce } from './fetch.ts'
+import { deletionError, findDeletions } from './deleted-topics.ts'
+import type { Deletion, IdentifiedPartition } from './deleted-topics.ts'
+import { batchesOf, fetchOnce, fetchById } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
 import { listOffsets, START } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
@@ -20,8 +23,10 @@ const FAILING_MS_MAX = 60_000
 const LEADER_RETRY_MS = 1_000
 /** A wait that is shorter than this is not worth a word. */
 const SILENCE_MS_MAX = 2_000
+/** A broker may not know a new topic yet, so a topic counts as deleted once it was missing for this long. */
+const MISSING_MS_MAX = 2_000
 
-export interface PartitionPlan extends TopicPartition {
+export interface PartitionPlan extends IdentifiedPartition {
   /** Offset of the first record wanted. */
   readonly from: number
   /** Exclusive end offset, or null to read without end. */
@@ -48,9 +53,11 @@ export interface FetchLoopOptions {
   readonly warn: (message: string) => void
   /** Is called again and again while no partition has moved for a while. */
   readonly onWait?: (waits: readonly Wait[]) => void
+  /** Resolves with the plans that replace those of a deleted topic. Default: the loop fails. */
+  readonly onDeleted?: ((deletion: Deletion) => Promise<readonly PartitionPlan[]>) | undefined
 }
 
-interface State extends TopicPartition {
+interface State extends IdentifiedPartition {
   position: number
   readonly to: number | null
   /** Null if the leader must be looked up. */
@@ -60,12 +67,17 @@ interface State extends TopicPartition {
   lastFetchedEpoch: number
   /** The last fetch showed committed offsets beyond the last stable offset. */
   hasOpenTransaction: boolean
+  /** Since when leaders have refused its fetches. */
+  refusedMs: number | null
+  /** Since when the metadata has lacked its topic. */
+  missingMs: number | null
+  isDeleted: boolean
 }
 
 export class FetchLoop {
   readonly #client: ClusterClient
   readonly #options: FetchLoopOptions
-  readonly #states: readonly State[]
+  #states: readonly State[]
   readonly #backoff: Backoff
   #isStopped = false
   #movedMs: number
@@ -73,20 +85,13 @@ export class FetchLoop {
   constructor(client: ClusterClient, plans: readonly PartitionPlan[], options: FetchLoopOptions) {
     this.#client = client
     this.#options = options
-    this.#states = plans.map((plan) => ({
-      ...plan,
-      position: plan.from,
-      leaderId: null,
-      currentLeaderEpoch: -1,
-      lastFetchedEpoch: -1,
-      hasOpenTransaction: false,
-    }))
+    this.#states = plans.map(stateOf)
     this.#movedMs = client.nowMs()
     this.#backoff = new Backoff(client, FAILING_MS_MAX)
   }
 
-  /** The next offset to read in each partition, in the order of the plans. */
-  get positions(): ReadonlyArray<TopicPartition & { readonly position: number }> {
+  /** The next offset to read in each partition, in the order of the plans; then those of `onDeleted`. */
+  get positions(): ReadonlyArray<IdentifiedPartition & { readonly position: number }> {
     return this.#states
   }
 
@@ -114,7 +119,7 @@ export class FetchLoop {
     const waits = [...loops.values()]
     const isMissing = this.#unfinished().some(({ leaderId }) => leaderId === null)
     if (isMissing) waits.push(this.#client.sleep(LEADER_RETRY_MS))
-    await Promise.race(waits)
+    if (waits.length > 0) await Promise.race(waits)
   }
 
   #isOver(): boolean {
@@ -122,7 +127,9 @@ export class FetchLoop {
   }
 
   #unfinished(): readonly State[] {
-    return this.#states.filter(({ position, to }) => to === null || position < to)
+    return this.#states.filter(
+      ({ position, to, isDeleted }) => !isDeleted && (to === null || position < to),
+    )
   }
 
   async #findLeaders(): Promise<void> {
@@ -130,6 +137,7 @@ export class FetchLoop {
       const lost = this.#unfinished().filter(({ leaderId }) => leaderId === null)
       if (lost.length === 0) return
       this.#tellWaits()
+      if (lost.some(mayBeDeleted) && (await this.#handleDeletions(lost))) continue
       try {
         const topics = lost.map(({ topic }) => topic)
         const leaders = await findLeaderships(this.#client, topics)
@@ -149,6 +157,35 @@ export class FetchLoop {
     }
   }
 
+  /** Returns true if a topic is missing, so that there is no leader to look for. */
+  async #handleDeletions(lost: readonly State[]): Promise<boolean> {
+    const deletions = await findDeletions(this.#client, lost).catch(async (error: unknown) => {
+      await this.#retry(error)
+      return []
+    })
+    const nowMs = this.#client.nowMs()
+    for (const state of lost) {
+      const isMissing = deletions.some(({ topic }) => topic === state.topic)
+      state.missingMs = isMissing ? (state.missingMs ?? nowMs) : null
+    }
+    if (deletions.length === 0) return false
+    const deletion = deletions.find(({ topic }) =>
+      lost.some((it) => it.topic === topic && nowMs - (it.missingMs ?? nowMs) >= MISSING_MS_MAX),
+    )
+    if (deletion === undefined) await this.#client.sleep(MISSING_MS_MAX / 4)
+    else await this.#replace(deletion)
+    return true
+  }
+
+  async #replace(deletion: Deletion): Promise<void> {
+    const { onDeleted } = this.#options
+    if (onDeleted === undefined) throw deletionError(deletion)
+    for (const state of this.#states) state.isDeleted ||= state.topic === deletion.topic
+    this.#states = [...this.#states, ...(await onDeleted(deletion)).map(stateOf)]
+    this.#movedMs = this.#client.nowMs()
+    this.#backoff.reset()
+  }
+
   /** Fetches from one broker until it leads none of the unfinished partitions. */
   async #fetchFrom(nodeId: number): Promise<void> {
     while (!this.#isOver()) {
@@ -156,7 +193,11 @@ export class FetchLoop {
       if (mine.length === 0) return
       try {
         const node = await this.#client.node(nodeId)
-        const { errorCode, partitions } = await fetchOnce(node, mine, this.#options.isolation)
+        const { errorCode, partitions } = await (mine.every(hasId) ? fetchById : fetchOnce)(
+          node,
+          mine,
+          this.#options.isolation,
+        )
         checkError(errorCode, `fetch from node ${nodeId}`)
         const leadsAll = await this.#takeAll(partitions, mine, nodeId)
         // A leader has changed. Return to `run`, which looks it up.
@@ -173,7 +214,11 @@ export class FetchLoop {
 
   #tellWaits(): void {
     if (this.#isOver() || this.#client.nowMs() - this.#movedMs < SILENCE_MS_MAX) return
-    this.#options.onWait?.(this.#unfinished().map((it) => ({ ...it, cause: causeOf(it) })))
+    // A leader that refuses may have lost the whole topic, which the next lookups show.
+    const isExplained = ({ refusedMs, missingMs }: State): boolean =>
+      missingMs === null && this.#client.nowMs() - (refusedMs ?? -Infinity) >= SILENCE_MS_MAX
+    const waiting = this.#unfinished().filter(isExplained)
+    this.#options.onWait?.(waiting.map((it) => ({ ...it, cause: causeOf(it) })))
   }
 
   async #retry(error: unknown): Promise<void> {
@@ -191,7 +236,10 @@ export class FetchLoop {
     for (const fetched of partitions) {
       const { topic, partitionIndex: partition, errorCode } = fetched
       const state = byName.get(partitionName(topic, partition))
-      if (state === undefined) continue
+      if (state === undefined || state.isDeleted) continue
+      state.refusedMs = isRetriableCode(errorCode)
+        ? (state.refusedMs ?? this.#client.nowMs())
+        : null
       if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
         // A leader also answers so if it no longer knows the epoch.
         if (state.lastFetchedEpoch < 0) await this.#moveToStart(state)
@@ -259,6 +307,28 @@ export class FetchLoop {
     )
     state.position = start
   }
+}
+
+function stateOf(plan: PartitionPlan): State {
+  return {
+    ...plan,
+    position: plan.from,
+    leaderId: null,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    hasOpenTransaction: false,
+    refusedMs: null,
+    missingMs: null,
+    isDeleted: false,
+  }
+}
+
+function hasId({ topicId = ZERO_UUID }: State): boolean {
+  return topicId !== ZERO_UUID
+}
+
+function mayBeDeleted({ topicId }: State): boolean {
+  return topicId !== undefined
 }
 
 function causeOf({ leaderId, hasOpenTransaction }: State): Wait['cause'] {

@@ -73,6 +73,19 @@ export function fetchOnce(
   return sendFetch(node, positions, { ...options, versionMax: LAST_VERSION_WITH_NAMES })
 }
 
+/** As {@link fetchOnce}, but a new topic of the same name refuses, if the broker fetches by ids. */
+export async function fetchById(
+  node: NodeConnection,
+  positions: readonly FetchPosition[],
+  isolation: Isolation,
+): Promise<Fetched> {
+  const fetched = await sendFetch(node, positions, { waitMs: WAIT_MS, isolation })
+  const names = new Map(positions.map(({ topicId, topic }) => [topicId, topic]))
+  for (const it of fetched.partitions)
+    Object.assign(it, { topic: names.get(it.topicId) ?? it.topic })
+  return fetched
+}
+
 /** Fetches by the topics' ids, unless the version has none. */
 export async function sendFetch(
   node: NodeConnection,

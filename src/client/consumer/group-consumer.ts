@@ -4,6 +4,8 @@ import { aborted } from '../../io/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { planAssigned, readAndCommit } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
+import { untilCreatedAgain } from './deleted-topics.ts'
+import type { Deletion } from './deleted-topics.ts'
 import { GroupMember } from './group-member.ts'
 
 export async function consumeAsGroup(
@@ -29,7 +31,15 @@ async function consumeGeneration(
   if (assigned === null) return false
   const plans = await planAssigned(client, assigned, options)
   const signal = AbortSignal.any([options.signal, over.signal])
-  await readAndCommit(client, plans, { ...options, signal }, (commits) => member.commit(commits))
+  const rejoin = async (deletion: Deletion): Promise<[]> => {
+    await untilCreatedAgain(client, deletion, options)
+    over.abort()
+    return []
+  }
+  const onDeleted = options.stopsAtEnd ? undefined : rejoin
+  await readAndCommit(client, plans, { ...options, signal, onDeleted }, (commits) =>
+    member.commit(commits),
+  )
   // A member without partitions waits, because the next rebalance may assign it some.
   if (!options.stopsAtEnd && plans.length === 0) await aborted(signal)
   return over.signal.aborted && !options.signal.aborted

@@ -1,6 +1,7 @@
 export { AbortedFilter } from './aborted-filter.ts'
 export type { AbortedTransaction } from './aborted-filter.ts'
-export { planPartitions } from './consume-plan.ts'
+export { followingNewTopics, planPartitions } from './consume-plan.ts'
+export { withTopicIds } from './deleted-topics.ts'
 export { FetchLoop } from './fetch-loop.ts'
 export type { FetchLoopOptions, PartitionPlan, Wait } from './fetch-loop.ts'
 export { batchesOf, fetchOnce, isUnreadable, sendFetch } from './fetch.ts'

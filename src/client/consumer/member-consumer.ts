@@ -13,6 +13,7 @@ import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
 import { planAssigned, readAndCommit } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
+import { deletionTeller } from './deleted-topics.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 import { Membership } from './membership.ts'
 import type { Assignment } from './membership.ts'
@@ -57,11 +58,13 @@ class MemberConsumer {
   }
 
   async run(): Promise<void> {
+    const tellDeletions = deletionTeller(this.#client, this.#options.warn)
     while (!this.#isStopped && !this.#options.signal.aborted) {
       const assignment = this.#member.acceptAssignment()
       const signal = AbortSignal.any([this.#options.signal, assignment.changedSignal])
       const options = { ...this.#options, signal }
       options.onOwned?.(assignment.partitions)
+      await tellDeletions(assignment.partitions)
       await this.#read(assignment, options)
       if (this.#isStopped) return
       if (!options.stopsAtEnd) await aborted(signal)
@@ -84,9 +87,17 @@ class MemberConsumer {
       if (stoppedAt !== null) this.#isStopped = true
       return stoppedAt
     }
+    // The coordinator takes the partitions of a deleted topic away.
+    const onDeleted = (): Promise<[]> => {
+      this.#member.heartbeatNow()
+      return Promise.resolve([])
+    }
     const plans = [...kept, ...(planned ?? [])]
-    const places = await readAndCommit(this.#client, plans, { ...options, take }, (commits) =>
-      commitAsMember(this.#client, this.#member, options.groupId, commits, lost),
+    const places = await readAndCommit(
+      this.#client,
+      plans,
+      { ...options, take, onDeleted },
+      (commits) => commitAsMember(this.#client, this.#member, options.groupId, commits, lost),
     )
     const byName = new Map(places.map((place) => [partitionName(place), place]))
     this.#places = new Map()

@@ -15,6 +15,7 @@ import { findLeaders } from '../partitions.ts'
 import { acknowledgementsOf, acquiredBatches } from './acquired.ts'
 import type { AcquiredBatch, Verdict } from './acquired.ts'
 import { Allowance } from './allowance.ts'
+import { deletionTeller } from './deleted-topics.ts'
 import { batchesOf } from './fetch.ts'
 import { Membership } from './membership.ts'
 import type { AssignedPartition, MembershipOptions } from './membership.ts'
@@ -100,10 +101,12 @@ class QueueConsumer {
 
   async run(): Promise<void> {
     const stopped = AbortSignal.any([this.#options.signal, this.#stop.signal])
+    const tellDeletions = deletionTeller(this.#client, this.#options.warn)
     try {
       while (!stopped.aborted && this.#leftCount > 0) {
         const assignment = this.#member.acceptAssignment()
         const signal = AbortSignal.any([stopped, assignment.changedSignal])
+        await tellDeletions(assignment.partitions)
         await this.#read(assignment.partitions, signal)
         const options = { ...this.#options, signal }
         if (this.#ends === null) await aborted(signal)

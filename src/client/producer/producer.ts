@@ -40,6 +40,8 @@ export interface ProducerOptions {
    * wiped gives this producer's id to another, whose batches would pass for repetitions of its own.
    */
   readonly failsIfTopicRecreated?: boolean
+  /** Is told when the topic is deleted, and when it is created again. */
+  readonly warn?: (message: string) => void
   /** Called when a batch is acknowledged. `baseOffset` is -1 if the leader did not report it. */
   readonly onAcked?: (partition: number, baseOffset: number, recordCount: number) => void
 }
@@ -59,6 +61,7 @@ export class Producer {
   #bufferedBytes = 0
   #sticky = 0
   #failure: unknown = null
+  #isTopicMissing = false
   /** Resolves when the next request has ended. */
   #progress = Promise.withResolvers<void>()
 
@@ -131,11 +134,22 @@ export class Producer {
         const action = `produce to '${topic.name}'`
         throw new KafkaError(errorCodes.UNKNOWN_PRODUCER_ID, action, 'The topic was created anew.')
       }
+      if (topic.topicId !== this.#topic.topicId)
+        this.#warn('was deleted, and created again; going on with the new one')
+      this.#isTopicMissing = false
       this.#topic = topic
       this.#addQueues()
     } catch (error) {
       if (!isRetriable(error)) throw error
+      if ((error as KafkaError).errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return
+      if (!this.#isTopicMissing)
+        this.#warn('was deleted; waiting up to two minutes for a new one of that name')
+      this.#isTopicMissing = true
     }
+  }
+
+  #warn(news: string): void {
+    this.#options.warn?.(`topic '${this.#topic.name ?? ''}' ${news}`)
   }
 
   #addQueues(): void {
