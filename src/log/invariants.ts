@@ -9,15 +9,16 @@ import type { LogState } from './log-state.ts'
 import { lastOffset } from './producers/producer-entry.ts'
 import { sealedSegmentsOf, sizeOfLog } from './sealed-segments.ts'
 
+type Fingerprint = ReturnType<typeof fingerprintOf>
+
 /** For each log, what {@link fingerprintOf} returned at its last check. */
-const lastCheckedFingerprints = new WeakMap<LogState, readonly unknown[]>()
+const lastCheckedFingerprints = new WeakMap<LogState, Fingerprint>()
 
 /** Throws AssertionError. Reads no file, and skips a log that has not changed. */
 export function checkLogInvariants(log: LogState): void {
   const previous = lastCheckedFingerprints.get(log)
-  const fingerprint = fingerprintOf(log)
-  if (previous !== undefined && fingerprint.every((part, index) => part === previous[index])) return
-  lastCheckedFingerprints.set(log, fingerprint)
+  if (previous !== undefined && matches(log, previous)) return
+  lastCheckedFingerprints.set(log, fingerprintOf(log))
   checkSegments(log)
   checkSealedSegmentCache(log)
   checkEpochs(log)
@@ -29,19 +30,35 @@ export function checkLogInvariants(log: LogState): void {
  * A fingerprint of the log's state. The arrays in it are copy-on-write, so comparing them by
  * identity detects every change.
  */
-function fingerprintOf({ offsets, segments, epochs, producers, flushState }: LogState): unknown[] {
+function fingerprintOf({ offsets, segments, epochs, producers, flushState }: LogState) {
   const { logStart, highWatermark, durableEnd, logEnd, truncationCount } = offsets
-  return [
+  return {
     logStart,
     highWatermark,
     durableEnd,
     logEnd,
     truncationCount,
     segments,
-    epochs.entries,
-    producers.missingRanges,
-    flushState.isTruncationIncomplete,
-  ]
+    epochs: epochs.entries,
+    missingRanges: producers.missingRanges,
+    isTruncationIncomplete: flushState.isTruncationIncomplete,
+  }
+}
+
+/** It runs for every log after every step, so it allocates nothing. */
+function matches(log: LogState, known: Fingerprint): boolean {
+  const { offsets } = log
+  return (
+    offsets.logEnd === known.logEnd &&
+    offsets.highWatermark === known.highWatermark &&
+    offsets.durableEnd === known.durableEnd &&
+    offsets.logStart === known.logStart &&
+    offsets.truncationCount === known.truncationCount &&
+    log.segments === known.segments &&
+    log.epochs.entries === known.epochs &&
+    log.producers.missingRanges === known.missingRanges &&
+    log.flushState.isTruncationIncomplete === known.isTruncationIncomplete
+  )
 }
 
 function checkSegments(log: LogState): void {

@@ -8,6 +8,17 @@ import type { TopicsImage } from '../metadata/index.ts'
 import type { Leader } from './leader/leader.ts'
 import type { Partition } from './partition.ts'
 
+/** All that {@link checkRole} reads and that can change. The image is immutable. */
+interface Role {
+  readonly topics: TopicsImage
+  readonly leaderEpoch: number
+  /** Undefined without a role. */
+  readonly leaderId: number | undefined
+  readonly partitionEpoch: number | undefined
+}
+
+const checkedRoles = new WeakMap<Partition, Role>()
+
 export function checkPartition(partition: Partition): void {
   const { leader, follower, replica, leaderEpoch } = partition
   const { log, highWatermark } = replica
@@ -58,21 +69,30 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
 
 /**
  * Checks the role against the metadata. Call it only after the latest metadata was applied to the
- * partition. The new role need not have started yet.
+ * partition. The new role need not have started yet. Skips a role that it has checked against this image.
  */
 export function checkRole(partition: Partition, topics: TopicsImage, nodeId: number): void {
-  const { leader, follower } = partition
+  const { leader, follower, leaderEpoch } = partition
+  const leaderId = leader === null ? follower?.leaderId : nodeId
+  const partitionEpoch = leader?.state.isr.partitionEpoch
+  const last = checkedRoles.get(partition)
+  const isChecked =
+    last?.topics === topics &&
+    last.leaderEpoch === leaderEpoch &&
+    last.leaderId === leaderId &&
+    last.partitionEpoch === partitionEpoch
+  if (isChecked) return
   const image = topics.partition(partition.topicId, partition.index)
   check(
     partition,
     image?.replicas.includes(nodeId) === true,
     'this node is not an assigned replica',
   )
-  check(partition, partition.leaderEpoch === image.leaderEpoch, 'its leader epoch is stale')
-  const leaderId = leader === null ? (follower?.leaderId ?? image.leader) : nodeId
-  check(partition, leaderId === image.leader, 'the metadata names another leader')
-  const partitionEpoch = leader?.state.isr.partitionEpoch ?? Infinity
-  check(partition, partitionEpoch >= image.partitionEpoch, "the leader's partition epoch is stale")
+  check(partition, leaderEpoch === image.leaderEpoch, 'its leader epoch is stale')
+  check(partition, (leaderId ?? image.leader) === image.leader, 'the metadata names another leader')
+  const isCurrent = (partitionEpoch ?? Infinity) >= image.partitionEpoch
+  check(partition, isCurrent, "the leader's partition epoch is stale")
+  checkedRoles.set(partition, { topics, leaderEpoch, leaderId, partitionEpoch })
 }
 
 /**
