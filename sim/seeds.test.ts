@@ -10,14 +10,14 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   cluster: [2, 5, 200],
   transactions: [0, 2, 30],
   disks: [0, 3, 20],
-  cuts: [0, 0, 100],
+  cuts: [0, 1, 100],
   'transaction-cuts': [0, 3, 100],
   groups: [0, 8, 80],
   queue: [0, 4, 100],
   registry: [0, 2, 100],
   replicated: [0, 4, 100],
   join: [0, 3, 60],
-  sick: [0, 0, 60],
+  sick: [0, 1, 60],
   slow: [0, 3, 30],
   overload: [0, 2, 80],
   outage: [0, 5, 100],
@@ -29,7 +29,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   embedded: [4, 10, 200],
   'embedded-store': [2, 10, 300],
   'replicated-store': [0, 2, 300],
-  'store-on-kafka': [0, 0, 100],
+  'store-on-kafka': [0, 1, 100],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
@@ -80,7 +80,7 @@ const CUTS =
 /** What the report of a profile must have counted. */
 const REACH: Partial<Record<string, readonly string[]>> = {
   cluster: ['records that had to survive'],
-  cuts: [CUTS],
+  cuts: byDepth([], [], [CUTS]),
   'transaction-cuts': ['commits, cuts after another fault'],
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
@@ -101,6 +101,10 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }
+
+test('CI plays a seed of every profile', () => {
+  expect(Object.entries(COUNTS).filter(([, [, ci]]) => ci === 0)).toEqual([])
+})
 
 const profiles = Object.entries(COUNTS).filter(([, counts]) => byDepth(...counts) > 0)
 

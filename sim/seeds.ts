@@ -1,5 +1,5 @@
 /** Runs many seeds of one profile. It shrinks each seed that fails, and prints how to repeat it. */
-import { execFileSync } from 'node:child_process'
+import { currentCommit } from './commit.ts'
 import { Violation } from './violation.ts'
 import { failureOf, Trace } from '../src/world/index.ts'
 import type { RunBounds, World } from '../src/world/index.ts'
@@ -106,6 +106,30 @@ export async function runUntraced<
   }
 }
 
+/** Runs one seed with all checks. One that fails runs again, to get its trace and stack. */
+export async function playSeed<
+  Profile extends { readonly operations: number; readonly faults: number },
+>(
+  simulation: Simulation<Profile>,
+  seed: number,
+  { bounds, linesMax }: Pick<SeedsOptions, 'bounds' | 'linesMax'>,
+): Promise<Outcome> {
+  const runTraced = (): Promise<Outcome> =>
+    simulation.run(simulation.draw(seed, bounds), { trace: new Trace(linesMax) })
+  if (seed % TWICE_EVERY !== 0) {
+    const outcome = await runUntraced(simulation, seed, bounds)
+    if (outcome.failure === null) return outcome
+    const traced = await runTraced()
+    return traced.failure === null ? outcome : traced
+  }
+  const outcome = await runTraced()
+  if (outcome.failure !== null) return outcome
+  const { hash } = await runTraced()
+  if (hash === outcome.hash) return outcome
+  const failure = new Violation('determinism', `seed ${seed} gave ${outcome.hash}, then ${hash}`)
+  return { ...outcome, failure }
+}
+
 class SeedsRun<Profile extends { readonly operations: number; readonly faults: number }> {
   readonly #simulation: Simulation<Profile>
   readonly #options: SeedsOptions
@@ -139,7 +163,7 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   }
 
   async #one(seed: number): Promise<void> {
-    const outcome = await (seed % TWICE_EVERY === 0 ? this.#runTwice(seed) : this.#run(seed))
+    const outcome = await playSeed(this.#simulation, seed, this.#options)
     this.#seeds += 1
     this.#virtualMs += outcome.virtualMs
     this.#starts += outcome.starts
@@ -151,34 +175,12 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
     await this.#report(seed, outcome)
   }
 
-  /** A seed that fails runs again, to get its trace and stack. */
-  async #run(seed: number): Promise<Outcome> {
-    const outcome = await runUntraced(this.#simulation, seed, this.#options.bounds)
-    if (outcome.failure === null) return outcome
-    const traced = await this.#runTraced(seed)
-    return traced.failure === null ? outcome : traced
-  }
-
-  #runTraced(seed: number): Promise<Outcome> {
-    const { bounds, linesMax } = this.#options
-    return this.#simulation.run(this.#simulation.draw(seed, bounds), { trace: new Trace(linesMax) })
-  }
-
-  async #runTwice(seed: number): Promise<Outcome> {
-    const outcome = await this.#runTraced(seed)
-    if (outcome.failure !== null) return outcome
-    const { hash } = await this.#runTraced(seed)
-    if (hash === outcome.hash) return outcome
-    const failure = new Violation('determinism', `seed ${seed} gave ${outcome.hash}, then ${hash}`)
-    return { ...outcome, failure }
-  }
-
   async #report(seed: number, outcome: Outcome): Promise<void> {
     const { bounds, exhibit, linesMax, print } = this.#options
     const simulation = this.#simulation
     const { failure, lastLines } = outcome
     print(`seed ${seed}: ${failure instanceof Violation ? failure.message : failure?.stack}`)
-    print(`  at ${commit()}: ${simulation.describe(simulation.draw(seed, bounds))}`)
+    print(`  at ${currentCommit()}: ${simulation.describe(simulation.draw(seed, bounds))}`)
     if (exhibit !== null) {
       for (const line of lastLines) print(`  ${line}`)
       print(`  again: node sim/main.ts --exhibit ${exhibit} --seeds 1 --from ${seed} --lines 500`)
@@ -225,19 +227,6 @@ function flag(name: string, value: number | undefined): string {
 
 function checkerOf(failure: Error | null): string | null {
   return failure instanceof Violation ? failure.checker : (failure?.name ?? null)
-}
-
-/** The current commit, with `-dirty` if the work tree has changes. */
-function commit(): string {
-  try {
-    const args = ['describe', '--always', '--dirty', '--exclude', '*']
-    return execFileSync('git', args, {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    }).trim()
-  } catch {
-    return 'an unknown commit'
-  }
 }
 
 function cpuUs(): number {
