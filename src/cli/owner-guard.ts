@@ -3,6 +3,8 @@ import type { Command } from 'commander'
 import { checkOwners, OwnedError } from '../client/admin/index.ts'
 import type { PlannedChange } from '../client/admin/index.ts'
 import type { ClusterClient } from '../client/index.ts'
+import { note } from './command-kit.ts'
+import { oneLine } from './output.ts'
 
 export interface ForceOptions {
   readonly force?: true
@@ -24,5 +26,13 @@ export async function guardOwners(
   await checkOwners(client, changes).catch((error: unknown) => {
     if (!(error instanceof OwnedError)) throw error
     throw new OwnedError(`${error.message}. --force overrides this`)
+  })
+}
+
+/** For a preview without `--execute`, which only says that the execution would need `--force`. */
+export async function noteOwners(...args: Parameters<typeof guardOwners>): Promise<void> {
+  await guardOwners(...args).catch((error: unknown) => {
+    if (!(error instanceof OwnedError)) throw error
+    note(oneLine(`--execute would be refused: ${error.message}`))
   })
 }

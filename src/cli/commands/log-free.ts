@@ -21,6 +21,7 @@ import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
 import { oneLine } from '../output.ts'
+import { previewRights } from '../preview.ts'
 import { directoryOf, LOG_HELP, offsetArgument } from './log-argument.ts'
 
 type Options = CommonOptions & ConfirmOptions
@@ -45,7 +46,9 @@ export function registerRemoveReader(parent: Command): void {
         ),
     )
     .action((name: string, reader: string, options: Options) =>
-      operate(name, options, (log) => removeReader(log, name, reader, options)),
+      operate(name, options, [[`${name}.meta`], 'WRITE'], (log) =>
+        removeReader(log, name, reader, options),
+      ),
     )
 }
 
@@ -72,13 +75,14 @@ export function registerTrim(parent: Command): void {
         examples('highwater log trim shop --dry-run', 'highwater log trim ./shop --before 1200'),
     )
     .action((name: string, options: TrimOptions) =>
-      operate(name, options, (log) => trim(log, name, options)),
+      operate(name, options, [[name], 'DELETE'], (log) => trim(log, name, options)),
     )
 }
 
 function operate(
   name: string,
   options: Options,
+  needs: readonly [topics: string[], right: 'WRITE' | 'DELETE'],
   work: (log: OperatedLog) => Promise<void>,
 ): Promise<void> {
   return tellingFailure(options, () => {
@@ -86,6 +90,7 @@ function operate(
     if (path === null) {
       return useClient(options, async (client) => {
         await findLog(client, name)
+        if (options.dryRun) await previewRights(client, `change log '${name}'`, { topics: needs })
         await operateLog(client, name, work)
       })
     }

@@ -1,9 +1,11 @@
 /** Applies the rule of `confirm.ts` to a change of users or ACLs. */
 import type { Command } from 'commander'
+import type { ClusterClient } from '../../client/index.ts'
 import type { Plan } from '../../client/security/index.ts'
 import type { CommonOptions } from '../command-kit.ts'
 import { confirmed, withConfirmation } from '../confirm.ts'
 import type { ConfirmOptions } from '../confirm.ts'
+import { previewRights } from '../preview.ts'
 
 export type PlanOptions = CommonOptions & ConfirmOptions
 
@@ -14,12 +16,14 @@ export function withWarnings(command: Command): Command {
 
 /** As `confirmed`. */
 export function confirmedPlan(
+  client: ClusterClient,
   options: PlanOptions,
   question: string,
   makePlan: () => Promise<Plan>,
 ): Promise<boolean> {
   return confirmed(options, async () => {
     const { lines, warnings } = await makePlan()
+    if (options.dryRun) await previewRights(client, 'change users or ACLs', { cluster: ['ALTER'] })
     const marked = warnings.map((it) => `Warning: ${it}`)
     return { question, lines: [...lines, ...marked], details: { warnings } }
   })
@@ -27,11 +31,12 @@ export function confirmedPlan(
 
 /** For a change that destroys nothing: it asks only if the plan has a warning. */
 export function confirmedIfRisky(
+  client: ClusterClient,
   options: PlanOptions,
   question: string,
   makePlan: () => Promise<Plan>,
 ): Promise<boolean> {
-  return confirmedPlan(options, question, async () => {
+  return confirmedPlan(client, options, question, async () => {
     const plan = await makePlan()
     return options.dryRun || plan.warnings.length > 0 ? plan : { lines: [], warnings: [] }
   })

@@ -2,8 +2,9 @@
 import { partitionName } from '../../base/index.ts'
 import { EraseRecordsRequest, EraseRecordsResponse } from '../../protocol/extensions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import type { ClusterClient } from '../cluster-client.ts'
+import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../offsets/resolve.ts'
 import { retry, withRetries } from '../backoff.ts'
@@ -23,8 +24,8 @@ export async function eraseTopics(
   const offsets = await withRetries(client, async () =>
     listStartAndEndOffsets(client, await partitionsOf(client, unique, null)),
   )
-  const { brokers, topics: described } = await client.metadata(unique)
-  const topics = described.map(({ name, errorCode, partitions }) => {
+  const metadata = await client.metadata(unique)
+  const topics = metadata.topics.map(({ name, errorCode, partitions }) => {
     checkError(errorCode, `erase topic '${name}'`)
     return {
       name: name ?? '',
@@ -34,8 +35,7 @@ export async function eraseTopics(
       }),
     }
   })
-  const replicaIds = described.flatMap((it) => it.partitions.flatMap((one) => one.replicaNodes))
-  const ids = [...new Set([...brokers.map(({ nodeId }) => nodeId), ...replicaIds])]
+  const ids = brokersToAsk(metadata)
   const outcomes = await Promise.allSettled(
     ids.map((id) => retry(client, () => eraseAt(client, id, { topics }))),
   )
@@ -43,12 +43,27 @@ export async function eraseTopics(
   return ids.sort((a, b) => a - b)
 }
 
-async function eraseAt(
+/** Changes nothing. Returns an error for each broker that cannot erase now. */
+export async function erasureObstacles(
   client: ClusterClient,
-  brokerId: number,
-  request: Draft<typeof EraseRecordsRequest>,
-): Promise<void> {
-  const action = `erase deleted records on broker ${brokerId}`
+  names: readonly string[],
+): Promise<Error[]> {
+  const ids = brokersToAsk(await client.metadata([...new Set(names)]))
+  const outcomes = await Promise.allSettled(ids.map((id) => erasingBroker(client, id)))
+  return outcomes.flatMap((it) => (it.status === 'rejected' ? [it.reason as Error] : []))
+}
+
+function brokersToAsk({ brokers, topics }: ClusterMetadata): number[] {
+  const replicaIds = topics.flatMap((it) => it.partitions.flatMap((one) => one.replicaNodes))
+  return [...new Set([...brokers.map(({ nodeId }) => nodeId), ...replicaIds])]
+}
+
+function actionAt(brokerId: number): string {
+  return `erase deleted records on broker ${brokerId}`
+}
+
+async function erasingBroker(client: ClusterClient, brokerId: number): Promise<NodeConnection> {
+  const action = actionAt(brokerId)
   const { brokers } = await client.metadata([])
   if (!brokers.some(({ nodeId }) => nodeId === brokerId))
     throw new KafkaError(errorCodes.REPLICA_NOT_AVAILABLE, action, 'it is offline')
@@ -57,7 +72,16 @@ async function eraseAt(
     const reason = 'it is Apache Kafka or an older Highwater, which removes only whole segments'
     throw new KafkaError(errorCodes.UNSUPPORTED_VERSION, action, reason)
   }
+  return node
+}
+
+async function eraseAt(
+  client: ClusterClient,
+  brokerId: number,
+  request: Draft<typeof EraseRecordsRequest>,
+): Promise<void> {
+  const node = await erasingBroker(client, brokerId)
   const options = { timeoutMs: Math.max(client.timeoutMs, REQUEST_TIMEOUT_MS) }
   const answer = await node.send(EraseRecordsRequest, EraseRecordsResponse, request, options)
-  checkError(answer.errorCode, action, answer.errorMessage)
+  checkError(answer.errorCode, actionAt(brokerId), answer.errorMessage)
 }

@@ -102,7 +102,7 @@ export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
 export { findStalls, sickDiskText, steppedAsideText } from './stalls.ts'
 export type { Stalls } from './stalls.ts'
-export { eraseTopics } from './erase.ts'
+export { eraseTopics, erasureObstacles } from './erase.ts'
 export { fitToPolicy, isRefusedSetting } from './topic-policy.ts'
 export type { TopicPlan } from './topic-policy.ts'
 export { topicSizes } from './topic-sizes.ts'
@@ -116,6 +116,14 @@ export {
 } from './topics.ts'
 export type { CreatedTopic, NewTopic } from './topics.ts'
 export { plainSetting, readableSetting, unitOfSetting } from './units.ts'
-export { deletesRecords, explainTrimError, planTrim, trim, trimmedText, whyNoTrim } from './trim.ts'
+export {
+  deletesRecords,
+  explainTrimError,
+  planTrim,
+  previewTrim,
+  trim,
+  trimmedText,
+  whyNoTrim,
+} from './trim.ts'
 export type { Cut } from './trim.ts'
 export { addVoter, findVoter, removeVoter, unregisterController } from './voters.ts'

@@ -6,7 +6,9 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { within } from '../offsets/offset-spec.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
 import { listStartAndEndOffsets, partitionsOf, resolveOffsets } from '../offsets/resolve.ts'
+import { describeTopicConfigs } from './configs.ts'
 import { deleteRecords } from './partitions.ts'
+import { isMissingRight } from './rights.ts'
 
 /** The records from `start` to before `newStart` go. */
 export interface Cut extends TopicPartition {
@@ -49,6 +51,27 @@ export async function trim(
   const answers = await deleteRecords(client, cuts.filter(deletesRecords))
   const codes = new Map(answers.map((it) => [partitionName(it), it.errorCode]))
   return cuts.map((cut) => ({ ...cut, errorCode: codes.get(partitionName(cut)) ?? 0 }))
+}
+
+/** As {@link trim}, but changes nothing: the error codes are those that the leaders would answer. */
+export async function previewTrim(
+  client: ClusterClient,
+  topic: string,
+  cuts: readonly Cut[],
+): Promise<Array<Cut & { readonly errorCode: number }>> {
+  const errorCode = cuts.some(deletesRecords) ? await trimRefusal(client, topic) : 0
+  return cuts.map((cut) => ({ ...cut, errorCode: deletesRecords(cut) ? errorCode : 0 }))
+}
+
+/** In the order of a leader's checks. A user who may not read the topic's settings misses the last. */
+async function trimRefusal(client: ClusterClient, topic: string): Promise<number> {
+  const [found] = (await client.metadata([topic], false, { withRights: true })).topics
+  if (isMissingRight('DELETE', found?.topicAuthorizedOperations ?? 0))
+    return errorCodes.TOPIC_AUTHORIZATION_FAILED
+  if (found?.isInternal === true) return errorCodes.INVALID_TOPIC_EXCEPTION
+  const configs = await describeTopicConfigs(client, [topic], ['cleanup.policy'], () => {})
+  const policy = configs.get(topic)?.[0]?.value ?? ''
+  return whyNoTrim(policy) === null ? 0 : errorCodes.POLICY_VIOLATION
 }
 
 export function deletesRecords({ start, newStart }: Cut): boolean {

@@ -154,8 +154,11 @@ export class SchemaRegistry {
   }
 
   /** Null for a subject that has no mode of its own. */
-  async mode(subject: string): Promise<string | null> {
-    const [path, name] = [settingPath('mode', subject), `the mode of ${nameOf(subject)}`]
+  async mode(subject: string | null): Promise<string | null> {
+    const [path, name] = [
+      settingPath('mode', subject),
+      `the mode of ${subject === null ? 'the registry' : nameOf(subject)}`,
+    ]
     return (await orAbsent(this.#fetch(path, name, v.object({ mode: v.string() }))))?.mode ?? null
   }
 

@@ -29,6 +29,7 @@ import { isRunning, nextSteps, describeLeavingBroker } from '../../decommission/
 import type { Steps, LeavingBroker } from '../../decommission/leaving-broker.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
+import { previewRights } from '../../preview.ts'
 import { planAsJson } from '../../reassign/plan-file.ts'
 import { copyBytesOf } from '../../reassign/planner.ts'
 import { cancellationLosses } from '../../reassign/sizes.ts'
@@ -108,6 +109,11 @@ async function decommission(
   const steps = nextSteps(found)
   const advice = await adviceOn(client, found)
   for (const warning of advice.warnings) note(warning)
+  if (options.dryRun) {
+    // A broker that runs is cordoned, which is a setting.
+    const cluster = isRunning(found) ? (['ALTER', 'ALTER_CONFIGS'] as const) : (['ALTER'] as const)
+    await previewRights(client, `decommission broker ${id}`, { cluster })
+  }
   if (options.dryRun) return printDryRun(found, steps, advice, options)
   await askFirst(options, () => ({
     question: `Decommission broker ${id}?`,
@@ -206,6 +212,7 @@ async function cancel(
     question: `Cancel the decommission of broker ${id}?`,
     lines: await cancellationLosses(client, await movesToCancel(client, id)),
   })
+  if (options.dryRun) await previewRights(client, 'cancel the decommission', { cluster: ['ALTER'] })
   if (!(await confirmed(options, findLoss))) return
   const cancelled = await cancelDecommission(client, id, note)
   if (options.format === 'json') return printJson({ id, cancelled })

@@ -14,6 +14,7 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
+import { previewRights } from '../../preview.ts'
 
 interface UnregisterOptions extends CommonOptions, ConfirmOptions {
   readonly force?: true
@@ -46,6 +47,7 @@ async function unregister(
   options: UnregisterOptions,
 ): Promise<void> {
   if (!options.force) await checkUnused(client, id)
+  if (options.dryRun) await previewRights(client, `unregister broker ${id}`, { cluster: ['ALTER'] })
   if (!(await confirmed(options, () => lossOf(client, id)))) return
   await unregisterBroker(client, id)
   if (options.format === 'json') return printJson({ id, unregistered: true })

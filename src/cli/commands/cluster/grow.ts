@@ -20,6 +20,7 @@ import { planGrowth } from '../../grow/plan.ts'
 import type { GrowthPlan, SettingChange } from '../../grow/plan.ts'
 import { fetchClusterState } from '../../grow/cluster-state.ts'
 import { oneLine } from '../../output.ts'
+import { previewCheck } from '../../preview.ts'
 import { copyBytesOf } from '../../reassign/planner.ts'
 import type { Sizes } from '../../reassign/planner.ts'
 import { stopSignal } from '../../stop-signal.ts'
@@ -62,7 +63,8 @@ async function grow(client: ClusterClient, options: Options): Promise<void> {
   const isJson = options.format === 'json'
   const found = await fetchClusterState(client)
   const plan = planGrowth(found)
-  if (!options.dryRun) await checkRights(client, plan, options)
+  const rights = checkRights(client, plan, options)
+  await (options.dryRun ? previewCheck(rights) : rights)
   for (const warning of pauseWarning(found)) note(warning)
   if (!isJson) printText(planText(plan, found.sizes))
   const report = (state: string, outlook: Outlook): void =>

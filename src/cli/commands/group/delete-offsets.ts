@@ -20,6 +20,7 @@ import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
+import { previewRights } from '../../preview.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
 interface DeleteOptions extends CommonOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
@@ -59,6 +60,13 @@ async function forget(client: ClusterClient, group: string, options: DeleteOptio
   await guardOwners(client, options, [
     { action: 'change the offsets of', group, places: selections },
   ])
+  if (options.dryRun) {
+    const names = selections.map(({ topic }) => topic)
+    await previewRights(client, 'delete offsets', {
+      group: [group, 'DELETE'],
+      topics: [names, 'READ'],
+    })
+  }
   const findLoss = (): Promise<Loss> => lossOf(client, group, selections)
   if ((await findGroup(client, group))?.kind === 'share') {
     const whole = wholeTopics(group, selections)

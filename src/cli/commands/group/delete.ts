@@ -12,6 +12,7 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
+import { previewRights } from '../../preview.ts'
 
 type DeleteOptions = CommonOptions & ConfirmOptions & ForceOptions
 
@@ -40,6 +41,8 @@ async function deleteGroups(
     options,
     names.map((group) => ({ action: 'delete', group })),
   )
+  for (const name of options.dryRun ? names : [])
+    await previewRights(client, 'delete the group', { group: [name, 'DELETE'] })
   const findLoss = async () => {
     const lines = await Promise.all(names.map((name) => lossOf(client, name, options)))
     const question = names.length === 1 ? 'Delete the group?' : 'Delete the groups?'

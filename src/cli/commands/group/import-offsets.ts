@@ -24,7 +24,7 @@ import type { GroupTypeOptions } from '../../group-type.ts'
 import { oneLine } from '../../output.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
-import { lossOf, MOVE_COLUMNS, mustBeEmpty, QUEUE_NOTE } from './moves.ts'
+import { lossOf, MOVE_COLUMNS, mustBeEmpty, previewMoves, QUEUE_NOTE } from './moves.ts'
 import { readOffsetsFile } from './offsets-file.ts'
 
 interface ImportOptions
@@ -79,6 +79,7 @@ async function importOffsets(
     await guardOwners(client, options, [{ action: 'change the offsets of', group, places: lines }])
     const found = await findGroup(client, group)
     if (executed) mustBeEmpty(found)
+    else await previewMoves(client, group, found, lines)
     const kind = chooseKind(found, options)
     plans.set(group, { group, kind, partitions: await planImport(client, found, lines) })
   }

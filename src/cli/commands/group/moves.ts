@@ -1,8 +1,12 @@
 /** What the commands that move offsets share. */
 import type { GroupDescription, GroupRef } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { effectOf } from '../../../client/groups/index.ts'
 import type { Move } from '../../../client/groups/index.ts'
+import { note } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
+import { oneLine } from '../../output.ts'
+import { previewRights } from '../../preview.ts'
 import type { Column } from '../../text/table.ts'
 
 export const MOVE_COLUMNS: readonly Column<Move>[] = [
@@ -22,10 +26,26 @@ export function lossOf({ group, kind }: GroupRef, moves: readonly Move[]): strin
 
 /** Refuses a group with members, which would overwrite the offsets. One that does not exist has none. */
 export function mustBeEmpty(found: GroupDescription | null): void {
-  if (found === null || found.state === 'Empty') return
+  const obstacle = obstacleIn(found)
+  if (obstacle !== null) throw new UsageError(obstacle)
+}
+
+/** The checks of a preview. Members do not fail it: people look first, and then stop them. */
+export async function previewMoves(
+  client: ClusterClient,
+  group: string,
+  found: GroupDescription | null,
+  moves: ReadonlyArray<{ readonly topic: string }>,
+): Promise<void> {
+  const obstacle = obstacleIn(found)
+  if (obstacle !== null) note(oneLine(obstacle))
+  const names = moves.map(({ topic }) => topic)
+  await previewRights(client, 'move offsets', { group: [group, 'READ'], topics: [names, 'READ'] })
+}
+
+function obstacleIn(found: GroupDescription | null): string | null {
+  if (found === null || found.state === 'Empty') return null
   const { group, state, members, isServed } = found
   const count = isServed ? ` with ${members.length} members` : ''
-  throw new UsageError(
-    `Cannot reset the offsets of group '${group}': it is ${state}${count}; stop them first`,
-  )
+  return `Cannot reset the offsets of group '${group}': it is ${state}${count}; stop them first`
 }

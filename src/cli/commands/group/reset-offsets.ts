@@ -20,11 +20,11 @@ import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { chooseKind, groupTypeOption } from '../../group-type.ts'
 import type { GroupTypeOptions } from '../../group-type.ts'
-import { guardOwners, withForce } from '../../owner-guard.ts'
+import { guardOwners, noteOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 import { topicSelection } from '../../topic-selection.ts'
-import { lossOf, MOVE_COLUMNS, mustBeEmpty, QUEUE_NOTE } from './moves.ts'
+import { lossOf, MOVE_COLUMNS, mustBeEmpty, previewMoves, QUEUE_NOTE } from './moves.ts'
 
 interface ResetOptions
   extends CommonOptions, GroupTypeOptions, Omit<ConfirmOptions, 'format'>, ForceOptions {
@@ -89,10 +89,9 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
       `Cannot reset offsets: group '${group}' has committed none; name topics with --topic`,
     )
   }
-  if (options.execute)
-    await guardOwners(client, options, [
-      { action: 'change the offsets of', group, places: planned },
-    ])
+  const checkOwners = options.execute ? guardOwners : noteOwners
+  await checkOwners(client, options, [{ action: 'change the offsets of', group, places: planned }])
+  if (!executed) await previewMoves(client, group, found, planned)
   if (executed) {
     mustBeEmpty(found)
     await askFirst(options, () => ({

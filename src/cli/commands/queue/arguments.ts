@@ -8,6 +8,7 @@ import { failPartly, note, runCommand } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
+import { previewRights } from '../../preview.ts'
 
 export interface ChoiceOptions {
   readonly all?: true
@@ -26,12 +27,17 @@ export function withQueue(command: Command): Command {
 
 /** Runs a command on a queue that must exist. */
 export function runOnQueue(
-  options: CommonOptions,
+  options: CommonOptions & { readonly dryRun?: boolean },
   layout: QueueLayout,
   work: (admin: QueueAdmin) => Promise<void>,
 ): Promise<void> {
   return runCommand(options, async (client) => {
     await checkQueueExists(client, layout)
+    // Each change of a queue is written to its shared state.
+    if (options.dryRun)
+      await previewRights(client, `change queue '${layout.name}'`, {
+        topics: [[layout.state], 'WRITE'],
+      })
     await withAdmin(client, layout, work)
   })
 }

@@ -12,6 +12,7 @@ import { examples, printJson, printText, runCommand, withCommon } from '../../co
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import { previewRights } from '../../preview.ts'
 import { chosenIds, noteNotFound, withChoice } from './arguments.ts'
 import type { ChoiceOptions } from './arguments.ts'
 
@@ -44,6 +45,8 @@ async function deleteDead(
   let ends: readonly number[] | undefined
   const findLoss = async (): Promise<Loss> => {
     await checkQueueExists(client, layout)
+    if (options.dryRun)
+      await previewRights(client, 'delete dead letters', { topics: [[layout.dead], 'DELETE'] })
     if (ids !== null) return lossOf(layout, await countChosen(client, layout, ids, options))
     const all = await countDeadLetters(client, layout)
     ends = all.ends

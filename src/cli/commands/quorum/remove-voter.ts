@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { describeQuorum, findVoter, removeVoter } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
 import {
   countArgument,
   examples,
@@ -12,6 +13,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { noteRefusal, previewRights } from '../../preview.ts'
 
 interface RemoveOptions extends CommonOptions, ConfirmOptions {
   readonly directory?: string
@@ -49,6 +51,18 @@ async function remove(client: ClusterClient, id: number, options: RemoveOptions)
       ? 'no voter would be left, which the quorum refuses'
       : `the voters would be ${left.join(', ')}, of which ${spare === 0 ? 'none' : spare} may fail`
   const lines = [`Would take the vote from node ${id}: ${outlook}`]
+  if (options.dryRun) {
+    const action = `remove voter ${id}`
+    await previewRights(client, action, { cluster: ['ALTER'] })
+    if (
+      !voters.some(
+        (it) => it.id === id && (it.directoryId ?? voter.directoryId) === voter.directoryId,
+      )
+    )
+      noteRefusal(errorCodes.VOTER_NOT_FOUND, action)
+    else if (left.length === 0)
+      noteRefusal(errorCodes.INVALID_REQUEST, action, 'It is the last one')
+  }
   if (!(await confirmed(options, () => ({ question: `Remove voter ${id}?`, lines })))) return
   await removeVoter(client, voter)
   if (options.format === 'json') return printJson({ ...voter, removed: true })

@@ -13,6 +13,7 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
+import { previewRights } from '../../preview.ts'
 
 export function register(quorum: Command): void {
   const command = withCommon(
@@ -49,6 +50,8 @@ async function unregister(
   const lines = [
     `Would unregister controller ${id}: features may then be raised to levels that it does not know`,
   ]
+  if (options.dryRun)
+    await previewRights(client, `unregister controller ${id}`, { cluster: ['ALTER'] })
   if (!(await confirmed(options, () => ({ question: `Unregister controller ${id}?`, lines }))))
     return
   await unregisterController(client, id)

@@ -44,6 +44,7 @@ import { copyOfMove } from '../../reassign/planner.ts'
 import type { Move, Placement } from '../../reassign/planner.ts'
 import { countOf, untilMoved } from '../../reassign/wait.ts'
 import { rateArgument } from './rate-argument.ts'
+import { previewStart } from './start-preview.ts'
 
 interface StartOptions extends CommonOptions, ConfirmOptions {
   readonly throttle?: number
@@ -103,6 +104,7 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
       `${others.length} partitions are moving already; wait for them, or use --additional`,
     )
   }
+  if (options.dryRun) await previewStart(client, moves, options)
   if (!(await confirmed(options, () => lossOf(moves, others)))) return
   const upIds = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
   const { asked: wantedDirs, skipped } = dirsToAsk(moves, upIds)

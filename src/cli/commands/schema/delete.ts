@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { counted, someOf } from '../../../base/index.ts'
 import { orAbsent, RegistryError } from '../../../client/registry/index.ts'
 import type { SchemaRegistry } from '../../../client/registry/index.ts'
-import { examples, printJson, printText } from '../../command-kit.ts'
+import { examples, note, noteMissing, printJson, printText } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { oneLine } from '../../output.ts'
@@ -61,6 +61,12 @@ async function remove(
     lines: [`Would delete ${what}. Records ${effect}`],
     details: { subject, versions },
   }
+  if (options.dryRun) {
+    await previewDeletion(registry, subject, versions).catch((error: unknown) => {
+      if (!(error instanceof RegistryError)) throw error
+      note(oneLine(`not all was checked: ${error.message}`))
+    })
+  }
   if (!(await confirmed(options, () => loss))) return
   if (isPermanent) await removeForGood(registry, subject, version)
   else await registry.delete(subject, version)
@@ -80,5 +86,24 @@ async function removeForGood(
   } catch (error) {
     if (error instanceof RegistryError) error.message += '\nIt is soft-deleted.'
     throw error
+  }
+}
+
+/** Notes why the registry would refuse. */
+async function previewDeletion(
+  registry: SchemaRegistry,
+  subject: string,
+  versions: readonly number[],
+): Promise<void> {
+  const refuse = (reason: string): void =>
+    noteMissing(new Error(`Cannot delete from subject '${subject}': ${reason}`))
+  const mode = (await registry.mode(subject)) ?? (await registry.mode(null))
+  if (mode?.startsWith('READONLY') === true) refuse(`its mode is ${mode}`)
+  // A version that goes too is no obstacle.
+  const leavingIds = new Set<number>()
+  for (const version of versions.toSorted((a, b) => b - a)) {
+    const ids = (await registry.referrerIds(subject, version)).filter((it) => !leavingIds.has(it))
+    leavingIds.add((await registry.version(subject, version, { deleted: true })).id)
+    if (ids.length > 0) refuse(`the schemas ${someOf(ids)} refer to version ${version}`)
   }
 }

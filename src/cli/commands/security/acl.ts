@@ -156,7 +156,7 @@ async function create(client: ClusterClient, options: AclOptions): Promise<void>
   const acls = aclsOfFlags(options)
   checkCanMatch(acls)
   const plan = () => planAclCreation(client, acls, callerOf(client))
-  if (!(await confirmedIfRisky(options, 'Create these ACLs?', plan))) return
+  if (!(await confirmedIfRisky(client, options, 'Create these ACLs?', plan))) return
   const results = await createAcls(client, acls)
   printOutcomes(
     options.format,
@@ -177,7 +177,7 @@ async function remove(client: ClusterClient, options: AclOptions): Promise<void>
   }
   if (options.role !== undefined)
     note("Roles share ACLs. Afterwards, give the roles that shall stay again with 'acl create'")
-  const isConfirmed = await confirmedPlan(options, 'Delete these ACLs?', async () => {
+  const isConfirmed = await confirmedPlan(client, options, 'Delete these ACLs?', async () => {
     const plan = await planAclDeletion(client, wanted, callerOf(client))
     checkFound(plan.lines.length)
     return plan

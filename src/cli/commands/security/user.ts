@@ -153,7 +153,7 @@ async function create(client: ClusterClient, name: string, options: UserOptions)
   const acls = serviceAcls(name, { produce, consume, groups, transactionalIds: transactionalId })
   const credentials = await newCredentials(client, name, options)
   const plan = () => planUserCreation(client, name, acls, callerOf(client))
-  if (!(await confirmedIfRisky(options, 'Create the user?', plan))) return
+  if (!(await confirmedIfRisky(client, options, 'Create the user?', plan))) return
   await store(client, { name, credentials, acls }, options, 'Created')
 }
 
@@ -161,7 +161,7 @@ async function update(client: ClusterClient, name: string, options: UserOptions)
   const known = await credentialsOf(client, name, 'update')
   const credentials = renewedCredentials(known, options)
   const plan = () => planPasswordChange(client, name, callerOf(client))
-  if (!(await confirmedIfRisky(options, 'Change the password?', plan))) return
+  if (!(await confirmedIfRisky(client, options, 'Change the password?', plan))) return
   await store(client, { name, credentials, acls: [] }, options, 'Updated')
   for (const { mechanism } of known) {
     if (!credentials.some((it) => it.mechanism === mechanism))
@@ -221,7 +221,7 @@ async function remove(client: ClusterClient, name: string, options: UserOptions)
     deleted
       ? planUserDeletion(client, name, credentials, callerOf(client))
       : { lines: [], warnings: [] }
-  if (!(await confirmedPlan(options, 'Delete the user?', plan))) return
+  if (!(await confirmedPlan(client, options, 'Delete the user?', plan))) return
   const found = credentials.map(({ mechanism }) => mechanism)
   for (const mechanism of found) await deleteCredential(client, name, mechanism)
   const mechanisms = found.map((mechanism) => mechanism.name)

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
-import { deleteTopics, topicLosses } from '../../../client/admin/index.ts'
-import { KafkaError } from '../../../client/index.ts'
+import { deleteTopics, describeConfigs, topicLosses } from '../../../client/admin/index.ts'
+import { KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { afterDeletion, gatherBackup } from '../../../durability/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -12,6 +12,7 @@ import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
+import { noteRefusal, previewRights } from '../../preview.ts'
 
 interface DeleteOptions extends CommonOptions, ConfirmOptions, ForceOptions {
   readonly ifExists?: true
@@ -87,6 +88,11 @@ async function lossOf(
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION && ifExists) continue
     noteMissing(new KafkaError(errorCode, `delete topic '${name ?? ''}'`))
   }
+  if (dryRun && existing.length > 0)
+    await previewDeletion(
+      client,
+      existing.map(({ name }) => name ?? ''),
+    )
   const [losses, { backup, unarchived }] = await Promise.all([
     topicLosses(client, existing),
     gatherBackup(
@@ -105,4 +111,13 @@ async function lossOf(
     lines: losses.map(({ sentence, facts }) => `${sentence}. ${restoreOf(facts.name)}`),
     details: { topics: losses.map(({ facts }) => facts) },
   }
+}
+
+async function previewDeletion(client: ClusterClient, names: readonly string[]): Promise<void> {
+  await previewRights(client, 'delete', { topics: [names, 'DELETE'] })
+  const { controllerId } = await client.metadata([])
+  const broker = { kind: 'broker', name: String(controllerId) } as const
+  const settings = await nullOnError(describeConfigs(client, broker), () => {})
+  if (settings?.find(({ name }) => name === 'delete.topic.enable')?.value === 'false')
+    noteRefusal(errorCodes.TOPIC_DELETION_DISABLED, 'delete topics', 'delete.topic.enable is false')
 }

@@ -16,6 +16,7 @@ import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
+import { noteRefusal, previewRights } from '../../preview.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
 interface ElectOptions extends CommonOptions, ConfirmOptions {
@@ -66,6 +67,7 @@ async function elect(
     : await selectedPartitions(client, selections)
   // A partition that loses its leader while the user reads the question is not covered by the answer.
   if (options.unclean && willAsk(options)) chosen ??= await leaderlessPartitions(client)
+  if (options.dryRun) await previewRights(client, 'elect leaders', { cluster: ['ALTER'] })
   const mayLose = options.unclean || options.dryRun
   if (mayLose && !(await confirmed(options, () => lossOf(client, chosen, options)))) return
   const type = options.unclean ? 'unclean' : 'preferred'
@@ -86,7 +88,7 @@ async function leaderlessPartitions(client: ClusterClient): Promise<TopicPartiti
 async function lossOf(
   client: ClusterClient,
   chosen: readonly TopicPartition[] | null,
-  { unclean }: ElectOptions,
+  { unclean, dryRun }: ElectOptions,
 ): Promise<Loss> {
   const names = chosen && new Set(chosen.map((it) => partitionName(it)))
   const metadata = await client.metadata(chosen && [...new Set(chosen.map(({ topic }) => topic))])
@@ -96,10 +98,24 @@ async function lossOf(
       ({ partitionIndex }) => names?.has(partitionName(topic.name ?? '', partitionIndex)) ?? true,
     ),
   }))
+  if (dryRun) for (const topic of topics) noteImpossible(topic, unclean === true)
   const lines = unclean
     ? uncleanElectionLosses(topics, metadata.brokers)
     : topics.flatMap(handovers)
   return { question: 'Elect these leaders?', lines }
+}
+
+/** Notes the partitions that need an election, and have nobody to elect. */
+function noteImpossible({ name, partitions }: TopicMetadata, isUnclean: boolean): void {
+  for (const { partitionIndex, leaderId, replicaNodes, isrNodes, offlineReplicas } of partitions) {
+    const action = `elect a leader of ${partitionName(name ?? '', partitionIndex)}`
+    const [first = -1] = replicaNodes
+    if (isUnclean) {
+      if (leaderId < 0 && replicaNodes.every((id) => offlineReplicas.includes(id)))
+        noteRefusal(errorCodes.ELIGIBLE_LEADERS_NOT_AVAILABLE, action)
+    } else if (first !== leaderId && (!isrNodes.includes(first) || offlineReplicas.includes(first)))
+      noteRefusal(errorCodes.PREFERRED_LEADER_NOT_AVAILABLE, action)
+  }
 }
 
 function handovers({ name, partitions }: TopicMetadata): string[] {

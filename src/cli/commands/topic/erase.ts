@@ -1,9 +1,17 @@
 import type { Command } from 'commander'
-import { eraseTopics } from '../../../client/admin/index.ts'
-import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
+import { eraseTopics, erasureObstacles } from '../../../client/admin/index.ts'
+import {
+  examples,
+  noteMissing,
+  printJson,
+  printText,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
+import { previewRights } from '../../preview.ts'
 
 export function register(topic: Command): void {
   const command = topic
@@ -17,6 +25,10 @@ export function register(topic: Command): void {
     .action((topics: string[], options: CommonOptions & ConfirmOptions) =>
       runCommand(options, async (client) => {
         for (const name of topics) await client.topic(name)
+        if (options.dryRun) {
+          await previewRights(client, 'erase', { topics: [topics, 'DELETE'] })
+          for (const obstacle of await erasureObstacles(client, topics)) noteMissing(obstacle)
+        }
         const records = `the deleted and replaced records of ${topics.join(', ')}`
         const loss = { question: 'Erase them?', lines: [`Would erase ${records} from all disks`] }
         if (!(await confirmed(options, () => loss))) return

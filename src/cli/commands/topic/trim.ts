@@ -3,6 +3,7 @@ import {
   deletesRecords,
   explainTrimError,
   planTrim,
+  previewTrim,
   trim,
   trimmedText,
 } from '../../../client/admin/index.ts'
@@ -25,7 +26,7 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { askFirst, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
 import { oneLine } from '../../output.ts'
-import { guardOwners, withForce } from '../../owner-guard.ts'
+import { guardOwners, noteOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 
@@ -70,6 +71,8 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
   const { plan, refusal, effects = [] } = await checkLog(client, topic, cuts, options)
   if (options.execute && cuts.some(deletesRecords))
     await guardOwners(client, options, [{ action: 'trim', topic, refusal }])
+  else if (!refusal && cuts.some(deletesRecords))
+    await noteOwners(client, options, [{ action: 'trim', topic, refusal }])
   if (executes) {
     await askFirst(options, () => ({
       question: 'Delete the records?',
@@ -78,7 +81,7 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
         : [],
     }))
   }
-  const answers = executes ? await trim(client, cuts) : cuts.map((it) => ({ ...it, errorCode: 0 }))
+  const answers = executes ? await trim(client, cuts) : await previewTrim(client, topic, cuts)
   const results = answers.map(({ errorCode, ...cut }) => ({
     ...cut,
     error: errorCode === 0 ? null : errorName(errorCode),
@@ -106,7 +109,12 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
   if (refusal && !options.force)
     note(oneLine(`this needs --force, and the log may never open again: ${refusal}`))
   if (options.dryRun) note('nothing was deleted (--dry-run)')
-  else if (!executes) note('nothing was deleted: add --execute to do it')
+  else if (!executes) {
+    const isRefused = results.some(({ error }) => error !== null)
+    note(
+      `nothing was deleted${isRefused ? ', and --execute would fail' : ': add --execute to do it'}`,
+    )
+  }
 }
 
 /** What the cuts do to a replicated log, if the topic has the records of one. */

@@ -1,0 +1,52 @@
+/**
+ * A preview makes the checks of its execution, as far as the cluster lets it without a change. It
+ * still prints its plan, so that somebody with few rights can prepare a step for another.
+ */
+import { checkClusterRights, checkGroupRight, checkTopicRights } from '../client/admin/index.ts'
+import { KafkaError, MissingRightError, nullOnError } from '../client/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+import { note, noteMissing } from './command-kit.ts'
+import { oneLine } from './output.ts'
+
+/** What the execution needs. */
+interface Rights {
+  readonly cluster?: Parameters<typeof checkClusterRights>[2]
+  readonly topics?: readonly [
+    names: readonly string[],
+    ...rights: Parameters<typeof checkTopicRights>[3],
+  ]
+  readonly group?: readonly [name: string, right: Parameters<typeof checkGroupRight>[3]]
+}
+
+/** Says why the cluster would refuse the execution, and makes the command fail after its plan. */
+export function noteRefusal(errorCode: number, action: string, detail?: string): void {
+  noteMissing(new KafkaError(errorCode, action, detail))
+}
+
+/** Runs a check that throws MissingRightError. A check that gets no answer fails no preview. */
+export async function previewCheck(check: Promise<void>): Promise<void> {
+  await nullOnError(check, (error) => {
+    if (error instanceof MissingRightError) noteMissing(error)
+    else note(oneLine(`the rights were not checked: ${error.message}`))
+  })
+}
+
+/**
+ * Notes the rights that the user lacks.
+ *
+ * @param action follows "Cannot"
+ */
+export async function previewRights(
+  client: ClusterClient,
+  action: string,
+  { cluster, topics, group }: Rights,
+): Promise<void> {
+  if (cluster !== undefined) await previewCheck(checkClusterRights(client, action, cluster))
+  if (topics !== undefined && topics[0].length > 0) {
+    const [names, ...rights] = topics
+    await previewCheck(checkTopicRights(client, action, [...new Set(names)], rights))
+  }
+  // Asking for a coordinator would create the topic of the offsets.
+  if (group !== undefined && !(await client.lacksCoordinatorTopicFor('group')))
+    await previewCheck(checkGroupRight(client, action, ...group))
+}
