@@ -169,15 +169,21 @@ function allowedFor(room: string): readonly string[] {
   return may === '*' ? rooms.slice(0, index) : (may ?? [])
 }
 
-/** Every folder of the group coordinator is a kind of group, but for three that all kinds share. */
+/** Every folder of the group coordinator is a kind of group, but for those that all kinds share. */
 function groupKindOf(file: string): string | undefined {
-  return /^src\/coordinators\/groups\/(?!(?:offsets|assignment|epochs)\/)([^/]+)\//.exec(file)?.[1]
+  return /^src\/coordinators\/groups\/(?!(?:offsets|assignment|epochs|inspect)\/)([^/]+)\//.exec(
+    file,
+  )?.[1]
 }
 
 function checkImport(file: string, room: string, specifier: string): void {
   const target = relative(join(root, 'src'), join(dirname(join(root, file)), specifier)).split(sep)
   const kind = groupKindOf(['src', ...target].join('/'))
-  if (kind !== undefined && kind !== groupKindOf(file) && !file.endsWith('/groups/kinds.ts')) {
+  if (
+    kind !== undefined &&
+    kind !== groupKindOf(file) &&
+    !/\/groups\/(kinds|inspect\/index)\.ts$/.test(file)
+  ) {
     problems.push(`${file}: only kinds.ts may import the kind of group '${kind}'; use findGroup`)
   }
   const codecs = 'src/client/decoding/codecs/'

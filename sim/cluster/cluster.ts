@@ -1,3 +1,4 @@
+import { loadGroupKinds } from '../../src/coordinators/groups/index.ts'
 import { DiskError } from '../../src/io/index.ts'
 import type { Io } from '../../src/io/index.ts'
 import {
@@ -15,6 +16,8 @@ import type { Machine, SimProcess, World } from '../index.ts'
 import { checkInvariants, reportAssertions } from './invariants.ts'
 import { LOG_DIR } from './profile.ts'
 import type { ClusterPlan, NodePlan } from './profile.ts'
+
+await loadGroupKinds()
 
 /** The files that a voter of the metadata quorum must never lose. */
 const VOICE: ReadonlySet<string> = new Set(['meta.properties', '__cluster_metadata-0'])

@@ -127,9 +127,6 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'group.empty.unwritten': [
     'The coordinator could not record that a group is empty. After a failover the former members time out.',
   ],
-  'group.foreign.deleted': [
-    'A group of a newer protocol, left by Apache Kafka, was deleted or goes on as a classic group.',
-  ],
   'group.generation': ['The members of a group have joined its next generation.'],
   'group.leftovers.deleted': [
     'The coordinator deleted records that an earlier group of Apache Kafka had left under the same id.',

@@ -29,12 +29,12 @@ import { StoredOffsets } from './offsets/stored.ts'
 import { groupTombstone } from './records.ts'
 
 export interface GroupKind {
-  /** How `highwater dump` shows the kind's own records, by their type. */
-  readonly layouts?: ReadonlyMap<number, RecordLayout>
   /** The APIs that only this kind serves. They become part of `groupRequests`. */
   readonly requests: Readonly<Record<string, GroupRequest<never, unknown>>>
   /** Sees every record that is not an offset, and skips those that do not concern it. */
   apply(state: GroupsState, record: LoggedRecord): void
+  /** See `Machine.missingCode`. */
+  missingCode?(state: GroupsState): Promise<unknown> | null
   /** Sets the kind's timers when the whole log has been applied. See `Machine.loaded`. */
   loaded(step: GroupStep, mayHaveLostRecords: boolean): void
   /** Called when `step.topics` has lost some. */
@@ -53,7 +53,7 @@ export interface GroupKind {
   checkInvariants(state: GroupsState): void
 }
 
-/** `subject` says what the second string of the key is, if it has one. */
+/** How `highwater dump` shows a type of record. `subject` says what the second string of the key is, if it has one. */
 export type RecordLayout = readonly [
   name: string,
   value: Message<unknown, unknown>,

@@ -16,11 +16,14 @@ import { groupConfig } from './config.ts'
 import type { GroupConfig } from './config.ts'
 import { ForeignGroups } from './foreign/stored.ts'
 import type { DescribedGroup, GroupsState, GroupStep } from './kind.ts'
+import { loadGroupKinds } from './kinds.ts'
 import { groupMachine } from './machine.ts'
 import { onCommit } from './offsets/commit.ts'
 import type { CommitAnswer } from './offsets/commit.ts'
 import { deleteOffsets } from './offsets/delete.ts'
 import { fetchOffsets } from './offsets/fetch.ts'
+
+await loadGroupKinds()
 
 export const defaultGroupConfig = {
   ...groupConfig({ image: emptyImage, settings: new BrokerSettings(new Map()) }),

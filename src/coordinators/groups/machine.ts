@@ -2,13 +2,11 @@
 import { coordinatorTopics } from '../../metadata/index.ts'
 import { Coordinator } from '../runtime/index.ts'
 import type { Machine } from '../runtime/index.ts'
-import { readGroupKey, readSubjectKey } from './epochs/records.ts'
 import { findGroup, GroupsState, GroupStep } from './kind.ts'
-import type { GroupCoordinator, GroupKind, GroupOptions } from './kind.ts'
+import type { GroupCoordinator, GroupOptions } from './kind.ts'
 import { groupKinds } from './kinds.ts'
 import { addMissingTopicIds, deleteOrphanedOffsets, onTopicsDeleted } from './offsets/delete.ts'
 import { scheduleExpiry } from './offsets/expiry.ts'
-import { readValue } from './records.ts'
 
 export function groupCoordinator(options: GroupOptions): GroupCoordinator {
   return new Coordinator(
@@ -25,6 +23,10 @@ export function groupMachine(options: Pick<GroupOptions, 'config' | 'topics'>): 
       for (const kind of state.kinds) kind.apply(state, record)
     },
     applyMarker: ({ offsets }, marker) => offsets.applyMarker(marker),
+    missingCode(state) {
+      const imports = state.kinds.flatMap((kind) => kind.missingCode?.(state) ?? [])
+      return imports.length === 0 ? null : Promise.all(imports)
+    },
     step: (state, nowMs) => new GroupStep(state, nowMs, options.config, options.topics()),
     loaded(step, mayHaveLostRecords = false) {
       for (const kind of step.state.kinds) kind.loaded(step, mayHaveLostRecords)
@@ -57,28 +59,4 @@ export async function renewSession(
     findGroup(step, groupId)?.renewSession?.(memberId)
     step.answer(request, null)
   })
-}
-
-// Decodes the records of consumer groups and share groups for people, as they are stored.
-
-const LAYOUTS = new Map(groupKinds.flatMap((kind: GroupKind) => [...(kind.layouts ?? [])]))
-
-interface InspectedRecord {
-  readonly type: string
-  readonly group: string
-  readonly member?: string
-  readonly regex?: string
-  /** Null for a tombstone. */
-  readonly value: unknown
-}
-
-/** Returns null for a record of another kind of group. Throws WireError. */
-export function inspectGroupRecord(key: Buffer, stored: Buffer | null): InspectedRecord | null {
-  const layout = LAYOUTS.get(key.readInt16BE(0))
-  if (layout === undefined) return null
-  const [type, schema, about] = layout
-  const value = stored && readValue(schema, stored)
-  if (about === undefined) return { type, group: readGroupKey(key), value }
-  const { groupId, subject } = readSubjectKey(key)
-  return { type, group: groupId, [about]: subject, value }
 }

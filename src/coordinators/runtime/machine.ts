@@ -84,6 +84,11 @@ export interface Machine<S extends Step> {
   apply(state: S['state'], record: LoggedRecord): void
   /** Only for a log with transactional records. */
   applyMarker?(state: S['state'], marker: TransactionMarker): void
+  /**
+   * Called after a replay. If `apply` has skipped records because their code was not imported yet,
+   * this imports it, and the shard replays the log again. Otherwise it returns null.
+   */
+  missingCode?(state: S['state']): Promise<unknown> | null
   /** Begins a step. */
   step(state: S['state'], nowMs: number): S
   /**
@@ -116,6 +121,7 @@ export type Counted =
   | 'classic rebalances'
   | 'consumer rebalances'
   | 'share rebalances'
+  | 'streams rebalances'
   | 'share state writes'
 
 /** A log line. */

@@ -143,6 +143,11 @@ export class Shard<S extends Step> {
         mustStop: () => incarnation !== this.#incarnation,
       })
       if (incarnation !== this.#incarnation || loaded === null) return
+      const importing = this.#machine.missingCode?.(state) ?? null
+      if (importing !== null) {
+        await importing
+        return incarnation === this.#incarnation ? await this.load() : undefined
+      }
       this.#activate(state, loaded.offsetEnd)
       const durationMs = Math.round(clock.monotonicMs() - startMs)
       telemetry.log(

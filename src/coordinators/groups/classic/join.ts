@@ -95,8 +95,8 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
     return known.classicHost().join({ ...event, ...newcomer })
   }
   if (known?.admits('classic') === false) return refuse(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-  // An empty consumer group goes at once, or members of both protocols could fill both groups.
-  const isNew = known === null || known.type === 'consumer'
+  // An empty group of another kind goes at once, or members of both protocols could fill both groups.
+  const isNew = known === null || known.type !== 'classic'
   if (isNew && memberId !== '') return refuse(errorCodes.UNKNOWN_MEMBER_ID)
   const group = classicGroup(step, groupId) ?? newGroup(groupId, step.nowMs)
   if (!hasRoomFor(group, memberId, step.config.groupSizeMax)) {

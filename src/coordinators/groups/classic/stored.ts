@@ -1,12 +1,16 @@
 /** The classic groups of one partition, and how they are written to the log and read from it. */
 import { assert } from '../../../base/index.ts'
 import type { DraftRecord, LoggedRecord } from '../../runtime/index.ts'
+import { readGroupKey } from '../epochs/records.ts'
 import { findGroup } from '../kind.ts'
 import type { ClassicHost, GroupStep } from '../kind.ts'
 import { groupMetadataRecord, readGroupMetadata, readKey } from '../records.ts'
 import { computeSubscribedTopics, metadataOf, newGroup, NO_BYTES } from './group.ts'
 import type { Group } from './group.ts'
 import { addMember } from './members.ts'
+
+/** Each consumer group and each streams group has a record of one of these types. */
+const GROUP_EPOCH_TYPES = [3, 17]
 
 export class ClassicGroups {
   /** Value of each group's newest GroupMetadata record, undecoded. Only {@link apply} changes it. */
@@ -15,6 +19,11 @@ export class ClassicGroups {
   readonly live = new Map<string, Group>()
 
   apply({ key, value }: LoggedRecord): void {
+    if (value !== null && GROUP_EPOCH_TYPES.includes(key.readInt16BE(0))) {
+      // Compaction can remove the tombstone after the load has read the record (KAFKA-21117).
+      if (this.metadata.size > 0) this.metadata.delete(readGroupKey(key))
+      return
+    }
     const parsed = readKey(key)
     if (parsed?.kind !== 'group') return
     const groupId = parsed.group

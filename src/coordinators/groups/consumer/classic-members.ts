@@ -7,6 +7,7 @@
  */
 import { errorCodes, JoinGroupApi, SyncGroupApi } from '../../../protocol/index.ts'
 import { excessOf, inSteps } from '../epochs/heartbeat.ts'
+import { AWAY, senderOf } from '../epochs/members.ts'
 import type { ClassicHost, GroupStep } from '../kind.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
 import { assignmentBytes, byTopicId, PROTOCOL_TYPE, subscriptionOf } from './consumer-protocol.ts'
@@ -17,13 +18,12 @@ import {
   addOrUpdateMember,
   isSameSubscription,
   removeMembers,
-  senderOf,
   sortedNames,
   startSession,
 } from './members.ts'
 import { migrationPolicy } from './policy.ts'
 import { canTakeMore } from './reconcile.ts'
-import { AWAY, NO_PROFILE, UNRELEASED, UNREVOKED } from './records.ts'
+import { NO_PROFILE, UNRELEASED, UNREVOKED } from './records.ts'
 import type { Profile } from './records.ts'
 import { writtenMember } from './stored.ts'
 import { assignIfDue, refreshHash } from './target.ts'

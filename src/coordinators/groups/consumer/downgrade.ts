@@ -2,13 +2,13 @@
  * A consumer group in which only classic members are left becomes a classic group. Rules:
  * org.apache.kafka.coordinator.group.GroupMetadataManager (`convertToClassicGroup`).
  */
+import { cancelTimers } from '../epochs/timeouts.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
 import { groupMetadataRecord } from '../records.ts'
 import { assignmentBytes, PROTOCOL_TYPE } from './consumer-protocol.ts'
 import type { ConsumerGroup } from './group.ts'
 import { migrationPolicy } from './policy.ts'
-import { cancelTimers } from './group.ts'
 
 /** If the records cannot be written, the group goes on as it is, which serves its members as well. */
 export function downgradeIfAllClassic(step: GroupStep, group: ConsumerGroup): void {
@@ -50,7 +50,7 @@ export function downgradeIfAllClassic(step: GroupStep, group: ConsumerGroup): vo
   )
   step.afterAppend((next, errorCode) => {
     if (errorCode !== 0) return
-    for (const { memberId } of members) cancelTimers(next, groupId, memberId)
+    for (const { memberId } of members) cancelTimers(next, 'consumer', groupId, memberId)
     const message = `Group '${groupId}' goes on as a classic group`
     next.note('info', 'group.downgraded', message, { group: groupId, members: members.length })
     // No member knows that it leads, and only a leader notices new partitions.

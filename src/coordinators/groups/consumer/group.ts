@@ -10,8 +10,8 @@ import type { AclsImage } from '../../../metadata/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import type { Connection } from '../epochs/disconnects.ts'
+import { changeOwned } from '../epochs/members.ts'
 import { count, newEpochs, SubscribedTopics } from '../epochs/target.ts'
-import type { GroupStep } from '../kind.ts'
 import { NO_CURRENT_ASSIGNMENT, NO_PROFILE, STABLE } from './records.ts'
 import type { CurrentAssignment, Profile } from './records.ts'
 
@@ -150,20 +150,8 @@ export class ConsumerGroup {
   }
 
   setCurrentAssignment(member: Member, current: CurrentAssignment): void {
-    for (const [topicId, partitions] of member.current.since) {
-      const owners = this.owners.get(topicId)
-      const kept = current.since.get(topicId)
-      for (const index of partitions.keys()) {
-        if (kept?.has(index) !== true && owners?.get(index) === member) owners.delete(index)
-      }
-      if (owners?.size === 0) this.owners.delete(topicId)
-    }
+    changeOwned(this.owners, member, member.current.since, current.since)
     member.current = current
-    for (const [topicId, partitions] of current.since) {
-      const owners = this.owners.get(topicId) ?? new Map<number, Member>()
-      for (const index of partitions.keys()) owners.set(index, member)
-      if (owners.size > 0) this.owners.set(topicId, owners)
-    }
   }
 
   /** Null forgets the regular expression. */
@@ -178,22 +166,4 @@ export class ConsumerGroup {
     this.matches.set(regex, set)
     this.topics.count(set, 1)
   }
-}
-
-/** Why a member can be removed, by the timer that does it. */
-export const TIMEOUTS = {
-  session: 'was not heard of in time',
-  revocation: 'did not give up its partitions in time',
-  connection: 'has no connection, and did not come back within its rebalance timeout',
-  reply: 'did not join or sync in time',
-} as const
-
-/** It includes the group id's length, so ids that contain `/` cannot collide. */
-export function timerKey(timer: string, groupId: string, memberId: string): string {
-  return `consumer ${timer}/${groupId.length}/${groupId}/${memberId}`
-}
-
-/** For a member that is gone. Its timers would do nothing, but a client can make them last for weeks. */
-export function cancelTimers(step: GroupStep, groupId: string, memberId: string): void {
-  for (const timer of Object.keys(TIMEOUTS)) step.cancel(timerKey(timer, groupId, memberId))
 }

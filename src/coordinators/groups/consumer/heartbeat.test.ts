@@ -3,7 +3,8 @@ import { metadataRecord } from '../../../metadata/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { keyOf } from '../epochs/records.ts'
 import type { Heartbeat } from './validation.ts'
-import { Cluster, Harness } from './harness.fixture.ts'
+import { Cluster } from '../cluster.fixture.ts'
+import { Harness } from './harness.fixture.ts'
 
 /** a has t0 t1 and b has t2 t3, both at epoch 3. */
 function pair(a: Partial<Heartbeat> = {}, cluster = new Cluster()): Harness {

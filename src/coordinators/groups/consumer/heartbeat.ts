@@ -11,37 +11,45 @@ import { randomUuid } from '../../../base/index.ts'
 import { ConsumerGroupHeartbeatApi, errorCodes } from '../../../protocol/index.ts'
 import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/index.ts'
 import type { Draft } from '../../../wire/index.ts'
-import { assignmentOf, isSame, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
-import { disconnectUnheard, watchConnection } from '../epochs/disconnects.ts'
-import { hurriedIntervalMs, inSteps } from '../epochs/heartbeat.ts'
-import { findGroup } from '../kind.ts'
-import type { GroupStep } from '../kind.ts'
-import { routed } from '../request.ts'
-import type { Asked } from '../request.ts'
 import {
-  checkForm,
+  assignmentOf,
+  isSame,
+  isSubset,
+  NO_PARTITIONS,
+  topicsOf,
+} from '../assignment/assignment.ts'
+import { disconnectUnheard, watchConnection } from '../epochs/disconnects.ts'
+import { hurriedIntervalMs, inSteps, UNWRITTEN, usualIntervalMs } from '../epochs/heartbeat.ts'
+import {
+  AWAY,
   checkJoin,
-  checkRegex,
   checkRoom,
   identify,
   JOINS,
   LEAVES,
   predecessorOf,
   refusal,
-} from './validation.ts'
-import type { Heartbeat, Refusal } from './validation.ts'
+} from '../epochs/members.ts'
+import type { Refusal } from '../epochs/members.ts'
+import { awaitReconnect } from '../epochs/timeouts.ts'
+import { findGroup } from '../kind.ts'
+import type { GroupStep } from '../kind.ts'
+import { routed } from '../request.ts'
+import type { Asked } from '../request.ts'
+import { checkForm, checkRegex } from './validation.ts'
+import type { Heartbeat } from './validation.ts'
 import { ConsumerGroup } from './group.ts'
 import type { Member } from './group.ts'
 import {
   advance,
   addOrUpdateMember,
-  awaitReconnect,
   isSameSubscription,
   removeMembers,
+  roster,
   sortedNames,
   startSession,
 } from './members.ts'
-import { AWAY, currentAssignmentRecord, NO_CURRENT_ASSIGNMENT, NO_PROFILE } from './records.ts'
+import { currentAssignmentRecord, NO_CURRENT_ASSIGNMENT, NO_PROFILE } from './records.ts'
 import type { CurrentAssignment, Profile } from './records.ts'
 import { searchIfDue } from './regex.ts'
 import { consumerGroup, ConsumerGroups, writtenMember } from './stored.ts'
@@ -57,8 +65,6 @@ const api = ConsumerGroupHeartbeatApi
  * again (`rd_kafka_ConsumerGroupHeartbeatRequest`). So an unconfirmed assignment is repeated.
  */
 const REPEAT_MS = 2_000
-const UNWRITTEN =
-  "Cannot write the group's records: they may be larger than max.message.bytes of __consumer_offsets."
 
 export const consumerGroupHeartbeat = routed(api, async (groups, request, context) => {
   const { config, entropy } = groups.options
@@ -75,7 +81,7 @@ export const consumerGroupHeartbeat = routed(api, async (groups, request, contex
   if (outcome.response.errorCode === 0) {
     const { groupId, memberId } = call
     watchConnection(groups, context.onDisconnect, call, (step, closed) =>
-      awaitReconnect(step, groupId, memberId, closed),
+      awaitReconnect(step, roster, groupId, memberId, closed),
     )
   }
   return outcome.response
@@ -94,11 +100,22 @@ function decide(step: GroupStep, beat: Beat): Refusal | null {
   const group = consumerGroup(step, call.groupId)
   if (call.memberEpoch === JOINS) {
     if (group === undefined) return found(step, beat)
-    disconnectUnheard(group, (other, closed) => awaitReconnect(step, call.groupId, other, closed))
-    return checkJoin(step, group, call) ?? stay(step, beat, group, predecessorOf(group, call))
+    disconnectUnheard(group, (other, closed) =>
+      awaitReconnect(step, roster, call.groupId, other, closed),
+    )
+    return (
+      checkJoin(step, 'consumer', group, call) ??
+      stay(step, beat, group, predecessorOf(group, call))
+    )
   }
   if (group === undefined) return refusal('GROUP_ID_NOT_FOUND', 'There is no such consumer group.')
-  const member = identify(group, call)
+  const member = identify(
+    group,
+    call,
+    ({ current }) =>
+      call.topicPartitions !== null &&
+      isSubset(assignmentOf(call.topicPartitions), current.assigned),
+  )
   if ('errorCode' in member) return member
   if (call.memberEpoch > 0) return stay(step, beat, group, member)
   if (call.memberEpoch === LEAVES) removeMembers(step, group, [member])
@@ -136,7 +153,7 @@ function found(step: GroupStep, beat: Beat): Refusal | null {
   const replaces = members.some(
     ({ profile }) => instanceId !== null && profile.instanceId === instanceId,
   )
-  const full = replaces ? null : checkRoom(step, members.length)
+  const full = replaces ? null : checkRoom(step, 'consumer', members.length)
   if (full !== null) return full
   other.makeWayFor('consumer')
   appendUpgrade(step, groupId, upgrade)
@@ -245,13 +262,6 @@ function failing({ id, call }: Beat) {
   }
 }
 
-const STABLE_MS_MIN = 1_000
-/**
- * For each member of any group in this partition of the log. So the faster pace stops at 20
- * heartbeats a second for each partition, however many groups there are.
- */
-const STABLE_MS_PER_MEMBER = 50
-
 /**
  * When a member shall send its next heartbeat.
  *
@@ -264,7 +274,12 @@ const STABLE_MS_PER_MEMBER = 50
  * connection serves one request at a time, so the member's commits would wait behind it.
  */
 function heartbeatIntervalMs(step: GroupStep, group: ConsumerGroup, member: Member): number {
-  const usualMs = usualIntervalMs(step, group.groupId)
+  const usualMs = usualIntervalMs(
+    step,
+    'consumer',
+    group.groupId,
+    step.state.of(ConsumerGroups).memberCount,
+  )
   const hurried = (wait: Parameters<typeof hurriedIntervalMs>[2]): number =>
     hurriedIntervalMs(usualMs, group.members.size, wait)
   const dueInMs = nextTargetInMs(step, group)
@@ -273,15 +288,4 @@ function heartbeatIntervalMs(step: GroupStep, group: ConsumerGroup, member: Memb
   if (search?.isRunning === true) return hurried({ waitedMs: step.nowMs - search.beganAtMs })
   if (group.isReconciled(member)) return usualMs
   return hurried({ waitedMs: step.nowMs - group.epochs.assignedAtMs })
-}
-
-function usualIntervalMs({ config, state }: GroupStep, groupId: string): number {
-  const settings = config.settingsOf(groupId)
-  const configuredMs = settings.get('consumer.heartbeat.interval.ms')
-  const isChosen =
-    settings.isSet('consumer.heartbeat.interval.ms') ||
-    config.settings().isSet('group.consumer.min.heartbeat.interval.ms')
-  if (isChosen) return configuredMs
-  const { memberCount } = state.of(ConsumerGroups)
-  return Math.min(configuredMs, Math.max(STABLE_MS_MIN, memberCount * STABLE_MS_PER_MEMBER))
 }

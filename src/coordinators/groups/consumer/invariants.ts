@@ -1,8 +1,9 @@
 /** Invariants of the consumer groups of a shard. The simulator and the tests check them after each step. */
 import { assert, partitionKey } from '../../../base/index.ts'
+import { AWAY } from '../epochs/members.ts'
 import { count } from '../epochs/target.ts'
 import type { ConsumerGroup } from './group.ts'
-import { AWAY, UNREVOKED } from './records.ts'
+import { UNREVOKED } from './records.ts'
 import type { ConsumerGroups } from './stored.ts'
 
 export function checkGroups({ groups, memberCount }: ConsumerGroups): void {

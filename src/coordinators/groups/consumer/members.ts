@@ -4,11 +4,10 @@
  * `consumerGroupFenceMembers`).
  */
 import { assert } from '../../../base/index.ts'
-import { errorCodes } from '../../../protocol/index.ts'
 import { difference } from '../assignment/assignment.ts'
-import { RECONNECT_MS } from '../epochs/disconnects.ts'
-import type { Connection } from '../epochs/disconnects.ts'
 import { count } from '../epochs/target.ts'
+import { cancelTimers, removeAfter } from '../epochs/timeouts.ts'
+import type { Roster } from '../epochs/timeouts.ts'
 import type { GroupStep } from '../kind.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
 import type { ConsumerGroup, Member } from './group.ts'
@@ -25,23 +24,16 @@ import {
   UNREVOKED,
 } from './records.ts'
 import type { Profile } from './records.ts'
-import { consumerGroup } from './stored.ts'
+import { consumerGroup, writtenMember } from './stored.ts'
 import { chosenAssignor, raiseGroupEpoch } from './target.ts'
-import { cancelTimers, TIMEOUTS, timerKey } from './group.ts'
 
-/** Pause before a removal that could not be written is tried again. */
-const RETRY_MS = 1_000
-
-/** Returns the member that sent a request, or UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID. */
-export function senderOf(
-  group: ConsumerGroup,
-  memberId: string,
-  instanceId: string | null,
-): Member | number {
-  const member =
-    instanceId === null ? group.members.get(memberId) : group.staticMembers.get(instanceId)
-  if (member === undefined) return errorCodes.UNKNOWN_MEMBER_ID
-  return member.memberId === memberId ? member : errorCodes.FENCED_INSTANCE_ID
+export const roster: Roster<Member> = {
+  type: 'consumer',
+  find: (step, groupId, memberId) => consumerGroup(step, groupId)?.members.get(memberId),
+  remove: (step, groupId, { memberId }) => {
+    const [group, member] = writtenMember(step, groupId, memberId)
+    removeMembers(step, group, [member])
+  },
 }
 
 /** Sorted as in Kafka's record, and each once. */
@@ -86,7 +78,7 @@ export function addOrUpdateMember(
       currentAssignmentRecord(groupId, memberId, { ...former.current, epoch: 0, previousEpoch: 0 }),
     )
     step.afterAppend((next, errorCode) => {
-      if (errorCode === 0) cancelTimers(next, groupId, former.memberId)
+      if (errorCode === 0) cancelTimers(next, roster.type, groupId, former.memberId)
     })
   }
   if (before.regex !== profile.regex && group.regexCounts.get(before.regex) === 1) {
@@ -160,25 +152,7 @@ export function startSession(
   const timeoutMs =
     profile.classic?.sessionTimeoutMs ??
     step.config.settingsOf(groupId).get('consumer.session.timeout.ms')
-  removeAfter(step, groupId, memberId, 'session', timeoutMs, () => true)
-}
-
-/**
- * A member whose connection has closed has its rebalance timeout to come back. With the usual one
- * of minutes, its session ends first. A static member is expected to come back after a restart.
- */
-export function awaitReconnect(
-  step: GroupStep,
-  groupId: string,
-  memberId: string,
-  closed: Connection,
-): void {
-  const isLate = ({ connection, profile }: Member): boolean =>
-    connection === closed && profile.instanceId === null && profile.classic === null
-  const member = consumerGroup(step, groupId)?.members.get(memberId)
-  if (member === undefined || !isLate(member)) return
-  const timeoutMs = Math.max(RECONNECT_MS, member.profile.rebalanceTimeoutMs)
-  removeAfter(step, groupId, memberId, 'connection', timeoutMs, isLate)
+  removeAfter(step, roster, groupId, memberId, 'session', timeoutMs)
 }
 
 /** A member that must give up partitions has its rebalance timeout for that. */
@@ -187,7 +161,7 @@ export function awaitRevocation(step: GroupStep, groupId: string, member: Member
   if (current.state !== UNREVOKED || profile.classic !== null) return
   const isLate = ({ current: now }: Member) =>
     now.state === UNREVOKED && now.epoch === current.epoch
-  removeAfter(step, groupId, memberId, 'revocation', profile.rebalanceTimeoutMs, isLate)
+  removeAfter(step, roster, groupId, memberId, 'revocation', profile.rebalanceTimeoutMs, isLate)
 }
 
 /** A classic member has its rebalance timeout for each request of a rebalance. */
@@ -201,30 +175,15 @@ export function awaitRequest(
   if (request === 'join' && member.awaited === 'join') return
   member.awaited = request
   const isLate = ({ awaited, profile }: Member) => awaited !== null && profile.classic !== null
-  removeAfter(step, groupId, member.memberId, 'reply', member.profile.rebalanceTimeoutMs, isLate)
-}
-
-/** The timer is never cancelled while the member exists: `isLate` decides when it fires. */
-function removeAfter(
-  step: GroupStep,
-  groupId: string,
-  memberId: string,
-  timer: keyof typeof TIMEOUTS,
-  delayMs: number,
-  isLate: (member: Member) => boolean,
-): void {
-  step.schedule(timerKey(timer, groupId, memberId), delayMs, (next) => {
-    const group = consumerGroup(next, groupId)
-    const member = group?.members.get(memberId)
-    if (group === undefined || member === undefined || !isLate(member)) return
-    const message = `Member '${memberId}' ${TIMEOUTS[timer]}`
-    const fields = { group: groupId, epoch: member.current.epoch, member: memberId }
-    next.note('info', 'group.member.failed', message, fields)
-    removeMembers(next, group, [member])
-    next.afterAppend((last, errorCode) => {
-      if (errorCode !== 0) removeAfter(last, groupId, memberId, timer, RETRY_MS, isLate)
-    })
-  })
+  removeAfter(
+    step,
+    roster,
+    groupId,
+    member.memberId,
+    'reply',
+    member.profile.rebalanceTimeoutMs,
+    isLate,
+  )
 }
 
 /** Frees the members' partitions. The next heartbeat of any other member computes a new target. */
@@ -247,7 +206,7 @@ export function removeMembers(
   raiseGroupEpoch(step, group)
   step.afterAppend((next, errorCode) => {
     if (errorCode !== 0) return
-    for (const { memberId } of members) cancelTimers(next, groupId, memberId)
+    for (const { memberId } of members) cancelTimers(next, roster.type, groupId, memberId)
     downgradeIfAllClassic(next, group)
   })
 }

@@ -1,13 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinOptions } from '../machine.fixture.ts'
-import {
-  classicAssignment,
-  Cluster,
-  Harness,
-  subscribing,
-  wordsOfClassic,
-} from './harness.fixture.ts'
+import { Cluster } from '../cluster.fixture.ts'
+import { classicAssignment, Harness, subscribing, wordsOfClassic } from './harness.fixture.ts'
 
 const withPolicy = (policy: string): Harness =>
   new Harness(new Cluster({ 'group.consumer.migration.policy': policy }))

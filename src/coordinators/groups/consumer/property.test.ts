@@ -4,13 +4,8 @@ import { seeds } from '../../../../test/harness/depth.ts'
 import { assert, Prng } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { DraftRecord } from '../../runtime/index.ts'
-import {
-  classicAssignment,
-  Cluster,
-  Harness,
-  subscribing,
-  wordsOfClassic,
-} from './harness.fixture.ts'
+import { Cluster } from '../cluster.fixture.ts'
+import { classicAssignment, Harness, subscribing, wordsOfClassic } from './harness.fixture.ts'
 import type { Words } from './harness.fixture.ts'
 import { ConsumerGroups } from './stored.ts'
 

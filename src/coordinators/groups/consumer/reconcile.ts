@@ -16,6 +16,7 @@ import {
   union,
 } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
+import { epochsOf } from '../epochs/members.ts'
 import type { ConsumerGroup, Member } from './group.ts'
 import { STABLE, UNRELEASED, UNREVOKED } from './records.ts'
 import type { CurrentAssignment } from './records.ts'
@@ -66,7 +67,7 @@ export function nextCurrentAssignment(
   // What the member itself has just given up is free for it, too (KAFKA-16147).
   const assigned = filtered(wanted, (topicId, index) => isFreeFor(group, member, topicId, index))
   const state = isSame(assigned, wanted) ? STABLE : UNRELEASED
-  const since = epochsOf(kept, current)
+  const since = epochsOf(kept, current.since)
   return changed(current, { epoch, state, assigned, revoking: NO_PARTITIONS, since })
 }
 
@@ -78,16 +79,6 @@ export function canTakeMore(group: ConsumerGroup, member: Member): boolean {
 
 function isFreeFor(group: ConsumerGroup, member: Member, topicId: Uuid, index: number): boolean {
   return (group.owners.get(topicId)?.get(index) ?? member) === member
-}
-
-/** Forgets the epochs of all other partitions: one that comes back counts from its return. */
-function epochsOf(kept: Assignment, { since }: CurrentAssignment): CurrentAssignment['since'] {
-  const epochs = new Map<Uuid, Map<number, number>>()
-  for (const [topicId, partitions] of kept) {
-    const known = since.get(topicId)
-    epochs.set(topicId, new Map(partitions.map((index) => [index, known?.get(index) ?? 0])))
-  }
-  return epochs
 }
 
 function changed(

@@ -74,9 +74,6 @@ export const UNREVOKED = 1
 /** Waits for partitions that others still have. */
 export const UNRELEASED = 2
 
-/** The epoch of a static member that has left for a while. */
-export const AWAY = -2
-
 /** What a member has now, as opposed to its target. */
 export interface CurrentAssignment {
   readonly epoch: number

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../base/index.ts'
 import { metadataRecord } from '../../../metadata/index.ts'
-import { Cluster, Harness } from './harness.fixture.ts'
+import { Cluster } from '../cluster.fixture.ts'
+import { Harness } from './harness.fixture.ts'
 
 describe('a subscription by regular expression', () => {
   const by = (regex: string) => ({ subscribedTopicNames: null, subscribedTopicRegex: regex })

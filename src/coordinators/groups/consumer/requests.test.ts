@@ -7,7 +7,8 @@ import { context, fetchOf, partition, WITHOUT_SHARE_GROUPS } from '../coordinato
 import { groupCoordinator } from '../machine.ts'
 import { groupRequests } from '../requests.ts'
 import type { Heartbeat } from './validation.ts'
-import { Cluster, heartbeatOf, subscribing } from './harness.fixture.ts'
+import { Cluster } from '../cluster.fixture.ts'
+import { heartbeatOf, subscribing } from './harness.fixture.ts'
 
 const JOIN = { rebalanceTimeoutMs: 1_000, subscribedTopicNames: ['t'], topicPartitions: [] }
 

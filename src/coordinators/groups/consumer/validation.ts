@@ -6,34 +6,20 @@
  * (`throwIfConsumerGroupHeartbeatRequestIsInvalid`), GroupMetadataManager (`consumerGroupHeartbeat`).
  */
 import { GROUP_VERSION } from '../../../metadata/index.ts'
-import { errorCodes } from '../../../protocol/index.ts'
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
-import { assignmentOf, isSubset } from '../assignment/assignment.ts'
 import type { GroupConfig } from '../config.ts'
 import { excessOf, REGEXES_MAX } from '../epochs/heartbeat.ts'
-import type { GroupStep } from '../kind.ts'
-import type { ConsumerGroup, Member } from './group.ts'
-import { senderOf } from './members.ts'
-import { AWAY } from './records.ts'
+import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
+import type { Refusal } from '../epochs/members.ts'
+import type { ConsumerGroup } from './group.ts'
 import { regexProblem } from './regex.ts'
 import { offeredAssignors } from './target.ts'
 
 export type Heartbeat = Decoded<typeof ConsumerGroupHeartbeatRequest>
 
-export interface Refusal {
-  readonly errorCode: number
-  readonly errorMessage: string
-}
-
-export const JOINS = 0
-export const LEAVES = -1
 /** From this version on, a member chooses its own id (KIP-1082). */
 const OWN_ID_SINCE = 1
-
-export function refusal(name: keyof typeof errorCodes, errorMessage: string): Refusal {
-  return { errorCode: errorCodes[name], errorMessage }
-}
 
 /** What is wrong with the request whatever the group's state. */
 export function checkForm(
@@ -43,7 +29,8 @@ export function checkForm(
 ): Refusal | null {
   const closed = whyNotServed(config)
   if (closed !== null) return refusal('UNSUPPORTED_VERSION', closed)
-  const flaw = flawInIds(call, apiVersion) ?? flawInFields(call)
+  const getsId = apiVersion < OWN_ID_SINCE && call.memberEpoch === JOINS && call.memberId === ''
+  const flaw = flawInCaller(call, getsId) ?? flawInFields(call)
   if (flaw !== null) return refusal('INVALID_REQUEST', flaw)
   const { serverAssignor } = call
   if (serverAssignor === null || offeredAssignors(config).includes(serverAssignor)) return null
@@ -51,24 +38,8 @@ export function checkForm(
   return refusal('UNSUPPORTED_ASSIGNOR', message)
 }
 
-function flawInIds(call: Heartbeat, apiVersion: number): string | null {
-  const getsId = apiVersion < OWN_ID_SINCE && call.memberEpoch === JOINS && call.memberId === ''
-  const ids = [
-    ['GroupId', call.groupId],
-    ['MemberId', getsId ? null : call.memberId],
-    ['InstanceId', call.instanceId],
-    ['RackId', call.rackId],
-  ] as const
-  for (const [name, id] of ids) {
-    if (id?.trim() === '') return `${name} can't be empty.`
-  }
-  return null
-}
-
 function flawInFields(call: Heartbeat): string | null {
   const { memberEpoch, subscribedTopicNames: names } = call
-  if (memberEpoch < AWAY) return 'MemberEpoch is invalid.'
-  if (memberEpoch === AWAY && call.instanceId === null) return "InstanceId can't be null."
   const excess = names === null ? null : excessOf(names)
   if (excess !== null) return `Cannot subscribe to ${excess}`
   if (memberEpoch !== JOINS) return null
@@ -77,59 +48,6 @@ function flawInFields(call: Heartbeat): string | null {
   return names === null && call.subscribedTopicRegex === null
     ? 'Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.'
     : null
-}
-
-/** Returns the member that sent a heartbeat with another epoch than 0. */
-export function identify(group: ConsumerGroup, call: Heartbeat): Member | Refusal {
-  const { memberId, instanceId, memberEpoch, topicPartitions: owned } = call
-  const member = senderOf(group, memberId, instanceId)
-  if (member === errorCodes.FENCED_INSTANCE_ID) {
-    return refusal('FENCED_INSTANCE_ID', 'Another member has taken over the instance id.')
-  }
-  if (typeof member === 'number')
-    return refusal('UNKNOWN_MEMBER_ID', 'The group has no such member.')
-  const { epoch, previousEpoch, assigned } = member.current
-  if (memberEpoch < 0 || memberEpoch === epoch) return member
-  const hasMissedAnswer =
-    memberEpoch < epoch &&
-    memberEpoch === previousEpoch &&
-    owned !== null &&
-    isSubset(assignmentOf(owned), assigned)
-  if (hasMissedAnswer) return member
-  const message = `The member has epoch ${memberEpoch}, and the coordinator ${epoch}. It must give up all its partitions and join again.`
-  return refusal('FENCED_MEMBER_EPOCH', message)
-}
-
-/** The member that joins again, or whose instance id the joining one takes over. */
-export function predecessorOf(group: ConsumerGroup, call: Heartbeat): Member | undefined {
-  const { memberId, instanceId } = call
-  return (
-    (instanceId === null ? undefined : group.staticMembers.get(instanceId)) ??
-    group.members.get(memberId)
-  )
-}
-
-export function checkJoin(step: GroupStep, group: ConsumerGroup, call: Heartbeat): Refusal | null {
-  const former = predecessorOf(group, call)
-  if (former === undefined) return checkRoom(step, group.members.size)
-  // A fenced member comes back under its id (KAFKA-19233).
-  if (former.memberId === call.memberId) return null
-  if (group.members.has(call.memberId)) {
-    return refusal('INVALID_REQUEST', 'MemberId and InstanceId belong to different members.')
-  }
-  // A classic member cannot say that it leaves for a while (KAFKA-17228).
-  if (former.current.epoch === AWAY || former.profile.classic !== null) return null
-  const message = `The instance id is still in use by the member '${former.memberId.slice(0, 255)}'.`
-  return refusal('UNRELEASED_INSTANCE_ID', message)
-}
-
-export function checkRoom({ config }: GroupStep, memberCount: number): Refusal | null {
-  const sizeMax = config.settings().get('group.consumer.max.size')
-  if (memberCount < sizeMax) return null
-  return refusal(
-    'GROUP_MAX_SIZE_REACHED',
-    `The group has reached group.consumer.max.size of ${sizeMax} members.`,
-  )
 }
 
 /** @param regex the one that the member would have after this request */

@@ -1,4 +1,4 @@
-/** What the heartbeats of consumer groups and share groups have in common. */
+/** What the heartbeats of consumer, share and streams groups have in common. */
 import type { Action } from '../../runtime/index.ts'
 import type { GroupStep } from '../kind.ts'
 
@@ -22,6 +22,10 @@ export function inSteps(
     stage(step)
   }
 }
+
+/** Explains an UNKNOWN_SERVER_ERROR from the log. */
+export const UNWRITTEN =
+  "Cannot write the group's records: they may be larger than max.message.bytes of __consumer_offsets."
 
 // What one member may ask for. docs/reference/limits.md states the same.
 
@@ -65,4 +69,29 @@ export function hurriedIntervalMs(
       ? Math.ceil(wait.dueInMs / paceMs) * paceMs
       : Math.ceil(wait.waitedMs * PART_OF_WAIT)
   return Math.min(usualMs, Math.max(paceMs, wantedMs))
+}
+
+const STABLE_MS_MIN = 1_000
+/** So the faster pace stops at 20 heartbeats a second for each kind and partition of the log. */
+const STABLE_MS_PER_MEMBER = 50
+
+/**
+ * The interval for a member that waits for nothing. It is shorter than the default while there are
+ * few members, unless somebody has chosen an interval.
+ *
+ * @param memberCount of all groups of this kind in the partition
+ */
+export function usualIntervalMs(
+  { config }: GroupStep,
+  type: 'consumer' | 'streams',
+  groupId: string,
+  memberCount: number,
+): number {
+  const settings = config.settingsOf(groupId)
+  const configuredMs = settings.get(`${type}.heartbeat.interval.ms`)
+  const isChosen =
+    settings.isSet(`${type}.heartbeat.interval.ms`) ||
+    config.settings().isSet(`group.${type}.min.heartbeat.interval.ms`)
+  if (isChosen) return configuredMs
+  return Math.min(configuredMs, Math.max(STABLE_MS_MIN, memberCount * STABLE_MS_PER_MEMBER))
 }

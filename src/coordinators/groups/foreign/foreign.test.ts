@@ -31,7 +31,7 @@ function records(text: string): DraftRecord[] {
   })
 }
 
-/** The least that the record of a served group can say. Other values are never read. */
+/** The least that the record of a group can say. */
 function blankValue(type: string): Buffer {
   const fields: Readonly<Record<string, string>> = {
     3: '00000001',
@@ -46,6 +46,12 @@ function blankValue(type: string): Buffer {
     14: '00000000000000000001',
     15: '010101',
     16: `01${'00'.repeat(16)}`,
+    17: `00000001${'00'.repeat(8)}`,
+    19: `00000101${'00'.repeat(8)}01ff01`,
+    20: '00000001',
+    21: '010101',
+    22: `${'00'.repeat(8)}${'01'.repeat(7)}`,
+    23: '0000000001',
   }
   return Buffer.from(`0000${fields[type] ?? ''}00`, 'hex')
 }
@@ -78,67 +84,15 @@ function classic(): DraftRecord[] {
   return core.log
 }
 
-describe('a foreign group', () => {
-  test('is listed, and deleted with all its records', () => {
-    const { core, written } = loaded(STREAMS)
-    expect([core.list([], ['streams']), core.list([], ['classic'])]).toEqual([['g'], []])
-    expect(core.delete('g')).toEqual([0])
-    expect(written()).toBe(`${STREAMS_GONE} -2`)
-    expect([core.list(), core.state.of(ForeignGroups).records.size]).toEqual([[], 0])
-  })
+test('a record of an unknown type stays untouched', () => {
+  const { core, written } = loaded('24')
+  core.advance(2 * offsetsRetentionMs)
+  expect(written()).toBe('')
+})
 
-  test('goes on as a classic one, with its offsets', () => {
-    const { core, written } = loaded(STREAMS, offset())
-    core.stableGroup('g', 2)
-    expect(written()).toBe(`${STREAMS_GONE} 2`)
-    expect([core.fetch('g', 't', [0]), core.list([], ['classic'])]).toEqual([[42], ['g']])
-  })
-
-  test('is also replaced by a classic group that never becomes stable', () => {
-    const { core, written } = loaded(STREAMS)
-    core.joinDynamic('g')
-    core.advance(120_000)
-    expect(written()).toBe(`${STREAMS_GONE} 2`)
-  })
-
-  test('is replaced by the next record if the first could not be appended', () => {
-    const { core, written } = loaded(STREAMS)
-    core.appendError = errorCodes.COORDINATOR_NOT_AVAILABLE
-    core.stableGroup('g', 1)
-    core.appendError = 0
-    core.advance(120_000)
-    expect(written()).toBe(`${STREAMS_GONE} 2`)
-  })
-
-  test('without members expires with its offsets', () => {
-    const { core, written } = loaded('17 20', offset())
-    core.advance(offsetsRetentionMs - 1)
-    expect(written()).toBe('')
-    core.advance(offsetsRetentionCheckIntervalMs)
-    expect(written()).toBe('-1 -20 -17 -23 -2')
-  })
-
-  test.each([
-    ['a streams group with members and offsets', [STREAMS, offset()]],
-    ['a streams group with members', [STREAMS]],
-    ['one of an unknown type', ['24']],
-  ])('stays untouched: %s', (_, parts) => {
-    const { core, written } = loaded(...parts)
-    core.describe('g')
-    core.advance(2 * offsetsRetentionMs)
-    expect(written()).toBe('')
-  })
-
-  test('keeps its records when its offsets are reset', () => {
-    const { core, written } = loaded(STREAMS, offset())
-    expect(core.commit('g', 't', { 0: 7 })).toEqual([0])
-    expect(written()).toBe('1')
-  })
-
-  test('that Apache Kafka has deleted is forgotten', () => {
-    const { core, written } = loaded(STREAMS, STREAMS_GONE)
-    expect([core.list(), written()]).toEqual([[], ''])
-  })
+test('a group that Apache Kafka has deleted is forgotten', () => {
+  const { core, written } = loaded(STREAMS, STREAMS_GONE)
+  expect([core.list(), written()]).toEqual([[], ''])
 })
 
 describe('records that were left behind', () => {
@@ -176,9 +130,9 @@ describe('records that were left behind', () => {
   })
 
   test('by another protocol go after the records of the present group', () => {
-    const { core, written } = loaded(SHARE, [groupTombstone('g')], STREAMS)
+    const { core, written } = loaded(SHARE, [groupTombstone('g')], '23 17 20')
     core.delete('g')
-    expect(written()).toBe(`${STREAMS_GONE} ${SHARE_GONE} -2`)
+    expect(written()).toBe(`-20 -17 -23 ${SHARE_GONE} -20 -17 -23`)
   })
 
   test('by another protocol go with the consumer group that has the id now', () => {

@@ -1,41 +1,21 @@
 /**
- * What happens to a foreign group. It stays as Apache Kafka left it, until it is deleted, expires,
- * or a classic group takes its id. Then all its records get tombstones, because an id has one kind
- * of group at a time.
- *
- * Its members cannot reach this coordinator, so it counts as empty whatever its records say.
- *
- * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replay`, `classicGroupJoin`).
+ * Looks after leftovers: the records that a group of the newer protocols has left under an id that
+ * has another group now, or none. This kind has no groups of its own.
  */
 import { assert } from '../../../base/index.ts'
-import { simpleGroup } from '../kind.ts'
 import type { GroupKind, GroupStep, GroupView } from '../kind.ts'
 import { scheduleLeftoverRemoval } from './leftovers.ts'
-import { SERVED } from './records.ts'
-import type { Protocol } from './records.ts'
-import {
-  appendForeignTombstones,
-  ForeignGroups,
-  foreignProtocol,
-  foreignRecords,
-} from './stored.ts'
+import { appendForeignTombstones, ForeignGroups } from './stored.ts'
 
 export const foreign = {
   requests: {},
   apply: (state, record) => state.of(ForeignGroups).apply(record),
   loaded: scheduleLeftoverRemoval,
-  *ids(state) {
-    for (const groupId of state.of(ForeignGroups).records.keys()) {
-      const protocol = foreignProtocol(state, groupId)
-      if (protocol !== null && !SERVED.has(protocol)) yield groupId
-    }
-  },
-  find(step, groupId, earlier) {
-    if (earlier !== null && SERVED.has(earlier.type)) return withLeftovers(step, groupId, earlier)
-    const protocol = foreignProtocol(step.state, groupId)
-    if (protocol === null || SERVED.has(protocol)) return earlier
-    return viewOf(step, groupId, protocol, earlier ?? simpleGroup(step, groupId))
-  },
+  ids: () => [],
+  find: (step, groupId, earlier) =>
+    earlier === null || earlier.type === 'classic'
+      ? earlier
+      : withLeftovers(step, groupId, earlier),
   checkInvariants(state) {
     for (const [groupId, records] of state.of(ForeignGroups).records) {
       const inOrder = [...records.values()]
@@ -60,37 +40,6 @@ function withLeftovers(step: GroupStep, groupId: string, group: GroupView): Grou
     makeWayFor(type) {
       if (type !== group.type) appendForeignTombstones(step, groupId)
       group.makeWayFor(type)
-    },
-  }
-}
-
-/**
- * @param base what the id would be without the foreign records: a simple group, or a classic one
- *   that has members but no record yet
- */
-function viewOf(step: GroupStep, groupId: string, protocol: Protocol, base: GroupView): GroupView {
-  const deleteRecords = (outcome: string): void => {
-    appendForeignTombstones(step, groupId)
-    const message = `The ${protocol} group '${groupId}' of Apache Kafka ${outcome}`
-    step.note('info', 'group.foreign.deleted', message, { group: groupId, protocol })
-  }
-  // A group with members may be in use again as soon as an Apache Kafka broker coordinates it.
-  const isKept = foreignRecords(step.state, groupId).some(
-    (one) => one.scope === 'member' && !one.isLeftOver,
-  )
-  return {
-    ...base,
-    ...(base.isEmpty && { type: protocol, protocolType: protocol }),
-    retentionStart: isKept ? 'never' : base.retentionStart,
-    mayExpire: !isKept && base.mayExpire,
-    delete() {
-      deleteRecords('is deleted')
-      base.delete()
-    },
-    admits: (type) => type === 'classic' && base.admits(type),
-    makeWayFor(type) {
-      deleteRecords(`goes on as a ${type} group`)
-      base.makeWayFor(type)
     },
   }
 }

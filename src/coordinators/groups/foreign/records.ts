@@ -1,7 +1,6 @@
 /**
- * The records that no kind of group serves: those of foreign groups, such as Apache Kafka's streams
- * groups (KIP-1071), and the leftovers of any protocol. Only their keys are read, because Highwater
- * never does more than delete them.
+ * The records of consumer, share and streams groups, as far as the removal of leftovers must know
+ * them: only their keys.
  *
  * Key: int16 type, the group id, and for some types a second string. The types are those of Apache
  * Kafka 4.4 (the schemas in kafka-group-coordinator).
@@ -12,9 +11,6 @@ import type { DraftRecord } from '../../runtime/index.ts'
 
 /** As ListGroups names them. */
 export type Protocol = 'consumer' | 'share' | 'streams'
-
-/** A kind of group serves these. Their records matter here only once they are left over. */
-export const SERVED: ReadonlySet<string> = new Set<Protocol>(['consumer', 'share'])
 
 /** What a record is about. The key of a member's or a regex's record names which one. */
 type Scope = 'group' | 'member' | 'regex'

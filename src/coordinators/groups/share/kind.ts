@@ -15,14 +15,13 @@ import { shareGroupHeartbeat } from './heartbeat.ts'
 import { checkShareGroup } from './invariants.ts'
 import { forgetDeletedTopics } from './state-partitions.ts'
 import { restartSession } from './members.ts'
-import { groupTombstones, layouts } from './records.ts'
+import { groupTombstones } from './records.ts'
 import { findShareGroup, ShareGroups, shareGroupsOf } from './stored.ts'
 import type { ShareGroup } from './stored.ts'
 
 const TYPE = 'share'
 
 export const share = {
-  layouts,
   requests: {
     shareGroupHeartbeat,
     shareGroupDescribe,

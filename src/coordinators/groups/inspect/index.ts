@@ -1,0 +1,31 @@
+/**
+ * Decodes the records of consumer, share and streams groups for people, as they are stored. It has
+ * an entry of its own, so that a node does not load it.
+ */
+import { layouts as consumer } from '../consumer/records.ts'
+import { readGroupKey, readSubjectKey } from '../epochs/records.ts'
+import { readValue } from '../records.ts'
+import { layouts as share } from '../share/records.ts'
+import { layouts as streams } from '../streams/records.ts'
+
+const LAYOUTS = new Map([...consumer, ...share, ...streams])
+
+interface InspectedRecord {
+  readonly type: string
+  readonly group: string
+  readonly member?: string
+  readonly regex?: string
+  /** Null for a tombstone. */
+  readonly value: unknown
+}
+
+/** Returns null for a record of another kind of group. Throws WireError. */
+export function inspectGroupRecord(key: Buffer, stored: Buffer | null): InspectedRecord | null {
+  const layout = LAYOUTS.get(key.readInt16BE(0))
+  if (layout === undefined) return null
+  const [type, schema, about] = layout
+  const value = stored && readValue(schema, stored)
+  if (about === undefined) return { type, group: readGroupKey(key), value }
+  const { groupId, subject } = readSubjectKey(key)
+  return { type, group: groupId, [about]: subject, value }
+}

@@ -1,0 +1,56 @@
+/** A group's topology, and what it comes to with the cluster's present topics. */
+import type { MetadataImage } from '../../../metadata/index.ts'
+import { valueOf } from '../epochs/records.ts'
+import { SubscribedTopics } from '../epochs/target.ts'
+import { TopologyValue } from './records.ts'
+import { configureTopology, topicsOfTopology } from './topology.ts'
+import type { ConfiguredTopology, Topology } from './topology.ts'
+
+export interface Configured extends ConfiguredTopology {
+  /** Over the source, repartition and changelog topics. */
+  readonly hash: bigint
+}
+
+export class StoredTopology {
+  readonly value: Topology
+  /** For each source topic and repartition topic: the subtopology that reads it. */
+  readonly readers = new Map<string, string>()
+  readonly #topics = new SubscribedTopics()
+  #configured: Configured | null = null
+
+  constructor(value: Topology) {
+    this.value = value
+    this.#topics.count(topicsOfTopology(value), 1)
+    for (const { subtopologyId, sourceTopics, repartitionSourceTopics } of value.subtopologies) {
+      for (const name of sourceTopics) this.readers.set(name, subtopologyId)
+      for (const { name } of repartitionSourceTopics) this.readers.set(name, subtopologyId)
+    }
+  }
+
+  /** Cheap enough for each heartbeat: it is computed only when one of the topics has changed. */
+  configured(image: MetadataImage): Configured {
+    const hash = this.#topics.hash(image)
+    if (this.#configured?.hash !== hash) {
+      const partitionCountOf = (name: string) => image.topics.byName(name)?.partitions.length
+      this.#configured = { ...configureTopology(this.value, partitionCountOf), hash }
+    }
+    return this.#configured
+  }
+
+  /** Only the order of the subtopologies does not count. */
+  equals(other: Topology): boolean {
+    return bytesOf(this.value).equals(bytesOf(other))
+  }
+}
+
+function bytesOf({ epoch, subtopologies }: Topology): Buffer {
+  return valueOf(TopologyValue, { epoch, subtopologies: sortedBy(subtopologies, 'subtopologyId') })
+}
+
+/** In the order of Java's strings. */
+export function sortedBy<Key extends string, Item extends Readonly<Record<Key, string>>>(
+  items: readonly Item[],
+  key: Key,
+): Item[] {
+  return items.toSorted((a, b) => (a[key] < b[key] ? -1 : Number(a[key] > b[key])))
+}

@@ -1,0 +1,90 @@
+/**
+ * Whether a StreamsGroupHeartbeat is accepted, as far as `epochs/members.ts` does not say. Nothing
+ * here changes anything, so a refused request leaves no trace.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService
+ * (`throwIfStreamsGroupHeartbeatRequestIsInvalid`), GroupMetadataManager (`maybeUpdateTopology`).
+ */
+import type { StreamsGroupHeartbeatRequest } from '../../../protocol/index.ts'
+import type { Decoded } from '../../../wire/index.ts'
+import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
+import type { Refusal } from '../epochs/members.ts'
+import { holds } from './group.ts'
+import type { Member, StreamsGroup } from './group.ts'
+import { ROLES, rolesOf } from './roles.ts'
+import type { Roles } from './roles.ts'
+import type { Configured } from './stored-topology.ts'
+import { checkTopology } from './topology-check.ts'
+import type { Topology } from './topology.ts'
+
+export type Heartbeat = Decoded<typeof StreamsGroupHeartbeatRequest>
+
+/** They stay in memory while the member lives. docs/reference/limits.md states the same. */
+const TASK_OFFSETS_MAX = 100_000
+
+/** What is wrong with the request whatever the group's state. */
+export function checkForm(call: Heartbeat): Refusal | null {
+  const flaw = flawInCaller(call) ?? flawInFields(call)
+  if (flaw !== null) return refusal('INVALID_REQUEST', flaw)
+  return call.topology && checkTopology(call.topology)
+}
+
+function flawInFields(call: Heartbeat): string | null {
+  const offsetCount = Math.max(call.taskOffsets?.length ?? 0, call.taskEndOffsets?.length ?? 0)
+  if (offsetCount > TASK_OFFSETS_MAX) {
+    return `Cannot keep the offsets of ${offsetCount} tasks for one member: allowed are ${TASK_OFFSETS_MAX}`
+  }
+  const lists = [call.activeTasks, call.standbyTasks, call.warmupTasks]
+  if (call.memberEpoch !== JOINS) {
+    if (call.topology !== null) return 'Topology can only be provided when (re-)joining.'
+    const isPartial = lists.includes(null) && lists.some((list) => list !== null)
+    return isPartial ? 'If one task-type is non-null, all must be non-null.' : null
+  }
+  if (call.rebalanceTimeoutMs === -1) return 'RebalanceTimeoutMs must be provided in first request.'
+  if (lists.some((list) => list?.length !== 0)) {
+    return 'ActiveTasks, StandbyTasks and WarmupTasks must be empty when (re-)joining.'
+  }
+  return call.topology === null ? 'Topology must be non-null when (re-)joining.' : null
+}
+
+/** Null if the request does not say. */
+export function ownedIn({ activeTasks, standbyTasks, warmupTasks }: Heartbeat): Roles | null {
+  return (
+    activeTasks &&
+    standbyTasks &&
+    warmupTasks &&
+    rolesOf({ activeTasks, standbyTasks, warmupTasks })
+  )
+}
+
+/** The first member's topology stays. A member with an older one may join, and is told so. */
+export function checkSameTopology(
+  { topology: stored }: StreamsGroup,
+  topology: Topology | null,
+): Refusal | null {
+  if (stored === null || topology === null) return null
+  if (topology.epoch < stored.value.epoch || stored.equals(topology)) return null
+  return refusal(
+    'INVALID_REQUEST',
+    'Topology updates are not supported yet. The group has another topology: stop the application and delete the group, or use another application.id.',
+  )
+}
+
+/** A task that the member has from this coordinator may have ended with its topic. It is revoked. */
+export function checkOwned(
+  owned: Roles | null,
+  member: Member | undefined,
+  { status, subtopologies }: Configured,
+): Refusal | null {
+  if (owned === null || status !== null) return null
+  for (const [id, partitions] of ROLES.flatMap((role) => [...owned[role]])) {
+    const taskCount = subtopologies?.get(id)?.taskCount ?? 0
+    const unknown = partitions.find(
+      (index) => (index < 0 || index >= taskCount) && !(member && holds(member, id, index)),
+    )
+    if (unknown === undefined) continue
+    const message = `The member owns task ${unknown} of the subtopology '${id.slice(0, 255)}', which has ${taskCount} tasks.`
+    return refusal('INVALID_REQUEST', message)
+  }
+  return null
+}
