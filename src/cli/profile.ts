@@ -147,6 +147,17 @@ function chooseContext(
   )
 }
 
+/** False if nothing but the default chose `chosen`. */
+export function isNamed(
+  chosen: ChosenCluster,
+  choice: ClusterChoice,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): boolean {
+  if (chosen.bootstrap !== BOOTSTRAP_DEFAULT || choice.bootstrap !== undefined) return true
+  return Boolean(serversOf(env)) || chooseContext(choice, env, readFiles) !== null
+}
+
 function serversOf(env: Environment): string | undefined {
   return env['HIGHWATER_BOOTSTRAP'] || env['KAFKA_BOOTSTRAP_SERVERS']
 }

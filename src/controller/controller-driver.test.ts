@@ -7,6 +7,7 @@ import { errorName } from '../protocol/index.ts'
 import { QuorumError } from '../quorum/index.ts'
 import { Controller } from './controller-driver.ts'
 import { controllerRequests } from './requests.ts'
+import { ensureTopicRequest } from './topics/create-topics.ts'
 import { FakeQuorum } from './fake-quorum.fixture.ts'
 import { CLUSTER_ID, directoryOf, ManualClock } from './images.fixture.ts'
 
@@ -384,13 +385,19 @@ it('logs a bug in its periodic work, and goes on', async () => {
   expect(await register(controller, 2)).toBeGreaterThan(0)
 })
 
-describe('ensureTopic', () => {
+describe('ensureTopicRequest', () => {
+  async function create(controller: Controller, name: string, config: Record<string, string>) {
+    const request = ensureTopicRequest(name, new BrokerSettings(new Map(Object.entries(config))))
+    const { topics } = await controller.submit(controllerRequests.createTopics, request)
+    return errorName(topics[0]?.errorCode ?? -1)
+  }
+
   it('creates the offsets topic in its own shape, once', async () => {
     const config = { 'offsets.topic.replication.factor': '1', 'offsets.topic.num.partitions': '7' }
     const { controller, quorum } = await active(config)
     const name = '__consumer_offsets'
-    const codes = await Promise.all([controller.ensureTopic(name), controller.ensureTopic(name)])
-    expect(codes).toEqual([0, 0])
+    const codes = await Promise.all([1, 2].map(() => create(controller, name, config)))
+    expect(codes).toEqual(['NONE', 'TOPIC_ALREADY_EXISTS'])
     const { image } = quorum.loader
     expect(image.topics.byName(name)?.partitions).toHaveLength(7)
     expect(Object.fromEntries(image.configs.ofTopic(name))).toEqual({
@@ -402,11 +409,9 @@ describe('ensureTopic', () => {
 
   it('creates other topics with the defaults of the broker, and answers with the error', async () => {
     const { controller, quorum } = await active({ 'num.partitions': '3' })
-    expect(await controller.ensureTopic('orders')).toBe(0)
+    expect(await create(controller, 'orders', {})).toBe('NONE')
     expect(quorum.loader.image.topics.byName('orders')?.partitions).toHaveLength(3)
-    expect(errorName(await controller.ensureTopic('a/b'))).toBe('INVALID_TOPIC_EXCEPTION')
-    expect(errorName(await controller.ensureTopic('__consumer_offsets'))).toBe(
-      'INVALID_REPLICATION_FACTOR',
-    )
+    expect(await create(controller, 'a/b', {})).toBe('INVALID_TOPIC_EXCEPTION')
+    expect(await create(controller, '__consumer_offsets', {})).toBe('INVALID_REPLICATION_FACTOR')
   })
 })

@@ -29,10 +29,7 @@ import { heartbeat } from './brokers/heartbeat.ts'
 import type { HeartbeatDecision } from './brokers/heartbeat.ts'
 import { PeriodicTasks } from './periodic-tasks-driver.ts'
 import { checkImage } from './invariants.ts'
-import { ensureTopicRequest } from './topics/create-topics.ts'
-import type { TopicSize } from './topics/create-topics.ts'
 import { missesLastLeader } from './brokers/leaderships.ts'
-import { controllerRequests } from './requests.ts'
 
 /** The principal logged for requests that come from no client. */
 const BROKER = 'broker'
@@ -274,18 +271,6 @@ export class Controller implements ClusterController {
     })
     tasks.completeRemovals()
     return answer.finally(() => sessions.onHeartbeatAnswered(process))
-  }
-
-  async ensureTopic(
-    name: string,
-    configs?: Readonly<Record<string, string>>,
-    size?: TopicSize,
-  ): Promise<number> {
-    const settings = this.#leadership?.active.settings ?? this.#options.broker
-    const request = ensureTopicRequest(name, settings, configs, size)
-    const { topics } = await this.submit(controllerRequests.createTopics, request)
-    const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
-    return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
   }
 
   #run<T, D extends Decision<T>>(operation: Operation<T, D>): Promise<T> {

@@ -94,8 +94,11 @@ export interface ControllerContext {
 export interface RequestInfo {
   readonly apiVersion: number
   /** Who asks. A node's own requests have no client address. */
-  readonly session: Pick<Session, 'principal'> & Partial<Pick<Session, 'clientHost'>>
+  readonly session: Pick<Session, 'principal'> &
+    Partial<Pick<Session, 'clientHost' | 'claimedUser'>>
   readonly clientId?: string
+  /** The client id of the broker that has forwarded the request in an Envelope. */
+  readonly forwardedBy?: string
   /** The client has sent the request to a controller's listener, so no broker has checked it. */
   readonly isDirectToController?: boolean
   /** Charges partitions to the client's mutation quota. False: refuse them. Absent: no quota. */

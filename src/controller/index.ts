@@ -3,11 +3,10 @@ export type {
   ControllerDeps,
   ControllerOptions,
 } from './active-controller-driver.ts'
-export type { ClusterController, ControllerRequest } from './requests.ts'
+export type { ClusterController, ControllerRequest, TopicCreator } from './requests.ts'
 export { Controller } from './controller-driver.ts'
 export type { RequestInfo, RequestOf, ResponseOf } from './decision.ts'
 export { ensureTopicRequest } from './topics/create-topics.ts'
-export type { TopicSize } from './topics/create-topics.ts'
 export { controllerRequests } from './requests.ts'
 export { leadsAnything } from './brokers/leaderships.ts'
 export { placeReplicas } from './topics/placement.ts'

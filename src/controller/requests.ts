@@ -108,14 +108,22 @@ export interface ClusterController {
   brokerHeartbeat(
     request: RequestOf<typeof BrokerHeartbeatRequest>,
   ): Promise<ResponseOf<typeof BrokerHeartbeatResponse>>
+}
 
+interface TopicWish {
+  readonly configs?: Readonly<Record<string, string>>
+  readonly size?: TopicSize
+  /** The request of the client that needs the topic. The log names that client. */
+  readonly causedBy?: RequestInfo | null
+  /** The caller tries other configs after INVALID_CONFIG, so that refusal is not logged. */
+  readonly mayRefuseConfigs?: boolean
+}
+
+/** The controller as a broker sees it. */
+export interface TopicCreator extends ClusterController {
   /**
-   * Creates an internal or auto-created topic if it is missing. Resolves with an error code, which
-   * is 0 if the topic already existed.
+   * Creates an internal or auto-created topic if it is missing, with the broker's own rights.
+   * Resolves with an error code, which is 0 if the topic already existed.
    */
-  ensureTopic(
-    name: string,
-    configs?: Readonly<Record<string, string>>,
-    size?: TopicSize,
-  ): Promise<number>
+  readonly ensureTopic: (name: string, wish?: TopicWish) => Promise<number>
 }

@@ -9,6 +9,11 @@ export interface HttpCaller {
   readonly session: Session
   /** Null on a node without an authorizer. */
   readonly access: Access | null
+  /**
+   * Set where a node with an authorizer serves the route without a login. Then only the part of the
+   * answer that needs one depends on the caller. `missing`: the port would not admit this caller.
+   */
+  readonly login?: 'given' | 'missing'
   /** For long responses: whether the same request would still be let in. */
   readonly isStillAdmitted?: () => Promise<boolean>
 }

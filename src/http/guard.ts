@@ -5,6 +5,7 @@
 import { isLoopback, LogLimiter, sleep } from '../io/index.ts'
 import type { HttpHandler, HttpPeer, Io } from '../io/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
+import { anonymousSession } from '../security/index.ts'
 import {
   isConsolePath,
   refusalOf,
@@ -35,6 +36,7 @@ export interface GuardOptions extends HostRules {
 
 const OPEN_PATHS = pathsFor('anybody')
 const LOGIN_PATHS = pathsFor('login')
+const OPTIONAL_LOGIN_PATHS = ROUTES.filter((route) => route.usesLogin).map(({ path }) => path)
 const UNKNOWN_PEER: HttpPeer = { host: '', isTls: false, certificate: null }
 const LOG_EVERY_MS = 60_000
 const HOW_TO_GET_IN =
@@ -80,9 +82,17 @@ export class HttpGuard {
       const foreign = whyForeignHost(options, url) ?? whyForeignOrigin(request, url)
       if (foreign !== null) return refuse(foreign)
     }
-    if (!asksWho) return routes(request, null)
+    // The router decodes a path, so one with an escape may be any route.
+    const mayUseLogin = OPTIONAL_LOGIN_PATHS.includes(url.pathname) || url.pathname.includes('%')
+    const usesLogin = options.authorizer !== null && mayUseLogin
+    if (!asksWho && !usesLogin) return routes(request, null)
     const admit = () => this.#admit(request.headers.get('authorization'), peer, url.pathname)
     const visitor = await admit()
+    if (!asksWho) {
+      if (!(visitor instanceof Response)) return routes(request, { ...visitor, login: 'given' })
+      const nobody = httpCallerOf(anonymousSession('HTTP', peer.host), options.authorizer)
+      return routes(request, { ...nobody, login: 'missing' })
+    }
     if (visitor instanceof Response) return visitor
     const isStillAdmitted = async () => !((await admit()) instanceof Response)
     return routes(request, { ...visitor, isStillAdmitted })

@@ -4,6 +4,7 @@ import { TimeSlice, openFilesMax } from '../io/index.ts'
 import type { Clock } from '../io/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
+import type { Right } from '../security/acls/index.ts'
 import { seesTopic } from './access.ts'
 import type { HttpCaller } from './access.ts'
 import type {
@@ -21,6 +22,7 @@ export function nodeReport(node: ServedNode, visitor: HttpCaller | null): NodeRe
   return {
     clusterId,
     nodeId,
+    advertised: node.advertised,
     version: manifest.version,
     nodeVersion: process.version,
     nowMs: node.clock.wallMs(),
@@ -161,10 +163,26 @@ const ABOUT_NODES = /^(broker|controller|quorum)\./
 
 /** Other events may name anything in their text, so only those who administer the cluster see them. */
 export function seesEvent(visitor: HttpCaller | null, { event, fields }: NodeEvent): boolean {
-  if (ABOUT_NODES.test(event)) return true
-  const { partition } = fields
+  if (event.startsWith('change.')) {
+    const right = rightToSee(event, fields)
+    return (
+      visitor?.login !== 'missing' && visitor?.access?.isAuthorizedUnaudited(...right) !== false
+    )
+  }
+  if (ABOUT_NODES.test(event) || visitor?.login !== undefined) return true
+  const { partition, resource } = fields
   if (typeof partition === 'string') return seesTopic(visitor, partition.replace(/-\d+$/, ''))
+  if (event.startsWith('topic.')) return seesTopic(visitor, String(resource))
   return visitor?.access?.isAuthorizedUnaudited('ALTER', 'CLUSTER') !== false
+}
+
+/** The right with which Kafka's protocol describes what a change is about. */
+function rightToSee(event: string, { resourceType, resource }: NodeEvent['fields']): Right {
+  const hasValues = event === 'change.config' || event === 'change.quota'
+  const operation = hasValues ? 'DESCRIBE_CONFIGS' : 'DESCRIBE'
+  if (resourceType !== 'topic' && resourceType !== 'group') return [operation, 'CLUSTER']
+  if (typeof resource !== 'string') return ['ALTER', 'CLUSTER']
+  return [operation, resourceType === 'topic' ? 'TOPIC' : 'GROUP', resource]
 }
 
 /** Encodes the items into chunks, one for each turn of the event loop. */

@@ -7,6 +7,8 @@ import type { SeenCertificate } from '../security/risks/index.ts'
 export interface NodeReport {
   readonly clusterId: string
   readonly nodeId: number
+  /** Where it tells clients that it listens. Older nodes do not send this field. */
+  readonly advertised?: readonly { host: string; port: number }[]
   /** The version of Highwater. */
   readonly version: string
   readonly nodeVersion: string

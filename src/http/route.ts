@@ -15,6 +15,7 @@ import type { TopicsVersion } from './topics-version.ts'
 export interface ServedNode {
   readonly clusterId: string
   readonly nodeId: number
+  readonly advertised: ReadonlyArray<{ host: string; port: number }>
   readonly clock: Clock
   readonly metrics: Metrics
   readonly logs: LogManager
@@ -101,6 +102,8 @@ export interface Call<Query extends string> {
 interface RouteSpec<Query extends string> {
   /** The caller must meet all of these. */
   readonly who: readonly [Who, ...Who[]]
+  /** With an authorizer, a part of the answer needs a login on loopback too. */
+  readonly usesLogin?: boolean
   /** Describes the answer in docs/reference/http.md, which also shows the interfaces that it names. */
   readonly doc: string
   /** The meaning of each query parameter. */

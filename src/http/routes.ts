@@ -99,13 +99,22 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/api/events', {
     who: ['reader'],
-    query: { after: 'only events with a higher `number`; 400 if it is no integer' },
-    doc: "`{events}`: the node's recent [notable events](log-events.md), oldest first, each as a `NodeEvent`. The caller's rights filter the list.",
-    answer({ node, query, visitor }): { events: NodeEvent[] } | Response {
+    usesLogin: true,
+    query: {
+      after: 'only events with a higher `number`; 400 if it is no integer',
+      login: '`true` gives 401 instead of a list without the changes',
+    },
+    doc: "`{events}`: the node's recent [notable events](log-events.md), oldest first, each as a `NodeEvent`. The caller's rights filter the list. With an authorizer, [changes](../operations/logs.md#who-changed-what) need a login on loopback too, and without one the answer has `changesHidden: true`.",
+    answer({ node, query, visitor }): { events: NodeEvent[]; changesHidden?: true } | Response {
       const after = Number(query('after')?.[0] ?? 0)
       if (!Number.isInteger(after))
         return errorResponse(400, 'Cannot read after: wanted the number of an event')
-      return { events: node.events(after).filter((event) => seesEvent(visitor, event)) }
+      if (visitor?.login === 'missing' && query('login')?.[0] === 'true') {
+        const error = 'Cannot show changes: log in as a user with DESCRIBE on the cluster'
+        return errorResponse(401, error, { 'WWW-Authenticate': 'Basic realm="Highwater"' })
+      }
+      const events = node.events(after).filter((event) => seesEvent(visitor, event))
+      return { events, ...(visitor?.login === 'missing' && { changesHidden: true }) }
     },
   }),
   post('/api/flush', {

@@ -21,6 +21,7 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     archiverReport: async () => null,
     certificates: () => [],
     saturation: () => [],
+    advertised: [],
     refusedWrites: () => [],
     events: () => [],
     whyNotReady: () => null,

@@ -7,9 +7,9 @@ export const ROOT_LOGGER = 'root'
 
 /** An event belongs to the logger that its name begins with. `npm run docs` checks this list. */
 export const LOGGERS: readonly string[] = `
-  ${ROOT_LOGGER} acl authorizer backup broker config connection console controller coordinator disk
-  envelope feature group http isr listener log network node partition quorum registry replica
-  request sasl security share tls transaction`
+  ${ROOT_LOGGER} acl authorizer backup broker change config connection console controller coordinator
+  disk envelope feature group http isr listener log network node partition quorum registry replica
+  request sasl security share tls topic transaction`
   .trim()
   .split(/\s+/)
 

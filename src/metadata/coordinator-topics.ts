@@ -5,8 +5,16 @@
 import { INT32_MIN } from '../base/index.ts'
 import type { BrokerSettings } from './configs/broker-settings.ts'
 
-export interface CoordinatorTopic {
+/** A topic that the brokers create for themselves. */
+export interface InternalTopic {
   readonly name: string
+  /** What cannot work without it. */
+  readonly feature: string
+  /** The setting that gives its replication factor. */
+  readonly replicationKey: string
+}
+
+export interface CoordinatorTopic extends InternalTopic {
   /** How FindCoordinator asks for this coordinator. */
   readonly keyType: number
   /** How the topic is created (AutoTopicCreationManager in Apache Kafka). */
@@ -33,6 +41,8 @@ export const SCHEMAS_TOPIC = '_schemas'
 export const coordinatorTopics = {
   group: {
     name: OFFSETS_TOPIC,
+    feature: 'groups and their offsets',
+    replicationKey: 'offsets.topic.replication.factor',
     keyType: 0,
     layout: (settings) => ({
       partitionCount: settings.get('offsets.topic.num.partitions'),
@@ -46,6 +56,8 @@ export const coordinatorTopics = {
   },
   'transactional id': {
     name: TRANSACTIONS_TOPIC,
+    feature: 'transactions',
+    replicationKey: 'transaction.state.log.replication.factor',
     keyType: 1,
     layout: (settings) => ({
       partitionCount: settings.get('transaction.state.log.num.partitions'),
@@ -61,6 +73,8 @@ export const coordinatorTopics = {
   },
   'share partition': {
     name: SHARE_STATE_TOPIC,
+    feature: 'share groups and job queues',
+    replicationKey: 'share.coordinator.state.topic.replication.factor',
     keyType: 2,
     layout: (settings) => ({
       partitionCount: settings.get('share.coordinator.state.topic.num.partitions'),
@@ -82,6 +96,15 @@ export const coordinatorTopics = {
 export const COORDINATOR_TOPICS: readonly string[] = Object.values(coordinatorTopics).map(
   ({ name }) => name,
 )
+
+export const INTERNAL_TOPICS: readonly InternalTopic[] = [
+  ...Object.values(coordinatorTopics),
+  {
+    name: SCHEMAS_TOPIC,
+    feature: 'the schema registry',
+    replicationKey: coordinatorTopics.group.replicationKey,
+  },
+]
 
 /** Java's `String.hashCode`, an int32, over UTF-16 code units. */
 export function javaStringHash(text: string): number {

@@ -104,6 +104,7 @@ export {
   coordinatorPartition,
   coordinatorTopics,
   javaStringHash,
+  INTERNAL_TOPICS,
   OFFSETS_TOPIC,
   SCHEMAS_TOPIC,
   SHARE_STATE_TOPIC,

@@ -128,6 +128,7 @@ function servedNode(
   const { io, config, identity, logs, metadata, membership, security } = core
   const node: ServedNode = {
     ...identity,
+    advertised: config.listeners.advertised.map(({ host, port }) => ({ host, port })),
     clock: io.clock,
     metrics: io.telemetry.metrics,
     logs,

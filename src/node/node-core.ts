@@ -21,6 +21,7 @@ import type { Leadership } from './cluster/metadata-quorum.ts'
 import type { SickDisks } from './cluster/sick-disks.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { TopicPolicies } from './config/topic-policies.ts'
+import type { ChangeLog } from './reports/change-log.ts'
 import type { Identity } from './storage/identity.ts'
 import type { LastRun } from './storage/last-run.ts'
 import type { Teardown } from './teardown.ts'
@@ -53,6 +54,7 @@ export interface NodeCore {
   readonly quorum: Quorum
   /** The local controller. It is never active on a node without the controller role. */
   readonly controller: Controller
+  readonly changes: ChangeLog
   readonly authorizer: Authorizer | null
   readonly quotas: QuotaManager
   readonly leadership: Leadership

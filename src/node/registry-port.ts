@@ -1,6 +1,6 @@
 /** Connects the room `registry` to a broker. Nothing of that room is loaded before the first request. */
 import { present } from '../base/index.ts'
-import type { ClusterController } from '../controller/index.ts'
+import type { TopicCreator } from '../controller/index.ts'
 import { servePlainHttp } from '../io/index.ts'
 import type { HttpServer } from '../io/index.ts'
 import { AppendAtEndClient } from '../partition-leader/index.ts'
@@ -22,7 +22,7 @@ export interface RegistryPort {
 /** Only binds the port, so that a taken one stops the start early. */
 export async function openRegistryPort(
   core: NodeCore,
-  controller: ClusterController,
+  controller: TopicCreator,
   serving: Promise<void>,
 ): Promise<RegistryPort | null> {
   const { io, config, security, teardown } = core
@@ -46,7 +46,7 @@ export async function openRegistryPort(
 
 async function load(
   core: NodeCore,
-  controller: ClusterController,
+  controller: TopicCreator,
   server: HttpServer,
   tls: ListenerTls | null,
   stopping: AbortSignal,
@@ -73,7 +73,10 @@ async function load(
       settings: () => metadata.settings,
       flushesBeforeAck: (topic, partition) =>
         policies.of(metadata.image, metadata.settings, topic, partition).log.flushBeforeAck,
-      createTopic: (...topic) => controller.ensureTopic(...topic),
+      createTopic: (name, configs, size) => {
+        const mayRefuseConfigs = 'flush.before.ack' in configs
+        return controller.ensureTopic(name, { configs, size, mayRefuseConfigs })
+      },
       storeSetting: (...setting) => storeSetting(controller, String(identity.nodeId), ...setting),
     },
     door: {

@@ -50,7 +50,6 @@ import type { ConsoleUsers } from './console-users.ts'
 import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import { RemovalFlushes } from './cluster/removal-flushes.ts'
-import type { RemoteController } from './remote/remote-controller.ts'
 import {
   declareLostReplicas,
   removeDeletedTopics,
@@ -210,7 +209,7 @@ async function leave(
 
 function makeBroker(
   core: NodeCore,
-  controller: RemoteController,
+  controller: ClusterAccess['controller'],
   voters: QuorumAdmin,
   lifecycle: BrokerLifecycle,
   cordon: BrokerCordon,
@@ -275,7 +274,7 @@ function makeBroker(
   core.teardown.push(() => shareStates.close())
   const deadLetterProducer = new DeadLetterProducer(
     node,
-    (name, configs) => controller.ensureTopic(name, configs),
+    (name, configs) => controller.ensureTopic(name, { configs }),
     (brokerId) => connectTo(core, brokerId, 'dead-letters'),
   )
   const readCache = new ReadCache(

@@ -50,6 +50,7 @@ import { openHttp, urlsOf } from './http-port.ts'
 import type { Membership, NodeCore, RunningNode } from './node-core.ts'
 import { openClusterAccess } from './remote/cluster-access.ts'
 import type { ClusterAccess } from './remote/cluster-access.ts'
+import { ChangeLog } from './reports/change-log.ts'
 import { EventLog } from './reports/event-log.ts'
 import { LogAllowances } from './reports/log-allowances.ts'
 import { reportWhileWaiting, waitingReason } from './reports/waiting.ts'
@@ -325,6 +326,9 @@ async function startCore(
     bootstrap: readBootstrapRecords(io.disk, config.metadataLogDir),
   })
   teardown.push(() => controller.resign())
+  const changes = new ChangeLog(io, identity.nodeId, () => metadata.image)
+  teardown.push(() => changes.flush())
+  const authorizer = startAuthorizer(io, config, metadata, quorum)
   const services: NodeServices = {
     io,
     ...identity,
@@ -334,9 +338,9 @@ async function startCore(
     },
     brokerSettings: () => metadata.settings,
     image: () => metadata.image,
-    controller,
+    controller: changes.over(controller, authorizer),
     quotas: new QuotaManager(metadata),
-    authorizer: startAuthorizer(io, config, metadata, quorum),
+    authorizer,
     quorum,
     probeDisks: () => sickDisks.report(),
     servedApis: controllerHandlers,
@@ -352,7 +356,8 @@ async function startCore(
     policies,
     controller,
     quotas: services.quotas,
-    authorizer: services.authorizer,
+    changes,
+    authorizer,
     server,
     teardown,
     membership,

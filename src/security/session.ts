@@ -22,6 +22,8 @@ export interface Session {
   readonly authMethod: AuthMethod
   /** Wall-clock time from which the client must authenticate again; Infinity for never. */
   readonly expiresAtMs: number
+  /** The user for whom a console says it acts, where no node can check that. Only for the log. */
+  readonly claimedUser?: Pick<Session, 'principal' | 'clientHost'>
 }
 
 /** The principal of a client that has proven nothing. */

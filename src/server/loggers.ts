@@ -27,6 +27,7 @@ interface ValidationError {
 }
 
 const ACCEPTED = { code: errorCodes.NONE, message: null }
+const CLIENT_ID_LENGTH_MAX = 255
 const SET = 0
 const DELETE = 1
 
@@ -52,7 +53,7 @@ export function describeLoggers(
 export async function alterWithLoggers(
   services: NodeServices,
   request: Request,
-  { session }: RequestContext,
+  context: RequestContext,
   alterOtherResources: (remainingRequest: Request) => Response | Promise<Response>,
 ): Promise<Response> {
   const loggers = request.resources.filter(isLoggerResource)
@@ -62,8 +63,7 @@ export async function alterWithLoggers(
   const loggerResponses = loggers.map((resource) => {
     const { resourceType, resourceName, configs } = resource
     const error = validateResource(resource, services.nodeId, isDuplicate)
-    if (error === null && !request.validateOnly)
-      applyLevelChanges(services, configs, session.principal)
+    if (error === null && !request.validateOnly) applyLevelChanges(services, configs, context)
     return { resourceType, resourceName, ...errorFields(error ?? ACCEPTED) }
   })
   const resources = request.resources.filter((resource) => !isLoggerResource(resource))
@@ -117,8 +117,10 @@ function validateChange({ name, configOperation, value }: Change): ValidationErr
 function applyLevelChanges(
   { io }: NodeServices,
   changes: readonly Change[],
-  principal: string,
+  { session, clientId: wholeId }: RequestContext,
 ): void {
+  const { principal, clientHost: host } = session
+  const clientId = wholeId.slice(0, CLIENT_ID_LENGTH_MAX)
   const logLevels = levelsOf(io)
   if (changes.length === 0) return
   const descriptions = changes.map(({ name, configOperation, value }) =>
@@ -126,7 +128,7 @@ function applyLevelChanges(
   )
   const message = `${JSON.stringify(principal)} sets the log level of ${descriptions.join(', ')}`
   const logChange = (): void =>
-    io.telemetry.log('warn', 'config.log_levels', message, { principal })
+    io.telemetry.log('warn', 'config.log_levels', message, { principal, clientId, host })
   // Log the change if either the old or the new level allows it, so that the log explains why later
   // messages are missing.
   const isEnabledAtOldLevel = logLevels.isEnabled('warn', 'config')

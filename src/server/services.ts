@@ -1,6 +1,6 @@
 /** The interfaces through which API handlers reach the rest of the node. */
 import type { BufferPool } from '../base/index.ts'
-import type { ClusterController, RequestInfo } from '../controller/index.ts'
+import type { ClusterController, RequestInfo, TopicCreator } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { ShareCoordinator, ShareStateRpcs } from '../coordinators/share-state/index.ts'
@@ -128,6 +128,7 @@ export interface QuorumAdmin {
 
 /** The services for requests that arrive on a broker listener. */
 export interface Broker extends NodeServices {
+  readonly controller: TopicCreator
   readonly quorumAdmin: QuorumAdmin
   readonly logs: LogManager
   readonly readCache: ReadCache

@@ -1,6 +1,7 @@
 /** What each log event means. It is kept here so that a node need not load it. */
 import type { LogLevel } from '../../src/io/index.ts'
 import type { BrokerChange } from '../../src/node/reports/cluster-events.ts'
+import type { ChangeKind } from '../../src/node/reports/changes.ts'
 import type { Role } from '../../src/quorum/core/state.ts'
 import type { IsrProposal } from '../../src/replication/leader/isr.ts'
 import type { FrameProblem } from '../../src/rpc/index.ts'
@@ -9,6 +10,7 @@ import type { FrameProblem } from '../../src/rpc/index.ts'
 export type Meaning = readonly [meaning: string, action?: string]
 
 const RECOVERY = '[recovery](../operations/recovery.md)'
+const WHO_CHANGED = '[Who changed what](../operations/logs.md#who-changed-what) has the fields.'
 const BUG = 'Report it as a bug, with the line.'
 const CHECK_DISK = 'Check the disk for the error in the message.'
 const FREE_SPACE = 'Free space on that disk.'
@@ -547,6 +549,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Correct them before the old ones expire or the node restarts.',
   ],
   'tls.reloaded': ['A listener uses new certificates or TLS settings for new connections.'],
+  'topic.not_created': [
+    'The controller refuses an internal topic, or one that is created automatically. If too few brokers are the cause, `setting` names the replication factor.',
+    'Start more brokers, or change what the message names. Clients go on by themselves then.',
+  ],
   'transaction.ids.expired': [
     'The coordinator deleted transactional ids that were unused for `transactional.id.expiration.ms`.',
   ],
@@ -584,6 +590,13 @@ export const FAMILIES: Readonly<Record<string, Family<string>>> = {
     ],
     unregistered: [['info'], 'A broker was removed from the cluster.'],
   } satisfies Family<BrokerChange>,
+  'change.*': {
+    topic: [['info'], `A topic was created, deleted, grown or reassigned. ${WHO_CHANGED}`],
+    config: [['info'], 'Settings of a topic, a group or a broker were changed.'],
+    acl: [['info'], 'An ACL was created or deleted.'],
+    user: [['info'], "A user's SCRAM password was set or deleted."],
+    quota: [['info'], 'The quotas of a user, a client id or an address were changed.'],
+  } satisfies Family<ChangeKind>,
   'connection.bad_input.*': {
     http: [['warn'], 'Somebody sent HTTP to a Kafka port.', 'Point it at the HTTP port.'],
     tls: [

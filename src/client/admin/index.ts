@@ -113,6 +113,7 @@ export {
   createTopics,
   createTopicWithOthers,
   deleteTopics,
+  missingTopics,
 } from './topics.ts'
 export type { CreatedTopic, NewTopic } from './topics.ts'
 export { plainSetting, readableSetting, unitOfSetting } from './units.ts'

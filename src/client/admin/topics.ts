@@ -150,3 +150,14 @@ export async function addPartitions(
   })
   return results
 }
+
+/** Those of `names` that do not exist. One that the user may not describe is not among them. */
+export async function missingTopics(
+  client: ClusterClient,
+  names: readonly string[],
+): Promise<string[]> {
+  const { topics } = await client.metadata(names)
+  return topics.flatMap(({ name, errorCode }) =>
+    name !== null && errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION ? [name] : [],
+  )
+}

@@ -153,17 +153,35 @@ export interface EventOfNode extends NodeEvent {
   readonly node: string
 }
 
-/** A node's recent events, oldest first. Throws UnreachableError. */
+interface EventList {
+  readonly events: readonly NodeEvent[]
+  readonly changesHidden?: boolean
+}
+
+/**
+ * A node's recent events, oldest first. Throws UnreachableError.
+ *
+ * @param onChangesHidden if given, it logs in where only the changes need that, and is called if it cannot
+ */
 export async function readEvents(
   fetchJson: FetchJson,
   address: HttpAddress,
   timeoutMs: number,
+  onChangesHidden?: (error: Error) => void,
 ): Promise<EventOfNode[]> {
   const node = formatAddress(address)
-  const { events } = (await getJson(fetchJson, address, '/api/events', timeoutMs)) as {
-    readonly events: readonly NodeEvent[]
+  const read = async (query: string) =>
+    (await getJson(fetchJson, address, `/api/events${query}`, timeoutMs)) as EventList
+  let list = await read('')
+  if (list.changesHidden === true && onChangesHidden !== undefined) {
+    try {
+      list = await read('?login=true')
+    } catch (error) {
+      if (!(error instanceof UnreachableError)) throw error
+      onChangesHidden(error)
+    }
   }
-  return events.map((event) => ({ ...event, node }))
+  return list.events.map((event) => ({ ...event, node }))
 }
 
 /** Throws UnreachableError. */

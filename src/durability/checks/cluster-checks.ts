@@ -1,6 +1,6 @@
 /** Checks on the cluster as a whole: controllers, racks, clocks and configuration. Pure. */
 import { timingOf } from '../../liveness/index.ts'
-import { BrokerSettings } from '../../metadata/index.ts'
+import { BrokerSettings, OFFSETS_TOPIC, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import type { BrokerFacts, ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -9,6 +9,7 @@ import { settingText } from '../facts/topic-facts.ts'
 export function checkCluster(facts: ClusterFacts): Finding[] {
   return [
     ...whoIsThere(facts),
+    ...uncreatableTopics(facts),
     ...quorum(facts),
     ...racks(facts),
     ...agreement(facts),
@@ -44,6 +45,34 @@ function whoIsThere({ health }: ClusterFacts): Finding[] {
         severity: 'critical',
         problem: 'These voters of the quorum no longer fetch the metadata log',
         advice: "Bring them back, or remove them: 'highwater quorum remove-voter'",
+      },
+    ),
+  ]
+}
+
+function uncreatableTopics({ uncreatable = [] }: ClusterFacts): Finding[] {
+  const unused = uncreatable.filter(({ isWanted }) => !isWanted)
+  // Many clusters never use transactions or share groups. Nearly all use groups, and a registry is on by choice.
+  const isNeeded = unused.some(({ topic }) => topic === OFFSETS_TOPIC || topic === SCHEMAS_TOPIC)
+  return [
+    ...findingOf(
+      uncreatable.filter(({ isWanted }) => isWanted).map(({ reason }) => reason),
+      {
+        check: 'topics-not-created',
+        severity: 'critical',
+        problem:
+          'In the last ten minutes the brokers needed these topics, and could not create them',
+        advice: "Do what each line says. A setting in a node's file needs a restart of that node",
+      },
+    ),
+    ...findingOf(
+      unused.map(({ reason }) => reason),
+      {
+        check: 'internal-topics-need-brokers',
+        severity: isNeeded ? 'warning' : 'note',
+        problem: 'These internal topics cannot be created, so what needs them will not work',
+        advice:
+          "Start more brokers, or lower these settings in the brokers' files and restart them",
       },
     ),
   ]

@@ -43,6 +43,15 @@ export interface Deletion {
   readonly agoMs: number
 }
 
+/** A missing topic that the brokers cannot create. */
+export interface Uncreatable {
+  readonly topic: string
+  /** Names the topic and the setting. */
+  readonly reason: string
+  /** A broker has tried lately. Otherwise only its settings show that it would fail. */
+  readonly isWanted: boolean
+}
+
 /** The input of the doctor's checks. */
 export interface ClusterFacts {
   readonly health: Health
@@ -74,6 +83,8 @@ export interface ClusterFacts {
   readonly security?: SecurityFacts
   /** Missing if only the cheap facts were gathered. */
   readonly ineffective?: readonly IneffectiveSetting[]
+  /** Missing if only the cheap facts were gathered. */
+  readonly uncreatable?: readonly Uncreatable[]
   /** The wall clock of the machine that runs the checks. */
   readonly nowMs: number
   /** What could not be looked at, and why. */

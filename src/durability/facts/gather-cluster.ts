@@ -29,6 +29,7 @@ import { gatherIneffective } from './gather-ineffective.ts'
 import { gatherReadings } from './gather-readings.ts'
 import { gatherSecurity } from './gather-security.ts'
 import { gatherTopics } from './gather-topics.ts'
+import { gatherUncreatable, INTERNAL_TOPIC_KEYS } from './gather-uncreatable.ts'
 import { agesOut } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
@@ -75,6 +76,7 @@ export async function gatherCluster(
     exposure,
     security: await gatherSecurity(client, setup.brokers, unknown),
     ineffective: await gatherIneffective(client, setup, unknown),
+    uncreatable: await gatherUncreatable(client, setup, unknown),
     unknown,
   }
 }
@@ -179,7 +181,11 @@ async function brokerFacts(
   return {
     ...broker,
     settings: await ask('Configuration', async () =>
-      brokerSettings(await client.node(id), id, [...SHARED_KEYS, ...DETECTOR_KEYS]),
+      brokerSettings(await client.node(id), id, [
+        ...SHARED_KEYS,
+        ...DETECTOR_KEYS,
+        ...INTERNAL_TOPIC_KEYS,
+      ]),
     ),
     logDirs: await ask('Log directories', () => describeLogDirs(client, id, [])),
     http: http ?? null,

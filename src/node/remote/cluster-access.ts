@@ -1,3 +1,4 @@
+import type { TopicCreator } from '../../controller/index.ts'
 import {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
@@ -12,10 +13,11 @@ import type { NodeCore } from '../node-core.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import { Forwarder } from './forwarder.ts'
 import { RemoteController } from './remote-controller.ts'
+import { topicCreator } from './topic-creator.ts'
 
 /** This node's clients for the active controller and the quorum leader. */
 export interface ClusterAccess {
-  readonly controller: RemoteController
+  readonly controller: TopicCreator & Pick<RemoteController, 'lacksAuthorizer'>
   readonly voters: RemoteQuorum
 }
 
@@ -24,7 +26,7 @@ export interface ClusterAccess {
  * delay each other.
  */
 export function openClusterAccess(core: NodeCore): ClusterAccess {
-  const { io, identity, quorum, controller, metadata, membership, teardown } = core
+  const { io, identity, quorum, controller, metadata, membership, teardown, changes } = core
   const channel = (): ControllerChannel => {
     const leader = (): KnownLeader => quorum.leader
     return new ControllerChannel({
@@ -45,13 +47,19 @@ export function openClusterAccess(core: NodeCore): ClusterAccess {
     membership.lifecycle?.beat()
   }
   const forwarder = new Forwarder(channels.forwarding, () => controller.isActive)
+  const remote = new RemoteController({ ...channels, forwarder, local: controller })
+  const settings = () => metadata.settings
   return {
-    controller: new RemoteController({
-      ...channels,
-      forwarder,
-      local: controller,
-      settings: () => metadata.settings,
-    }),
+    controller: {
+      registerBroker: remote.registerBroker,
+      brokerHeartbeat: remote.brokerHeartbeat,
+      lacksAuthorizer: () => remote.lacksAuthorizer(),
+      ensureTopic: topicCreator({ io, local: controller, remote, changes, settings }),
+      submit(what, request, by) {
+        const answer = remote.submit(what, request, by)
+        return by === undefined ? answer : changes.watch(what, request, answer, { by })
+      },
+    },
     voters: new RemoteQuorum(quorum, forwarder),
   }
 }

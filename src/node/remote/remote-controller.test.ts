@@ -7,6 +7,8 @@ import type { ControllerChannel } from './controller-channel.ts'
 import { Forwarder } from './forwarder.ts'
 import { RemoteController } from './remote-controller.ts'
 import type { RemoteControllerOptions } from './remote-controller.ts'
+import { topicCreator } from './topic-creator.ts'
+import type { TopicCreatorOptions } from './topic-creator.ts'
 
 const answer = (errorCode: number) => ({
   topics: [{ name: 't', errorCode, errorMessage: null, configs: [] }],
@@ -17,21 +19,24 @@ const answer = (errorCode: number) => ({
  * its leadership during the request.
  */
 async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> {
+  const local = { isActive: true, submit: () => Promise.resolve(answer(errorCodes.NOT_CONTROLLER)) }
   const controller = new RemoteController({
-    local: {
-      isActive: true,
-      submit: () => Promise.resolve(answer(errorCodes.NOT_CONTROLLER)),
-      ensureTopic: () => Promise.resolve(errorCodes.NOT_CONTROLLER),
-    },
+    local,
     forwarder: new Forwarder({ ask: askSuccessor } as unknown as ControllerChannel, () => true),
-    settings: () => new BrokerSettings(new Map()),
   } as unknown as RemoteControllerOptions)
+  const ensureTopic = topicCreator({
+    io: {},
+    local,
+    remote: controller,
+    changes: { watch: (_what: unknown, _request: unknown, response: unknown) => response },
+    settings: () => new BrokerSettings(new Map()),
+  } as unknown as TopicCreatorOptions)
   const { topics } = await controller.submit(controllerRequests.createTopics, {
     topics: [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
     timeoutMs: 1_000,
     validateOnly: false,
   })
-  return [topics[0]?.errorCode, await controller.ensureTopic('t')]
+  return [topics[0]?.errorCode, await ensureTopic('t')]
 }
 
 test('a request goes to the next controller when the local one loses its leadership', async () => {

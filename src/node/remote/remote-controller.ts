@@ -3,14 +3,7 @@
  * network. Client requests travel in an Envelope with their principal (KIP-590); the node's own
  * requests need none.
  */
-import { controllerRequests, ensureTopicRequest } from '../../controller/index.ts'
-import type {
-  ClusterController,
-  ControllerRequest,
-  RequestInfo,
-  TopicSize,
-} from '../../controller/index.ts'
-import type { BrokerSettings } from '../../metadata/index.ts'
+import type { ClusterController, ControllerRequest, RequestInfo } from '../../controller/index.ts'
 import {
   BrokerHeartbeatRequest,
   BrokerHeartbeatResponse,
@@ -22,7 +15,7 @@ import {
   errorCodes,
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { ANY, hasAuthorizer } from '../../security/acls/index.ts'
+import { ANY } from '../../security/acls/index.ts'
 import { hasNotControllerError } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
@@ -37,7 +30,6 @@ export interface RemoteControllerOptions {
   readonly asking: ControllerChannel
   /** For registration and heartbeats: nothing else may hold them up. */
   readonly lifecycle: ControllerChannel
-  settings(): BrokerSettings
 }
 
 /** Timeout of the node's own requests. It is short because their senders retry. */
@@ -119,34 +111,6 @@ export class RemoteController implements ClusterController {
       through: this.#options.lifecycle,
       here: () => this.#options.local.brokerHeartbeat(body),
     })
-
-  async ensureTopic(
-    name: string,
-    configs?: Readonly<Record<string, string>>,
-    size?: TopicSize,
-  ): Promise<number> {
-    const { local } = this.#options
-    if (local.isActive) {
-      const outcome = await local.ensureTopic(name, configs, size)
-      if (outcome !== errorCodes.NOT_CONTROLLER) return outcome
-    }
-    const request = ensureTopicRequest(name, this.#options.settings(), configs, size)
-    // An Envelope would name an anonymous client. Without one, the node's own principal counts.
-    const asker = hasAuthorizer(this.#options.settings()) ? 'broker' : 'client'
-    // This client id exempts the request from the mutation quota.
-    const info = { ...ITSELF, clientId: `broker-${this.#options.settings().get('node.id')}` }
-    const { topics } = await this.submit(
-      { ...controllerRequests.createTopics, asker },
-      request,
-      info,
-    )
-    const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
-    // The code goes into a Metadata response, where clients retry this one.
-    if (errorCode === errorCodes.REQUEST_TIMED_OUT || errorCode === errorCodes.NOT_CONTROLLER) {
-      return errorCodes.LEADER_NOT_AVAILABLE
-    }
-    return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
-  }
 
   /** True if the active controller is another node and says that it has no authorizer. */
   async lacksAuthorizer(): Promise<boolean> {

@@ -46,7 +46,7 @@ test('a flood hides no other event, no other partition, no loss of data and no a
   for (let count = 0; count < 1_000; count++) {
     telemetry.log('error', 'replica.open.failed', 'flood', { partition: 't-0' })
     telemetry.log('warn', 'log.cut', 'flood')
-    telemetry.log('info', 'controller.wrote', 'audit')
+    telemetry.log('info', 'change.topic', 'audit')
   }
   expect(lines.filter(({ message }) => message === 'flood')).toHaveLength(2 * 51)
   expect(lines.splice(0).filter(({ message }) => message === 'audit')).toHaveLength(1_000)
@@ -54,6 +54,16 @@ test('a flood hides no other event, no other partition, no loss of data and no a
   telemetry.log('error', 'replica.open.failed', 'partition', { partition: 't-1' })
   telemetry.log('warn', 'log.cut', 'data')
   expect(lines.map(({ message }) => message)).toEqual(['event', 'partition', 'data'])
+})
+
+test("a flood of the controller's writes hides no other API and no other principal", () => {
+  const { lines, telemetry } = setUp()
+  const write = (name: string, principal: string) =>
+    telemetry.log('info', 'controller.wrote', 'Wrote', { name, principal })
+  for (let count = 0; count < 1_000; count++) write('CreateTopics', 'User:a')
+  write('UpdateFeatures', 'User:a')
+  write('CreateTopics', 'User:b')
+  expect(lines).toHaveLength(203)
 })
 
 test('a long line counts as several, and one from a limiter as all that it stands for', async () => {

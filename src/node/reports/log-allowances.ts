@@ -24,11 +24,11 @@ const NEWS_MAX = 100_000
 
 /**
  * The audit log: who has changed something, and who was refused. It is written whole. A change needs
- * a right, and refusals have limits of their own, by principal or address, so that nobody can hide
- * those of another.
+ * a right. Changes and refusals have limits of their own, by principal or address, so that nobody can
+ * hide those of another.
  */
 const AUDIT =
-  /^(authorizer\.|(config\.log_levels|console\.change|controller\.wrote|http\.login_failed|sasl\.refused)$)/
+  /^(authorizer\.|change\.|(config\.log_levels|console\.change|http\.login_failed|sasl\.refused)$)/
 
 /** Events that tell what has become of stored data. Each of their messages is news. */
 const ABOUT_DATA =
@@ -37,6 +37,7 @@ const ABOUT_DATA =
 /** Of any other event, the first line about each partition, log dir or broker is news. */
 function newsIn(event: string, message: string, fields: LogFields): string | null {
   if (ABOUT_DATA.test(event)) return message
+  if (event === 'controller.wrote') return `${fields['name']} ${fields['principal']}`
   return (fields['partition'] ?? fields['dir'] ?? fields['broker'])?.toString() ?? null
 }
 

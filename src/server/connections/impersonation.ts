@@ -58,7 +58,7 @@ export function withImpersonation(next: Dispatch, options: ImpersonationOptions)
         // a request that is forwarded in an Envelope (KIP-590).
         const session: Session = canTrustCaller
           ? { ...origin.session, ...user, authMethod: 'envelope' }
-          : origin.session
+          : { ...origin.session, claimedUser: user }
         return next.start(frame, { ...origin, session, httpHandler })
       }
       const actAsUser = decodeActAsUser(frame)

@@ -44,7 +44,8 @@ export function envelope(
       const { apiVersion, clientId } = inner.header
       // Record `envelope` as the authentication method: the broker vouches for the client.
       const session = { ...context.session, principal, clientHost, authMethod: 'envelope' as const }
-      const clientContext = { ...context, apiVersion, clientId: clientId ?? '', session }
+      const forwarded = { apiVersion, clientId: clientId ?? '', forwardedBy: context.clientId }
+      const clientContext = { ...context, ...forwarded, session }
       const responseData = await handleForwarded(services, inner, handler, clientContext)
       if (typeof responseData === 'number') return refuse(responseData)
       return { errorCode: errorCodes.NONE, responseData }

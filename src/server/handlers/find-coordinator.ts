@@ -11,6 +11,7 @@ import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { LeadershipUnconfirmedError } from '../connections/leadership-unconfirmed.ts'
 import { defineHandler } from '../handler.ts'
+import type { RequestContext } from '../handler.ts'
 import { serveAuthorizedItems } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
@@ -39,7 +40,8 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
       ? authContext.runHandler(request)
       : authContext.refuse(request, errorCode)
   },
-  async handle(broker, request, { apiVersion, session, scheduler }) {
+  async handle(broker, request, context) {
+    const { apiVersion, scheduler } = context
     // After COORDINATOR_NOT_AVAILABLE, librdkafka's producer asks the same node twice more, and then
     // hangs: see `connections/hung-producers.ts`. After a disconnect it asks another node.
     const mayHang = apiVersion === LIBRDKAFKA_VERSION && request.keyType === GROUP
@@ -49,7 +51,7 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
     const coordinators = await new Yielder(scheduler).map(keys, (key) =>
       request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
         ? errorResponse(key, errorCodes.INVALID_REQUEST, INVALID_SHARE_KEY_MESSAGE)
-        : lookUpCoordinator(broker, request.keyType, key, session.listenerName),
+        : lookUpCoordinator(broker, request.keyType, key, context),
     )
     if (apiVersion >= BATCHED_SINCE) return { coordinators }
     const [coordinator] = coordinators
@@ -67,8 +69,9 @@ async function lookUpCoordinator(
   broker: Broker,
   keyType: number,
   key: string,
-  listenerName: string,
+  context: RequestContext,
 ): Promise<Coordinator> {
+  const { listenerName } = context.session
   const coordinator = broker.coordinators.find(({ topic }) => topic.keyType === keyType)
   if (coordinator === undefined) {
     const message = `Highwater has coordinators only for groups, transactions and share-partitions, not for key type ${keyType}`
@@ -76,9 +79,13 @@ async function lookUpCoordinator(
   }
   const topic = coordinator.topic.name
   if (broker.image().topics.byName(topic) === undefined) {
-    const errorCode = await broker.controller.ensureTopic(topic)
+    const errorCode = await broker.controller.ensureTopic(topic, { causedBy: context })
     if (errorCode !== 0) {
-      const message = `Cannot create ${topic}: ${errorMessage(errorCode)}`
+      const reason =
+        errorCode === errorCodes.INVALID_REPLICATION_FACTOR
+          ? `there are fewer brokers than ${coordinator.topic.replicationKey}.`
+          : errorMessage(errorCode)
+      const message = `Cannot create ${topic}: ${reason}`
       return errorResponse(key, errorCodes.COORDINATOR_NOT_AVAILABLE, message)
     }
   }

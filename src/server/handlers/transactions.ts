@@ -16,7 +16,7 @@ import type { Access } from '../../security/acls/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { waitForTopicMetadata } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
-import type { Handler } from '../handler.ts'
+import type { Handler, RequestContext } from '../handler.ts'
 import { requireAcl, authorizeGroupRead, authorizeTransactionWrite } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
@@ -105,8 +105,9 @@ export const transactionHandlers: readonly Handler[] = [
       (access, request) =>
         authorizeTransactionWrite(access, request) || authorizeGroupRead(access, request),
     ),
-    async handle(broker, request, { apiVersion }) {
-      await ensureOffsetsTopic(broker)
+    async handle(broker, request, context) {
+      const { apiVersion } = context
+      await ensureOffsetsTopic(broker, context)
       const partition = broker.groups.partitionFor(request.groupId)
       const errors = await broker.transactions.submit(transactionRequests.addPartitionsToTxn, {
         ...request,
@@ -227,8 +228,8 @@ async function addPartitions(broker: Broker, transaction: TransactionRequest, ap
  * `__consumer_offsets` may not exist yet. Creates the topic and waits until it is in this node's
  * metadata, because kafkajs does not retry.
  */
-async function ensureOffsetsTopic(broker: Broker): Promise<void> {
+async function ensureOffsetsTopic(broker: Broker, causedBy: RequestContext): Promise<void> {
   if (broker.image().topics.byName(OFFSETS_TOPIC) !== undefined) return
-  if ((await broker.controller.ensureTopic(OFFSETS_TOPIC)) === 0)
+  if ((await broker.controller.ensureTopic(OFFSETS_TOPIC, { causedBy })) === 0)
     await waitForTopicMetadata(broker, [OFFSETS_TOPIC])
 }

@@ -12,7 +12,7 @@ import {
 import type { QuotaBucket } from '../../security/quotas/index.ts'
 import { classifyCaller } from '../admission/caller.ts'
 import type { RequestContext } from '../handler.ts'
-import type { NodeServices } from '../services.ts'
+import type { Broker, NodeServices } from '../services.ts'
 
 /**
  * From these versions on, clients understand THROTTLING_QUOTA_EXCEEDED. Requests of older versions
@@ -63,15 +63,15 @@ export function submitWithMutationQuota<Request, Response>(
  * quota itself.
  */
 export function ensureTopicWithinQuota(
-  node: NodeServices,
+  node: Broker,
   name: string,
   context: RequestContext,
 ): Promise<number> | number {
   const bucket = mutationBucketOf(node, context)
-  if (bucket === null) return node.controller.ensureTopic(name)
+  if (bucket === null) return node.controller.ensureTopic(name, { causedBy: context })
   // The quota is exceeded. Clients retry after this error.
   if (bucket.requiredDelayMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
-  return node.controller.ensureTopic(name).then((errorCode) => {
+  return node.controller.ensureTopic(name, { causedBy: context }).then((errorCode) => {
     if (errorCode === errorCodes.NONE)
       bucket.recordUsage(node.brokerSettings().get('num.partitions'))
     return errorCode

@@ -77,7 +77,7 @@ A node writes its log to stderr, one line for each event: as text on a terminal,
 
 An event with the field \`suppressed\` is one that a peer can cause at will. The node writes the first, and then at most one line in ten seconds or a minute, often for each address. \`suppressed\` counts the events that such a line stands for. Any other event gets that field when it [has used up its allowance](limits.md#log-lines). While 16 MiB of JSON lines wait for a stalled reader, the node drops further ones.
 
-† A node also keeps its last 1,000 events with this mark in memory, for \`highwater cluster events\`, the console and [\`/api/events\`](http.md#get-apievents).
+† A node also keeps its last 1,000 changes and its last 1,000 other events with this mark in memory, for \`highwater cluster events\`, the console and [\`/api/events\`](http.md#get-apievents).
 
 ## Errors and warnings
 

@@ -1,10 +1,15 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { listBrokers } from '../../../client/admin/index.ts'
-import { findHttpNodes, parseHttpAddresses, readEvents } from '../../../client/http/index.ts'
+import { parseHttpAddresses, readEvents } from '../../../client/http/index.ts'
 import type { EventOfNode } from '../../../client/http/index.ts'
+import {
+  AuthenticationError,
+  isRetriable,
+  KafkaError,
+  UnreachableError,
+} from '../../../client/index.ts'
 import type { Address, ClusterClient } from '../../../client/index.ts'
-import { nodeFetchJsonAs } from '../../../io/index.ts'
+import { isLoopback, nodeFetchJsonAs } from '../../../io/index.ts'
 import type { FetchJson } from '../../../io/index.ts'
 import {
   dataOption,
@@ -12,7 +17,6 @@ import {
   examples,
   failPartly,
   note,
-  noteMissing,
   printJson,
   printTable,
   tellingFailure,
@@ -21,10 +25,15 @@ import {
 } from '../../command-kit.ts'
 import type { FormatOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
-import { chooseCluster, contextFiles } from '../../profile.ts'
+import { oneLine } from '../../output.ts'
+import { chooseCluster, contextFiles, isNamed } from '../../profile.ts'
+import type { ChosenCluster } from '../../profile.ts'
+import { isBootstrapServer, reportAt, sourcesOf } from './event-sources.ts'
+import type { EventSources } from './event-sources.ts'
 
 interface EventsOptions extends FormatOptions {
-  readonly http: string
+  readonly http?: string
+  readonly bootstrap?: string
   readonly data?: string
   readonly commandConfig?: string
   readonly context?: string
@@ -32,7 +41,8 @@ interface EventsOptions extends FormatOptions {
   readonly timeout: number
 }
 
-const HTTP_DEFAULT = '127.0.0.1:9644'
+/** Where a node of this machine listens by default. */
+const LOCAL: Address = { host: '127.0.0.1', port: 9644 }
 const TIMEOUT_DEFAULT_MS = 5_000
 
 export function register(cluster: Command): void {
@@ -40,13 +50,20 @@ export function register(cluster: Command): void {
     cluster
       .command('events')
       .description(
-        'Show what happened on nodes since they started: elections, in-sync sets, fencing, truncations, damage and its repair, failed disks',
+        'Show what happened on nodes since they started: who changed topics, settings, ACLs and users; elections, in-sync sets, fencing, truncations, damage and its repair, failed disks',
       ),
   )
-    .option('--http <host:port,...>', 'the http.listener of each node to ask', HTTP_DEFAULT)
-    .addOption(dataOption().conflicts('http'))
+    .option(
+      '--http <host:port,...>',
+      'the http.listener of each node to ask (default: the brokers of the cluster, and its node at 127.0.0.1:9644)',
+    )
+    .option(
+      '-b, --bootstrap <host:port,...>',
+      'servers of the cluster; else HIGHWATER_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS, the current context, the node at 127.0.0.1:9644',
+    )
+    .addOption(dataOption().conflicts(['http']))
     .option('--command-config <file>', 'Kafka client properties with the login and the trust store')
-    .option('--context <name>', 'use the command config of this context')
+    .option('--context <name>', 'the cluster and the command config of this context')
     .option('--since <duration>', 'only what is not older', durationArgument)
     .addOption(
       new Option('--timeout <duration>', 'for each node')
@@ -57,6 +74,7 @@ export function register(cluster: Command): void {
       'after',
       examples(
         'highwater cluster events --since 1h',
+        'highwater cluster events -b broker-1:9092 | grep change.topic',
         'highwater cluster events --http 127.0.0.1:9644,127.0.0.1:9645,127.0.0.1:9646',
         'highwater cluster events --format json | jq \'.events[] | select(.event == "log.truncated")\'',
       ),
@@ -65,14 +83,13 @@ export function register(cluster: Command): void {
 }
 
 async function events(options: EventsOptions): Promise<void> {
-  const addresses =
-    options.data === undefined ? addressesOf(options.http) : await useClient(options, httpPortsOf)
+  const { addresses, fetchJson } = await (options.http === undefined
+    ? useClient(options, async (client, cluster) => ({
+        addresses: await addressesIn(client, cluster, options),
+        fetchJson: client.io.fetchJson,
+      }))
+    : givenPorts(options.http, options))
   const sinceMs = options.since === undefined ? 0 : Date.now() - options.since
-  // The current context is not used: its credentials belong to its servers, not to those of --http.
-  const files = () =>
-    options.context === undefined ? [] : contextFiles(process.cwd(), process.env)
-  const env = { ...process.env, HIGHWATER_CONTEXT: undefined }
-  const fetchJson = nodeFetchJsonAs((await chooseCluster(options, env, files)).security)
   const lists = await Promise.all(
     addresses.map((it) => eventsOf(fetchJson, it, addresses.length, options)),
   )
@@ -86,17 +103,80 @@ async function events(options: EventsOptions): Promise<void> {
       { title: 'time', cell: ({ atMs }) => new Date(atMs).toISOString() },
       { title: 'node', cell: ({ node }) => node },
       { title: 'event', cell: ({ event }) => event },
-      { title: 'what', cell: ({ message, fields }) => `${message} ${JSON.stringify(fields)}` },
+      { title: 'what', cell: textOf },
     ],
     found,
   )
 }
 
-async function httpPortsOf(client: ClusterClient): Promise<Address[]> {
-  const { clusterId } = await client.metadata([])
-  const { found, missing } = await findHttpNodes(client, clusterId, await listBrokers(client), null)
-  for (const [id, why] of missing) noteMissing(new Error(`Cannot ask node ${id}: ${why}`))
-  return [...found.values()].map(({ address }) => address)
+/** The sentence of a change has all its fields. */
+function textOf({ event, message, fields }: EventOfNode): string {
+  return event.startsWith('change.') ? message : `${message} ${JSON.stringify(fields)}`
+}
+
+async function givenPorts(http: string, options: EventsOptions) {
+  const addresses = addressesOf(http)
+  // The current context is not used: its credentials belong to its servers, not to those of --http.
+  const files = () =>
+    options.context === undefined ? [] : contextFiles(process.cwd(), process.env)
+  const env = { ...process.env, HIGHWATER_CONTEXT: undefined }
+  const { security } = await chooseCluster(options, env, files)
+  return { addresses, fetchJson: nodeFetchJsonAs(security) }
+}
+
+async function addressesIn(
+  client: ClusterClient,
+  cluster: ChosenCluster,
+  options: EventsOptions,
+): Promise<readonly Address[]> {
+  const files = () => contextFiles(process.cwd(), process.env)
+  const isByData = options.data !== undefined
+  const { addresses, missing } = isByData
+    ? await sourcesOf(client, null)
+    : isNamed(cluster, options, process.env, files)
+      ? await namedSources(client, cluster)
+      : await localSources(client)
+  for (const why of missing) note(oneLine(why))
+  // On a broker's machine, the ports of the others are often out of reach. That is no failure.
+  const isEnough = !isByData && addresses.some(({ host }) => isLoopback(host))
+  if (missing.length > 0 && !isEnough) failPartly()
+  if (addresses.length > 0 || isByData) return addresses
+  throw new UnreachableError(
+    `Cannot read the events of the cluster at ${cluster.bootstrap}: none of its nodes answers over HTTP. Name their ports with --http`,
+  )
+}
+
+async function namedSources(
+  client: ClusterClient,
+  { bootstrap }: ChosenCluster,
+): Promise<EventSources> {
+  try {
+    return await sourcesOf(client, LOCAL)
+  } catch (error) {
+    if (!isNoAnswer(error)) throw error
+    if (await isBootstrapServer(client, bootstrap, LOCAL))
+      return { addresses: [LOCAL], missing: [`Cannot look for other nodes: ${error.message}`] }
+    error.message += '\nWith --http, a node is asked without its Kafka port.'
+    throw error
+  }
+}
+
+/** The user has named no cluster: it is that of the local node, or else of the default Kafka port. */
+async function localSources(client: ClusterClient): Promise<EventSources> {
+  try {
+    const report = await reportAt(client, LOCAL)
+    const isSame = report === null || (await client.metadata([])).clusterId === report.clusterId
+    const sources = isSame ? await sourcesOf(client, LOCAL) : null
+    if (sources !== null && sources.addresses.length > 0) return sources
+  } catch (error) {
+    if (!isNoAnswer(error)) throw error
+  }
+  return { addresses: [LOCAL], missing: [] }
+}
+
+function isNoAnswer(error: unknown): error is Error {
+  const kinds = [UnreachableError, AuthenticationError, KafkaError]
+  return isRetriable(error) || kinds.some((kind) => error instanceof kind)
 }
 
 /** With several nodes, reports an unreachable one without throwing, so the others still show. */
@@ -107,7 +187,9 @@ async function eventsOf(
   { timeout }: EventsOptions,
 ): Promise<EventOfNode[]> {
   try {
-    return await readEvents(fetchJson, address, timeout)
+    return await readEvents(fetchJson, address, timeout, ({ message }) =>
+      note(oneLine(`${message}. Pass --command-config to see who changed what`)),
+    )
   } catch (error) {
     if (count === 1) throw error
     note((error as Error).message)

@@ -1,0 +1,78 @@
+/** Which HTTP ports `cluster events` asks, if the user gives none. */
+import { listBrokers, tryQuorum } from '../../../client/admin/index.ts'
+import { findHttpNodes, getJson } from '../../../client/http/index.ts'
+import type { HttpAddress } from '../../../client/http/index.ts'
+import { KafkaError, parseBootstrap, UnreachableError } from '../../../client/index.ts'
+import type { Address, ClusterClient } from '../../../client/index.ts'
+import type { NodeReport } from '../../../http/index.ts'
+import { isLoopback } from '../../../io/index.ts'
+
+export interface EventSources {
+  readonly addresses: readonly HttpAddress[]
+  /** For each broker that cannot be asked, a sentence. */
+  readonly missing: readonly string[]
+}
+
+/**
+ * The nodes of the client's cluster, and of no other. Rejects if the cluster does not answer.
+ *
+ * @param local where a node of this machine may listen. It counts if it belongs to the cluster.
+ */
+export async function sourcesOf(
+  client: ClusterClient,
+  local: HttpAddress | null,
+): Promise<EventSources> {
+  const { clusterId } = await client.metadata([])
+  const brokers = await listBrokers(client)
+  const configured = await findHttpNodes(client, clusterId, brokers, null)
+  const found = new Map(configured.found)
+  const isWhole = async (): Promise<boolean> =>
+    configured.missing.size === 0 && (await votersOf(client)).every((id) => found.has(id))
+  if (local !== null && !(await isWhole())) {
+    const here = await findHttpNodes(client, clusterId, [], [local])
+    for (const [id, node] of here.found) if (!found.has(id)) found.set(id, node)
+  }
+  return {
+    addresses: [...found.values()].map(({ address }) => address),
+    missing: [...configured.missing]
+      .filter(([id]) => !found.has(id))
+      .map(([id, why]) => `Cannot ask node ${id}: ${why}`),
+  }
+}
+
+async function votersOf(client: ClusterClient): Promise<number[]> {
+  try {
+    return (await tryQuorum(client))?.voters.map(({ id }) => id) ?? []
+  } catch (error) {
+    if (error instanceof KafkaError) return []
+    throw error
+  }
+}
+
+/** Null if no node of Highwater answers there. */
+export async function reportAt(
+  { io, timeoutMs }: ClusterClient,
+  address: HttpAddress,
+): Promise<NodeReport | null> {
+  try {
+    return (await getJson(io.fetchJson, address, '/api/node', timeoutMs)) as NodeReport | null
+  } catch (error) {
+    if (error instanceof UnreachableError) return null
+    throw error
+  }
+}
+
+/**
+ * True if the node at `local` advertises one of the bootstrap servers. That tells its cluster while
+ * the Kafka port does not answer, which is when events are needed most.
+ */
+export async function isBootstrapServer(
+  client: ClusterClient,
+  bootstrap: string,
+  local: HttpAddress,
+): Promise<boolean> {
+  const { advertised = [] } = (await reportAt(client, local)) ?? {}
+  const isSame = (a: Address, b: Address): boolean =>
+    a.port === b.port && (a.host === b.host || (isLoopback(a.host) && isLoopback(b.host)))
+  return parseBootstrap(bootstrap).some((server) => advertised.some((it) => isSame(it, server)))
+}

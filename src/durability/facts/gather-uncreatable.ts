@@ -1,0 +1,70 @@
+/** Finds the topics that the brokers must create for themselves, and cannot. */
+import { missingTopics } from '../../client/admin/index.ts'
+import { readEvents } from '../../client/http/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { INTERNAL_TOPICS, SCHEMAS_TOPIC } from '../../metadata/index.ts'
+import { attempt } from './attempt.ts'
+import type { ClusterFacts, Uncreatable } from './cluster-facts.ts'
+import { settingText } from './topic-facts.ts'
+
+const REGISTRY_LISTENER = 'schema.registry.listener'
+/** A broker repeats its line every minute while a client waits. */
+const RECENT_MS = 600_000
+
+/** The brokers' settings that {@link gatherUncreatable} reads. */
+export const INTERNAL_TOPIC_KEYS: readonly string[] = [
+  ...new Set(INTERNAL_TOPICS.map(({ replicationKey }) => replicationKey)),
+  REGISTRY_LISTENER,
+]
+
+export async function gatherUncreatable(
+  client: ClusterClient,
+  facts: Pick<ClusterFacts, 'brokers' | 'nodes'>,
+  unknown: string[],
+): Promise<Uncreatable[]> {
+  const refused = await refusedLately(client, facts, unknown)
+  const foreseen = tooFewBrokers(facts).filter((it) => !refused.some((r) => r.topic === it.topic))
+  const suspects = [...refused, ...foreseen]
+  if (suspects.length === 0) return []
+  // A list of all topics would not tell a missing one from one that the user may not describe.
+  const missing = await attempt('Internal topics', unknown, () =>
+    missingTopics(client, [...new Set(suspects.map(({ topic }) => topic))]),
+  )
+  return suspects.filter(({ topic }) => missing?.includes(topic) === true)
+}
+
+/** Needs no HTTP port and no client that has tried, and works with Apache Kafka. */
+function tooFewBrokers({ brokers }: Pick<ClusterFacts, 'brokers'>): Uncreatable[] {
+  return INTERNAL_TOPICS.flatMap(({ name: topic, feature, replicationKey }) =>
+    brokers.flatMap(({ id, settings }) => {
+      const factor = settings?.get(replicationKey)
+      if (factor === undefined || Number(factor.value) <= brokers.length) return []
+      if (topic === SCHEMAS_TOPIC && !settings?.get(REGISTRY_LISTENER)?.value) return []
+      const reason = `${topic}, for ${feature}: broker ${id} has ${settingText(factor)}, and the cluster has ${brokers.length} broker(s)`
+      return [{ topic, reason, isWanted: false }]
+    }),
+  )
+}
+
+/** The last refusal of each topic, whatever its cause. */
+async function refusedLately(
+  { io, timeoutMs }: ClusterClient,
+  { nodes }: Pick<ClusterFacts, 'nodes'>,
+  unknown: string[],
+): Promise<Uncreatable[]> {
+  const asked = Array.from(nodes.found, async ([id, { address, report }]) => {
+    const events = await attempt(`Refused topics of broker ${id}`, unknown, () =>
+      readEvents(io.fetchJson, address, timeoutMs),
+    )
+    return (events ?? [])
+      .filter(
+        ({ event, atMs }) => event === 'topic.not_created' && report.nowMs - atMs <= RECENT_MS,
+      )
+      .map(({ fields, message }) => ({
+        topic: String(fields['resource']),
+        reason: `broker ${id}: ${message}`,
+        isWanted: true,
+      }))
+  })
+  return [...new Map((await Promise.all(asked)).flat().map((it) => [it.topic, it])).values()]
+}
