@@ -205,6 +205,32 @@ export class Page {
     )
   }
 
+  /**
+   * Adds a small entry whose key comes after all others, if the page then uses at most `bytesMax`.
+   * Otherwise it returns false. An opening calls it for each row, so it reads the header only once.
+   */
+  tryAppend(entry: Entry, bytesMax: number): boolean {
+    const { start, end, keyEnd } = entry
+    const view = this.#view
+    const page = this.#start
+    const count = view.getUint16(page + HEADER.count, true)
+    const size = CELL_HEAD_BYTES + end - start
+    const usedBytes = view.getUint16(page + HEADER.usedBytes, true) + SLOT_BYTES + size
+    const cellsStart = view.getUint16(page + HEADER.cellsStart, true) - size
+    const slot = HEADER_BYTES + SLOT_BYTES * count
+    if (end - start >= LARGE_BYTES || usedBytes > bytesMax || slot + SLOT_BYTES > cellsStart)
+      return false
+    if (this.orderAt(count - 1, entry) >= 0) return false
+    view.setUint16(page + slot, cellsStart, true)
+    view.setUint16(page + HEADER.count, count + 1, true)
+    view.setUint16(page + HEADER.cellsStart, cellsStart, true)
+    view.setUint16(page + HEADER.usedBytes, usedBytes, true)
+    view.setUint16(page + cellsStart, keyEnd - start, true)
+    view.setUint16(page + cellsStart + 2, end - keyEnd, true)
+    copyBytes(entry.slab, start, this.#slab, page + cellsStart + CELL_HEAD_BYTES, end - start)
+    return true
+  }
+
   /** Overwrites the value at `index` if the new one fits into its cell. The keys are equal. */
   overwrite(index: number, { slab, keyEnd, keyBytes, valueBytes }: Entry): boolean {
     const cell = this.#cellAt(index)

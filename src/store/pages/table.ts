@@ -71,11 +71,12 @@ export class Table {
 
   /**
    * Returns a function that adds a row without a search, and throws unless its key comes after all
-   * others. Nothing else may change the store while that is in use.
+   * others. Nothing else may change the store while that is in use, and no snapshot may share its pages.
    */
   appender(): (entry: Entry) => void {
     let last = this.size === 0 ? null : this.#pageAt(this.#pageIds.length - 1)
     return (entry) => {
+      if (last?.tryAppend(entry, APPENDED_BYTES_MAX)) return void (this.size += 1)
       if (last !== null && last.orderAt(last.count - 1, entry) >= 0)
         throw new Error('the keys of a table do not ascend')
       this.#append(last, entry)
