@@ -78,7 +78,7 @@ export const GroupEpochValue = message(
     epoch: int32,
     hash: hash64,
     validatedTopologyEpoch: field(int32, { tag: 0, default: NOT_VALIDATED }),
-    assignorSettings: field(nullable(array(keyValue)), { tag: 1, default: null }),
+    assignorSettings: field(nullable(array(keyValue)), { tag: 1 }),
     // These two belong to a plug-in of Apache Kafka (KIP-1331). They are only carried along.
     storedDescriptionEpoch: field(int32, { tag: 2, default: -1 }),
     failedDescriptionEpoch: field(int32, { tag: 3, default: -1 }),
@@ -91,7 +91,7 @@ export type Basis = Omit<Decoded<typeof GroupEpochValue>, 'epoch'>
 export const NO_BASIS: Basis = {
   hash: 0n,
   validatedTopologyEpoch: NOT_VALIDATED,
-  assignorSettings: null,
+  assignorSettings: [],
   storedDescriptionEpoch: -1,
   failedDescriptionEpoch: -1,
 }
@@ -134,7 +134,7 @@ const TargetValue = message(
 
 const heldTasks = array({
   ...taskIds,
-  epochs: field(nullable(array(int32)), { tag: 0, default: null }),
+  epochs: field(nullable(array(int32)), { tag: 0 }),
 })
 
 const CurrentTasksValue = message(
@@ -180,8 +180,7 @@ export const TopologyValue = message(
 )
 
 export function groupEpochRecord(groupId: string, epoch: number, basis: Basis): DraftRecord {
-  const assignorSettings = basis.assignorSettings ?? []
-  const value = valueOf(GroupEpochValue, { ...basis, epoch, assignorSettings })
+  const value = valueOf(GroupEpochValue, { ...basis, epoch })
   return { key: keyOf(recordTypes.groupEpoch, groupId), value }
 }
 
