@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { layouts as consumerLayouts } from '../../../src/coordinators/groups/consumer/records.ts'
 import { layouts as shareLayouts } from '../../../src/coordinators/groups/share/records.ts'
+import { layouts as streamsLayouts } from '../../../src/coordinators/groups/streams/records.ts'
 import { OWN_TAG } from '../../../src/coordinators/runtime/index.ts'
 import { apis } from '../../../src/protocol/index.ts'
 import type { Field, Message, Shape, Type } from '../../../src/wire/index.ts'
@@ -46,13 +47,18 @@ const NEW_IN_4_4 = new Set([
   'UnregisterControllerResponse',
   'UnregisterControllerRecord',
 ])
+/** Fields that 4.4 has added without a new version, as `schema field`. */
+const TAGGED_IN_4_4 = new Set([
+  'StreamsGroupMetadataValue storedDescriptionEpoch',
+  'StreamsGroupMetadataValue failedDescriptionEpoch',
+])
 /** Fields that 4.4 gave another name, as `schema field` → the older name. */
 const RENAMED_IN_4_4 = new Map([
   ['TxnOffsetCommitRequest generationIdOrMemberEpoch', 'generationId'],
   ['StreamsGroupHeartbeatResponse acceptableRecoveryLagLegacy', 'acceptableRecoveryLag'],
 ])
 /** The records of the newer groups, whose fields have names of our own. */
-const OWN_NAMES = /^(Consumer|Share)Group\w+Value$/
+const OWN_NAMES = /^(Consumer|Share|Streams)Group\w+Value$/
 
 /**
  * Compares every schema under `src` with its counterpart in the jars.
@@ -110,7 +116,10 @@ function* compareOne(
   const versions = common(theirs, message.versions)
   if (versions === null) return
   const wanted = kafkaFacts(schema, versions)
-  const found = ourFacts(message.shape, versions).map((facts, index) =>
+  const ours = ourFacts(message.shape, versions).filter(
+    ({ path }) => !(before44 && TAGGED_IN_4_4.has(`${schema.name} ${path}`)),
+  )
+  const found = ours.map((facts, index) =>
     OWN_NAMES.test(schema.name)
       ? namedAs(wanted[index], facts)
       : oldName(schema.name, facts, before44),
@@ -222,8 +231,8 @@ export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>
       if (isMessage(value)) messages.set(value.name, value)
     }
   }
-  // Both kinds share the schemas of targets, which Apache Kafka has once for each.
-  const kinds = { ConsumerGroup: consumerLayouts, ShareGroup: shareLayouts }
+  // The kinds share the schemas of targets, which Apache Kafka has once for each.
+  const kinds = { ConsumerGroup: consumerLayouts, ShareGroup: shareLayouts, StreamsGroup: streamsLayouts }
   for (const [kind, layouts] of Object.entries(kinds)) {
     for (const [key, [, schema]] of layouts) {
       const name = schema.name.startsWith(kind) ? schema.name : kind + schema.name
