@@ -69,7 +69,7 @@ const TAKEOVERS =
   'stories of kill, stories of pause, stories of close, stories of fail, handlers beside a paused holder'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
-  'share deliveries, ended transactions'
+  'streams assignments, share deliveries, ended transactions'
 const JOIN =
   'wipes, rollbacks, rollbacks to one voter, unnoticed rollbacks to one voter, ' +
   'cloned clusters, cloned nodes, moved clusters, moved nodes'

@@ -48,7 +48,7 @@ export class Draft {
     const path = element === undefined ? base : `${base}[]`
     const isNullable = this.#version >= nullableSince
     let value: unknown = Reflect.get(holder, key)
-    if (value === undefined && fields === undefined) value = this.#valueAt(path)
+    if (value === undefined && (fields === undefined || isNullable)) value = this.#valueAt(path)
     if (value === null && !isNullable) value = undefined
     if (value !== null && element !== undefined) {
       const items = [...((value ?? [undefined]) as unknown[])]

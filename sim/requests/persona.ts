@@ -9,6 +9,7 @@ const ROUTINES = {
   classic: 'JoinGroup JoinGroup SyncGroup Heartbeat OffsetCommit Produce Fetch',
   consumer: 'ConsumerGroupHeartbeat ConsumerGroupHeartbeat OffsetCommit OffsetFetch',
   share: 'ShareGroupHeartbeat Produce ShareFetch ShareAcknowledge ShareFetch ShareFetch',
+  streams: 'StreamsGroupHeartbeat StreamsGroupHeartbeat OffsetCommit StreamsGroupDescribe',
   transactional: 'InitProducerId AddPartitionsToTxn Produce AddOffsetsToTxn TxnOffsetCommit EndTxn',
   admin: 'CreateTopics IncrementalAlterConfigs IncrementalAlterConfigs AlterClientQuotas Produce',
 }
@@ -32,6 +33,7 @@ export interface Answer {
   readonly producerEpoch?: number
   readonly sessionId?: number
   readonly assignment?: { readonly topicPartitions?: Owned } | null
+  readonly activeTasks?: readonly unknown[] | null
   readonly responses?: ReadonlyArray<{
     readonly partitionResponses?: ReadonlyArray<{ errorCode: number; baseOffset: number }>
     readonly partitions?: ReadonlyArray<{ readonly acquiredRecords?: readonly Acquired[] }>
@@ -63,6 +65,7 @@ export class Persona {
   /** Its generation, or its member epoch. */
   epoch = 0
   owned: Owned = []
+  tasks: readonly unknown[] = []
   producerId = -1
   producerEpoch = -1
   sequence = 0
@@ -108,6 +111,7 @@ export class Persona {
     if (isOk) this.epoch = Math.max(0, answer.generationId ?? answer.memberEpoch ?? this.epoch)
     if (LOST_MEMBERSHIP.has(errorCode)) [this.givenId, this.epoch] = ['', 0]
     this.owned = answer.assignment?.topicPartitions ?? this.owned
+    this.tasks = answer.activeTasks ?? this.tasks
     if (isOk && producerId >= 0) Object.assign(this, { producerId, producerEpoch, sequence: 0 })
     const [first] = answer.responses ?? []
     switch (api) {
@@ -130,6 +134,8 @@ export class Persona {
         return isOk ? 'classic assignments' : null
       case 'ConsumerGroupHeartbeat':
         return answer.assignment?.topicPartitions?.length ? 'consumer assignments' : null
+      case 'StreamsGroupHeartbeat':
+        return answer.activeTasks?.length ? 'streams assignments' : null
       case 'EndTxn':
         return isOk ? 'ended transactions' : null
       default:

@@ -17,7 +17,7 @@ import { KAFKA_PORT } from '../cluster/profile.ts'
 import type { AnyMessage } from './drafts.ts'
 import type { Persona } from './persona.ts'
 import { LOG_DIRS } from './profile.ts'
-import { STRANGER } from './scene.ts'
+import { STRANGER, TOPICS } from './scene.ts'
 import type { Scene } from './scene.ts'
 import { drawSetting } from './settings.ts'
 
@@ -37,6 +37,7 @@ type Rule = readonly [pattern: string, valueOf: (sender: Sender) => unknown]
 const { TOPIC, BROKER, BROKER_LOGGER, GROUP } = configResourceTypes
 const QUORUM = '^(Vote|\\w*Quorum|FetchSnapshot).*'
 const SPARE_TOPICS = ['spare-1', 'spare-2']
+const CHANGELOG = { name: SPARE_TOPICS[0], partitions: 0, topicConfigs: [] }
 const QUOTAS = 'producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate'
 const STRANGER_UUID = uuidFromBytes(Buffer.alloc(16, STRANGER), 0)
 
@@ -52,7 +53,7 @@ function oneOf(...values: unknown[]): Rule[1] {
 const GROUP_RULES: Rule[] = [
   ['groupIds?|groups|groupsNames|FindCoordinator.key|coordinatorKeys', ({ me }) => me.groupId],
   ['(JoinGroup|SyncGroup).*memberId', ({ me }) => me.givenId],
-  ['(Share\\w+|ConsumerGroupHeartbeat).memberId', ({ me }) => me.ownId],
+  ['(Share\\w+|(Consumer|Streams)GroupHeartbeat).memberId', ({ me }) => me.ownId],
   ['TxnOffsetCommit.memberId', () => ''],
   ['memberId', ({ me }) => me.memberId],
   ['TxnOffsetCommit.generationIdOrMemberEpoch', () => -1],
@@ -68,6 +69,14 @@ const GROUP_RULES: Rule[] = [
   ['subscribedTopicRegex', oneOf(null, null, 'o.*')],
   ['serverAssignor', oneOf(null, 'range', 'uniform')],
   ['ConsumerGroupHeartbeat.topicPartitions\\[]', ({ me }) => (me.epoch === 0 ? [] : me.owned)],
+  ['StreamsGroupHeartbeat.topology', ({ me }) => (me.epoch === 0 ? undefined : null)],
+  ['activeTasks\\[]', ({ me }) => (me.epoch === 0 ? [] : me.tasks)],
+  ['(standby|warmup)Tasks\\[]|sourceTopicRegex\\[]', () => []],
+  ['repartition\\w+Topics\\[]|copartitionGroups.*Topics\\[]', () => []],
+  ['subtopologyId', () => '0'],
+  ['sourceTopics', () => TOPICS[0]],
+  ['stateChangelogTopics\\[]', ({ prng }) => (prng.chance(0.1) ? [CHANGELOG] : [])],
+  ['processId', ({ me }) => me.ownId],
   ['keyType', oneOf(0, 1, 2)],
   ['shareSessionEpoch', ({ me }) => me.shareSessionEpoch],
   ['acknowledgementBatches\\[]', ({ me }) => (me.shareSessionEpoch === 0 ? [] : me.acquired)],

@@ -26,7 +26,7 @@ async function send(
 function warningsOf(act: (world: SecuredWorld) => Promise<unknown>) {
   const world = new SecuredWorld()
   return world.run(async () => {
-    await world.start(1)
+    await world.start(1, { 'group.coordinator.rebalance.protocols': 'classic,consumer' })
     const before = world.node(1).lines.length
     await act(world)
     const lines = world.node(1).lines.slice(before)

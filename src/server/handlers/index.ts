@@ -42,7 +42,7 @@ import { topicHandlers } from './topics.ts'
 import { transactionAdminHandlers } from './transaction-admin.ts'
 import { transactionHandlers } from './transactions.ts'
 import { consumerGroupHandlers } from './consumer-groups.ts'
-import { unsupportedApiHandlers } from './unsupported.ts'
+import { streamsGroupHandlers } from './streams-groups.ts'
 
 const commonHandlers = [
   apiVersions,
@@ -83,7 +83,7 @@ export const handlers = brokerHandlerList([
   describeUserScramCredentials,
   ...quorumForwarders,
   ...consumerGroupHandlers,
-  ...unsupportedApiHandlers,
+  ...streamsGroupHandlers,
   // The remaining APIs are private to Highwater.
   httpCall, // Tunnels an HTTP request of the web console.
   actAsUser, // Makes the connection impersonate a user of the web console.

@@ -20,32 +20,34 @@ type CreateTopicResult = Draft<typeof CreateTopicsResponse>['topics'][number]
 
 const UNAUTHORIZED = errorCodes.TOPIC_AUTHORIZATION_FAILED
 
+export const createTopics: Handler<NodeServices> = defineHandler(controllerRequests.createTopics, {
+  estimateResponseElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
+  async authorize(request, authContext) {
+    const { access } = authContext
+    const response = await serveAuthorizedItems(
+      request,
+      authContext,
+      ['topics', 'topics'],
+      ({ name }) => authorizeTopicCreation(access, name),
+    )
+    return {
+      ...response,
+      topics: response.topics.map((result) => redactUnauthorized(access, result)),
+    }
+  },
+  async handle(node: NodeServices, request, context) {
+    const response = await submitWithMutationQuota(
+      node,
+      controllerRequests.createTopics,
+      request,
+      context,
+    )
+    return { ...response, topics: makeRetriableDuringShutdown(node, response.topics) }
+  },
+})
+
 export const topicHandlers: readonly Handler<NodeServices>[] = [
-  defineHandler(controllerRequests.createTopics, {
-    estimateResponseElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
-    async authorize(request, authContext) {
-      const { access } = authContext
-      const response = await serveAuthorizedItems(
-        request,
-        authContext,
-        ['topics', 'topics'],
-        ({ name }) => authorizeTopicCreation(access, name),
-      )
-      return {
-        ...response,
-        topics: response.topics.map((result) => redactUnauthorized(access, result)),
-      }
-    },
-    async handle(node: NodeServices, request, context) {
-      const response = await submitWithMutationQuota(
-        node,
-        controllerRequests.createTopics,
-        request,
-        context,
-      )
-      return { ...response, topics: makeRetriableDuringShutdown(node, response.topics) }
-    },
-  }),
+  createTopics,
 
   controllerHandler(controllerRequests.deleteTopics, async (request, authContext) => {
     const { access, runHandler, refuse } = authContext

@@ -9,6 +9,7 @@ import type { Shape, Type } from '../../../src/wire/index.ts'
 import type { Topic } from '../client.ts'
 import { USUAL } from '../rights/requests.ts'
 import type { Fields } from '../rights/requests.ts'
+import { countingTopology, streamsJoin } from '../streams.ts'
 
 /** What the node holds. */
 export interface Population {
@@ -18,7 +19,7 @@ export interface Population {
   readonly ownTopics: readonly Topic[]
   /** The topics that one consumer reads. */
   readonly fetchedTopics: readonly Topic[]
-  readonly groups: Readonly<Record<'classic' | 'consumer' | 'share', readonly string[]>>
+  readonly groups: Readonly<Record<'classic' | 'consumer' | 'share' | 'streams', readonly string[]>>
   /** Of all kinds. */
   readonly groupIds: readonly string[]
   readonly transactionalIds: readonly string[]
@@ -48,6 +49,15 @@ const PARTITION_LISTS = /^(partitions|partitionIndexes|partitionData)$/
 const RECORDS = buildBatch([{ key: null, value: Buffer.from('v') }])
 const ANY_ACL = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 }
 const NO_FILTER = { resourceNameFilter: null, principalFilter: null, hostFilter: null }
+
+/** Without internal topics, so that the node holds no more than before. */
+export function topologyOf({ ownTopics }: Pick<Population, 'ownTopics'>) {
+  const { subtopologies } = countingTopology(
+    'crowd',
+    ownTopics.map(({ name }) => name),
+  )
+  return { epoch: 0, subtopologies: subtopologies.slice(0, 1) }
+}
 
 /** By the name of the API. */
 export function questionsOf(node: Population, client: number): Record<string, Question> {
@@ -99,7 +109,11 @@ export function questionsOf(node: Population, client: number): Record<string, Qu
     ConsumerGroupHeartbeat: {
       fields: { ...member, subscribedTopicNames, rebalanceTimeoutMs: 60_000, topicPartitions: [] },
     },
-    StreamsGroupHeartbeat: { errors: ['UNSUPPORTED_VERSION'] },
+    StreamsGroupHeartbeat: {
+      fields: streamsJoin(`crowd-streams-${client % 10}`, member.memberId, topologyOf(node)),
+    },
+    StreamsGroupDescribe: { fields: { groupIds: groups.streams } },
+    StreamsGroupTopologyDescriptionUpdate: { errors: ['UNSUPPORTED_VERSION'] },
 
     DescribeTransactions: { fields: { transactionalIds } },
     InitProducerId: { fields: { transactionalId: null } },

@@ -9,7 +9,8 @@ import { singleNodeSettings } from '../broker.ts'
 import type { Settings } from '../broker.ts'
 import type { Topic } from '../client.ts'
 import { apiNamed, errorsIn, grant, valuesIn } from '../rights/requests.ts'
-import { draftOf, WIDE_GROUP, WIDE_SHARE_GROUP } from './requests.ts'
+import { streamsJoin } from '../streams.ts'
+import { draftOf, topologyOf, WIDE_GROUP, WIDE_SHARE_GROUP } from './requests.ts'
 import type { Population, Question } from './requests.ts'
 
 const HOUR_MS = 3_600_000
@@ -34,6 +35,8 @@ export const crowdSettings: Settings = {
   'connections.max.idle.ms': String(HOUR_MS),
   'group.share.session.timeout.ms': String(HOUR_MS),
   'group.share.max.session.timeout.ms': String(HOUR_MS),
+  'group.streams.session.timeout.ms': String(HOUR_MS),
+  'group.streams.max.session.timeout.ms': String(HOUR_MS),
 }
 
 export interface Sizes {
@@ -77,6 +80,7 @@ export class Setup {
       classic: namesOf('classic', third),
       consumer: namesOf('consumer', third),
       share: namesOf('share', third),
+      streams: namesOf('streams', third / 10),
     }
     this.#node = {
       topics: [],
@@ -155,6 +159,9 @@ export class Setup {
     await this.#send('AlterShareGroupOffsets', { fields: { groupId: WIDE_SHARE_GROUP } })
     await this.#sendEach('ShareGroupHeartbeat', groups.share, (groupId) => ({
       fields: { ...join, groupId },
+    }))
+    await this.#sendEach('StreamsGroupHeartbeat', groups.streams, (groupId) => ({
+      fields: streamsJoin(groupId, 'member', topologyOf(this.#node)),
     }))
   }
 

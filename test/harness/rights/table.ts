@@ -2,6 +2,7 @@
  * The rights that each API needs, written down independently of src/server/handlers.
  * `npm test` holds Highwater to this table, and `npm run test:apache` holds Apache Kafka to it.
  */
+import { countingTopology } from '../streams.ts'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import type { Operation, ResourceType } from '../../../src/security/acls/index.ts'
@@ -82,7 +83,11 @@ export const cases: readonly Case[] = [
     fields: { subscribedTopicNames: ['topic'] },
   }),
   each('ConsumerGroupDescribe', ['DESCRIBE GROUP']),
-  each('StreamsGroupHeartbeat', ['READ GROUP']),
+  each('StreamsGroupHeartbeat', ['READ GROUP', 'DESCRIBE TOPIC'], {
+    fields: { topology: countingTopology('topic', ['topic']) },
+  }),
+  each('StreamsGroupDescribe', ['DESCRIBE GROUP']),
+  each('StreamsGroupTopologyDescriptionUpdate', ['READ GROUP']),
   each('OffsetDelete', ['DELETE GROUP', 'READ TOPIC']),
   each('DeleteGroups', ['DELETE GROUP']),
 

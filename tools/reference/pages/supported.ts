@@ -5,7 +5,6 @@
  */
 import { apis, type Api } from '../../../src/protocol/index.ts'
 import { controllerHandlers, handlers } from '../../../src/server/handlers/index.ts'
-import { unsupportedApiHandlers } from '../../../src/server/handlers/unsupported.ts'
 import { table } from '../markdown.ts'
 
 type Listener = Api['listeners'][number]
@@ -34,8 +33,12 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'KIP-932: a topic as a queue. Dead-letter topics (KIP-1191) need `share.version` 2.',
   ],
   [
+    '[streams groups](../guides/kafka-streams.md)',
+    'KIP-1071: Kafka Streams with `group.protocol=streams`. No descriptions of topologies (KIP-1331), which need a Java plug-in.',
+  ],
+  [
     'settings of a group',
-    'for consumer groups and share groups, with `highwater config` or `kafka-configs --entity-type groups`',
+    'for consumer, share and streams groups, with `highwater config` or `kafka-configs --entity-type groups`',
   ],
   ['[transactions](../concepts/transactions.md)', '`transaction.version` 0 to 2'],
   ['retention and [compaction](../concepts/compaction.md)', 'by time, size and key'],
@@ -75,12 +78,6 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
 ]
 
 const MISSING: readonly Missing[] = [
-  {
-    feature: 'streams groups',
-    detail: '`group.protocol=streams`',
-    outcome: 'Kafka Streams works with its default, `classic`.',
-    apiKeys: [88, 89, 93],
-  },
   {
     feature: 'two-phase commit',
     detail: 'KIP-939',
@@ -156,8 +153,7 @@ const TOOLS = [
 const SERVED = { broker: handlers, controller: controllerHandlers }
 
 function isServed({ key }: Api, listener: Listener): boolean {
-  const isRefused = unsupportedApiHandlers.some(({ api }) => api.key === key)
-  return !isRefused && SERVED[listener].some(({ api }) => api.key === key)
+  return SERVED[listener].some(({ api }) => api.key === key)
 }
 
 function isServedEverywhere(api: Api | undefined): boolean {
@@ -239,6 +235,6 @@ ApiVersions lists exactly what is served, with three exceptions:
 
 - Produce is listed from version 0 on, as by Apache Kafka, because librdkafka before 2.11 compresses only then. Versions 0 to 2 are refused.
 - Highwater's own APIs, with keys from 32001 on, are listed only to its nodes and commands.
-- StreamsGroupHeartbeat is listed and answered with \`UNSUPPORTED_VERSION\`, so that the application and the node's log both say why.
+- StreamsGroupTopologyDescriptionUpdate is listed and answered with \`UNSUPPORTED_VERSION\`, as by Apache Kafka without a plug-in.
 `
 }
