@@ -88,6 +88,17 @@ describe('a topology', () => {
     else expect(missing(topology, topics)).toEqual(wanted)
   })
 
+  it('gives new joined topics a count that is fixed elsewhere, as Apache Kafka 4.4.0 does', () => {
+    const topology = topologyOf(
+      { sourceTopics: ['a'], repartitionSinkTopics: ['r', 's', 'fixed'] },
+      { repartitionSourceTopics: [info('r'), info('s')], copartitionGroups: joined([], [0, 1]) },
+      { repartitionSourceTopics: [info('fixed', 2)] },
+    )
+    expect(missing(topology, { a: 5 })).toEqual({ r: 2, s: 2, fixed: 2 })
+    // The classic protocol creates these.
+    expect(configure(topology, { a: 5, r: 5, s: 5, fixed: 2 }).status).toBeNull()
+  })
+
   it('gets the counts that rounds over its subtopologies give, also with loops', () => {
     for (const seed of seeds(300, 3000, 50_000)) {
       const prng = new Prng(seed)

@@ -64,7 +64,7 @@ export function configureTopology(topology: Topology, existing: CountOf): Config
   const decided = repartitionCounts(subtopologies, existing)
   const countOf: CountOf = (name) => existing(name) ?? decided.get(name)
   const misfit =
-    whyUndecided(subtopologies, decided) ?? copartition(subtopologies, decided, countOf)
+    whyUndecided(subtopologies, decided) ?? copartition(subtopologies, decided, existing)
   if (misfit !== null) return failed(INCORRECTLY_PARTITIONED_TOPICS, misfit)
 
   const taskCounts = subtopologies.map((it) => largest(inputsOf(it).map(countOf)))
@@ -186,9 +186,17 @@ function fixedCounts(subtopologies: readonly Subtopology[]): Map<string, number>
 function copartition(
   subtopologies: readonly Subtopology[],
   decided: Map<string, number>,
-  countOf: CountOf,
+  existing: CountOf,
 ): string | null {
+  const countOf: CountOf = (name) => existing(name) ?? decided.get(name)
   const fixed = fixedCounts(subtopologies)
+  // Apache Kafka 4.4 gives a fixed count to all joins of repartition topics, wherever it stands in
+  // the topology. It refuses two such counts, and topics that exist with another; this does not.
+  const [sole, ...more] = new Set(fixed.values())
+  const freeCount = (names: readonly string[]): number =>
+    sole === undefined || more.length > 0
+      ? largest(names.map(countOf))
+      : largest(names.map(existing)) || sole
   for (const { sourceTopics, repartitionSourceTopics, copartitionGroups } of subtopologies) {
     for (const group of copartitionGroups) {
       const repartitions = group.repartitionSourceTopics.flatMap(
@@ -198,7 +206,7 @@ function copartition(
         ...group.sourceTopics.flatMap((index) => sourceTopics[index] ?? []),
         ...repartitions.filter((name) => fixed.has(name)),
       ]
-      const count = largest((given.length > 0 ? given : repartitions).map(countOf))
+      const count = given.length > 0 ? largest(given.map(countOf)) : freeCount(repartitions)
       const other = given.find((name) => countOf(name) !== count)
       if (other !== undefined) {
         const first = given.find((name) => countOf(name) === count)
