@@ -42,7 +42,7 @@ function Details({ group, ...value }: Group & { group: string }) {
         <Causes {...diagnosis} onSkip={onSkip} />
         <p class="soft">
           Kind: {KINDS[kind]}. State: {stateText(state)}
-          {kind === 'consumer' && `, at epoch ${epoch}`}. Outlook:{' '}
+          {(kind === 'consumer' || kind === 'streams') && `, at epoch ${epoch}`}. Outlook:{' '}
           {isRead ? 'caught up' : outlook(value, samples)}.
         </p>
         {uncounted > 0 && !queue && !jobQueue && (
@@ -115,9 +115,20 @@ function Members({ kind, epoch, members }: Group) {
             (it) => it.clientId,
           ],
           ['Host', (it) => it.host, 'code', (it) => it.host],
-          ['Partitions', (it) => number(it.partitions), 'number', (it) => it.partitions],
+          kind !== 'streams' && [
+            'Partitions',
+            (it) => number(it.partitions),
+            'number',
+            (it) => it.partitions,
+          ],
+          kind === 'streams' && ['Active tasks', (it) => it.tasks?.active || '–'],
+          kind === 'streams' && ['Standby tasks', (it) => it.tasks?.standby || '–'],
           kind === 'consumer' && ['Epoch', (it) => it.epoch, 'number'],
-          kind === 'consumer' && ['Progress', (it) => progressOf(it, epoch), 'word'],
+          (kind === 'consumer' || kind === 'streams') && [
+            'Progress',
+            (it) => progressOf(it, epoch),
+            'word',
+          ],
           kind === 'share' && ['In flight', (it) => number(it.inFlight ?? null), 'number'],
         ]}
       />

@@ -119,5 +119,5 @@ export function outlook({ lag, uncounted }: Lag, samples: readonly Sample[]): st
 
 /** Kafka's "Empty" could be read as "has nothing left to read". */
 export function stateText(state: string): string {
-  return state === 'Empty' ? 'no members' : state
+  return state === 'Empty' ? 'no members' : state === 'NotReady' ? 'not ready' : state
 }

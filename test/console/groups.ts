@@ -10,6 +10,7 @@ import {
 } from '../../src/protocol/index.ts'
 import { eventually } from '../harness/eventually.ts'
 import { joinIdly } from '../harness/groups.ts'
+import { countingTopology, streamsJoin, StreamThread } from '../harness/streams.ts'
 import { PATIENCE_MS } from './browser.ts'
 import { orders } from './site.ts'
 import type { Site } from './site.ts'
@@ -64,6 +65,25 @@ export async function stallRebalance(site: Site): Promise<void> {
   }
   const first = await epochOf('ann')
   await eventually('a new target', async () => (await epochOf('bob')) > first || undefined)
+}
+
+/** In the streams group `totals`, ann has all tasks. Bob joins, and gets a standby while he waits. */
+export async function shareTasks(site: Site): Promise<void> {
+  await site.create('sales', 2)
+  await configure(site, 'totals', {
+    'streams.initial.rebalance.delay.ms': '0',
+    'streams.assignment.interval.ms': '0',
+    'streams.num.standby.replicas': '1',
+  })
+  for (const name of ['ann', 'bob']) {
+    const client = clientOf(site, name)
+    const join = streamsJoin('totals', name, countingTopology('totals', ['sales']))
+    const thread = new StreamThread(client, join)
+    await eventually(`tasks for ${name}`, async () => {
+      const { activeTasks, standbyTasks } = await thread.beat()
+      return activeTasks?.length || standbyTasks?.length || undefined
+    }).finally(() => void client.close())
+  }
 }
 
 /**

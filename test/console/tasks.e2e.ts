@@ -1,7 +1,7 @@
 /** What people come to do, by keyboard alone, and the pages of groups at work. */
 import assert from 'node:assert/strict'
 import { soon } from './browser.ts'
-import { stallRebalance, workOnQueue } from './groups.ts'
+import { shareTasks, stallRebalance, workOnQueue } from './groups.ts'
 import { test } from './sites.fixture.ts'
 
 test('keyboard: find an old message, with every digit of its id', async ({ tab }) => {
@@ -151,6 +151,18 @@ test('a consumer group shows who waits for which partition, and from whom', asyn
   const members = (await tab.cells('Members')).map((row) => [row[0], row[2], row[4]].join())
   assert.deepEqual(members.sort(), ['ann,3,gives up 1', 'bob,0,waits for 1'])
   assert.match((await tab.cells('Partitions on their way')).join(';'), /^orders-\d,bob,ann$/)
+  await tab.assertAccessible()
+})
+
+test("a streams group shows its members' tasks", async ({ site, tab }) => {
+  await shareTasks(site)
+  await tab.go('group?group=totals')
+  await tab.sees('Kind: streams. State: Reconciling')
+  const members = (await tab.cells('Members')).map(([client, , ...rest]) => [client, ...rest])
+  assert.deepEqual(members.map((row) => row.join(' | ')).sort(), [
+    'ann | 0_0, 0_1, 1_0, 1_1 | – | gives up 2',
+    'bob | – | 1_0 | waits for 2',
+  ])
   await tab.assertAccessible()
 })
 

@@ -112,6 +112,7 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   'kafka-transactions': { instead: ['txn'] },
   'kafka-groups': { instead: ['group'] },
   'kafka-share-groups': { instead: ['group'] },
+  'kafka-streams-groups': { instead: ['group'] },
   'kafka-console-share-consumer': { instead: ['consume'] },
   'kafka-verifiable-consumer': { instead: ['consume'] },
   'kafka-verifiable-producer': { instead: ['produce'] },
@@ -119,8 +120,7 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   ...Object.fromEntries(
     `connect-distributed connect-mirror-maker connect-standalone kafka-client-metrics
      kafka-consumer-perf-test kafka-delegation-tokens kafka-e2e-latency
-     kafka-jmx kafka-producer-perf-test kafka-replica-verification kafka-run-class kafka-server-stop
-     kafka-streams-groups`
+     kafka-jmx kafka-producer-perf-test kafka-replica-verification kafka-run-class kafka-server-stop`
       .split(/\s+/)
       .map((name) => [name, { instead: [] }]),
   ),

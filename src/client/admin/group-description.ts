@@ -27,23 +27,27 @@ import { askCoordinator, kindOfType } from './groups.ts'
 import type { GroupRef, GroupSummary } from './groups.ts'
 import { partitionWaits } from './partition-waits.ts'
 import type { PartitionWait } from './partition-waits.ts'
+import { StreamsTasks, tasksOf } from './streams-group.ts'
+import type { MemberTasks, StreamsTopology } from './streams-group.ts'
 
 export interface GroupMember {
   readonly memberId: string
   readonly instanceId: string | null
   readonly clientId: string
   readonly host: string
-  /** Includes those that it is giving up. Empty in a streams group, whose members have tasks. */
+  /** Includes those that it is giving up. In a streams group, those that its active tasks read. */
   readonly partitions: readonly TopicPartition[]
   /** Null in a classic group. */
   readonly epoch: number | null
-  /** What it will have when the rebalance is over. Only consumer groups tell. */
+  /** What it will have when the rebalance is over. Only consumer and streams groups tell. */
   readonly target: readonly TopicPartition[] | null
   /** The topics that it has subscribed to by name. */
   readonly topics: readonly string[]
   readonly regex: string | null
   /** It speaks the classic protocol, which members of a consumer group may do too. */
   readonly isClassic: boolean
+  /** Only in a streams group. */
+  readonly tasks?: MemberTasks
 }
 
 export interface GroupDescription extends GroupRef {
@@ -59,6 +63,8 @@ export interface GroupDescription extends GroupRef {
   readonly waits: readonly PartitionWait[]
   /** False if the coordinator only keeps the group's records: its members are then unknown. */
   readonly isServed: boolean
+  /** Only of a streams group. */
+  readonly topology?: StreamsTopology
 }
 
 /** Throws KafkaError GROUP_ID_NOT_FOUND if the group does not exist. */
@@ -234,7 +240,17 @@ const asStreams: Ask = async (node, group) => {
     await node.send(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, about(group)),
   )
   if (found === null) return null
-  return { ...plainGroup(found, 'streams'), members: found.members.map(plainMember) }
+  const tasks = await StreamsTasks.of(node, found)
+  const { topology } = tasks
+  const topics = [...new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics))]
+  const members = found.members.map((member) => ({
+    ...plainMember(member),
+    partitions: tasks.partitionsOf(member.assignment.activeTasks),
+    target: tasks.partitionsOf(member.targetAssignment.activeTasks),
+    topics,
+    tasks: tasksOf(member),
+  }))
+  return { ...plainGroup(found, 'streams'), members, waits: partitionWaits(members), topology }
 }
 
 /** The first ListGroups version that names types (KIP-848). */

@@ -36,6 +36,7 @@ export { deleteShareOffsets, groupOffsets, setGroupOffsets } from './group-offse
 export { askCoordinator, committedOffsets, listGroups } from './groups.ts'
 export type { CommittedPartitionOffset, GroupKind, GroupRef, GroupSummary } from './groups.ts'
 export type { PartitionWait } from './partition-waits.ts'
+export type { Subtopology } from './streams-group.ts'
 export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
 export type { ClusterView, Health } from './health.ts'
 export {

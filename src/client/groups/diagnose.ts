@@ -11,6 +11,7 @@ import { queueDelayedBy } from '../admin/delay-group.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import { longJobs, noWorkers, runsJobs, WAITING_JOBS } from './job-queues.ts'
+import { notReady } from './not-ready.ts'
 import { isRead, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 import { paceOf } from './pace.ts'
@@ -96,6 +97,7 @@ function diagnoseDelays(given: Case, queue: string): Diagnosis {
 /** In the order in which they explain each other. */
 const CAUSES: ReadonlyArray<(given: Case) => Finding[]> = [
   noMembers,
+  notReady,
   rebalance,
   differentSubscriptions,
   openTransactions,

@@ -7,6 +7,7 @@ import type { Watch } from './watch.ts'
 
 export type Cause =
   | 'no-members'
+  | 'not-ready'
   | 'rebalance'
   | 'open-transaction'
   | 'pending-offsets'

@@ -31,7 +31,7 @@ interface Reader {
   readonly waiting: number
 }
 
-/** Stands for all members of a queue, which share partitions, or of a streams group, which names none. */
+/** Stands for all members of a queue, which share partitions. */
 const ANY_MEMBER = ''
 
 /** The stalls after one more look, by the names of their partitions. */
@@ -87,7 +87,6 @@ export function readersIn(look: Observation): (backlog: Backlog) => string | und
   // All members of a classic group may stop for a rebalance.
   if (group.members.length === 0 || (group.kind === 'classic' && isRebalancing(group)))
     return () => undefined
-  if (group.kind === 'streams') return () => ANY_MEMBER
   const readers = new Map<string, string>()
   for (const { memberId, partitions } of group.members) {
     for (const it of partitions)

@@ -36,6 +36,7 @@ export const conditions = {
   pending: (it: Backlog) => `pending ${partitionName(it)} ${it.position}`,
   unassigned: (it: Backlog) => `unassigned ${partitionName(it)}`,
   misassigned: 'misassigned',
+  notReady: 'not ready',
 } as const
 
 /** Adds a look. One that began before the last is ignored. */
@@ -80,7 +81,9 @@ function conditionsOf(look: Observation): string[] {
   const found = isRebalancing(group)
     ? [conditions.rebalance, ...lateOf(group).map(conditions.late)]
     : []
-  const isAssigned = group.members.length > 0 && !isRebalancing(group)
+  const isReady = group.state !== 'NotReady'
+  if (!isReady) found.push(conditions.notReady)
+  const isAssigned = group.members.length > 0 && isReady && !isRebalancing(group)
   const misassigned = misassignedPartitions(look)
   if (misassigned.length > 0) found.push(conditions.misassigned)
   const explained = new Set([...group.waits, ...misassigned].map(partitionName))

@@ -87,7 +87,7 @@ export interface Group extends Lag {
   /** All that it reads, whatever `partitions` leaves out. */
   topics: readonly string[]
   members: readonly GroupMember[]
-  /** Partitions that are on their way to a member of a consumer group. */
+  /** Partitions that are on their way to a member of a consumer or streams group. */
   waits: { rows: readonly PartitionWait[]; total: number }
   partitions: { rows: readonly GroupPartition[]; total: number }
   /** Null unless it is a share group. */
@@ -103,11 +103,13 @@ export interface GroupMember {
   partitions: number
   /** Null in a classic group. */
   epoch: number | null
-  /** How many partitions lie between it and its target. 0 unless it is in a consumer group. */
+  /** How many partitions lie between it and its target. 0 in a classic or share group. */
   givesUp: number
   waitsFor: number
   /** Only in a share group: the records that it has locked. */
   inFlight?: number | null
+  /** Only in a streams group. Each text names its first tasks, and is empty if it has none. */
+  tasks?: { active: string; standby: string }
 }
 
 export interface PartitionWait {

@@ -1,6 +1,6 @@
 /** Groups of every kind and their lag, counted as `highwater group` counts it. */
 import * as v from 'valibot'
-import { partitionName } from '../../base/index.ts'
+import { partitionName, someOf } from '../../base/index.ts'
 import {
   lagOfGroups,
   listGroups,
@@ -125,7 +125,7 @@ export const group: Endpoint<Views['group']> = {
   },
 }
 
-function memberOf({ partitions, target, ...member }: DescribedMember): GroupMember {
+function memberOf({ partitions, target, tasks, ...member }: DescribedMember): GroupMember {
   const wanted = new Set((target ?? partitions).map(partitionName))
   const kept = partitions.filter((it) => wanted.has(partitionName(it))).length
   return {
@@ -133,6 +133,7 @@ function memberOf({ partitions, target, ...member }: DescribedMember): GroupMemb
     partitions: partitions.length,
     givesUp: partitions.length - kept,
     waitsFor: wanted.size - kept,
+    ...(tasks && { tasks: { active: someOf(tasks.active), standby: someOf(tasks.standby) } }),
   }
 }
 

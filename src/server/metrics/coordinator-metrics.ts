@@ -12,6 +12,7 @@ const STATES = {
   classic: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
   consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable'],
   share: ['Empty', 'Stable'],
+  streams: ['Empty', 'NotReady', 'Assigning', 'Reconciling', 'Stable'],
 } as const
 
 /** With more groups than this, the counts are cached for a minute. */
@@ -72,6 +73,13 @@ function registerGroups(broker: Broker): void {
     labels: ['state'],
     collect: () => byState('share'),
   })
+  metrics.register({
+    name: 'kafka_server_group_coordinator_metrics_streams_group_count',
+    help: 'Streams groups, by state',
+    kind: 'gauge',
+    labels: ['state'],
+    collect: () => byState('streams'),
+  })
 }
 
 function registerRebalancesAndCommits({ io, groups }: Broker): void {
@@ -93,6 +101,12 @@ function registerRebalancesAndCommits({ io, groups }: Broker): void {
     help: 'Rebalances (group epoch bumps) of share groups',
     kind: 'counter',
     collect: () => singleSample(groups.totalOf('share rebalances')),
+  })
+  metrics.register({
+    name: 'kafka_server_group_coordinator_metrics_streams_group_rebalance_count',
+    help: 'Rebalances (group epoch bumps) of streams groups',
+    kind: 'counter',
+    collect: () => singleSample(groups.totalOf('streams rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_offset_commit_count',

@@ -31,6 +31,7 @@ const APIS_WITH_ERRORS = [
   'LeaveGroup',
   'ConsumerGroupHeartbeat',
   'ShareGroupHeartbeat',
+  'StreamsGroupHeartbeat',
   'ShareFetch',
   'ShareAcknowledge',
   'CreateTopics',

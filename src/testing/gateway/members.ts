@@ -58,7 +58,7 @@ export interface MembersView {
   /** True if the test has cut the clients off from this broker. */
   readonly isCutOff: (brokerId: number) => boolean
   /** The session timeout that the brokers give the members of such a group. */
-  readonly sessionMsOf: (kind: 'consumer' | 'share', groupId: string) => number
+  readonly sessionMsOf: (kind: 'consumer' | 'share' | 'streams', groupId: string) => number
   readonly renewSession: (groupId: string, memberId: string) => void
 }
 
@@ -83,6 +83,7 @@ export class Members {
     if (api === 'SyncGroup' || api === 'Heartbeat') this.#heardClassic(request, connection)
     else if (api === 'ConsumerGroupHeartbeat') this.#heardByEpoch('consumer', request, connection)
     else if (api === 'ShareGroupHeartbeat') this.#heardByEpoch('share', request, connection)
+    else if (api === 'StreamsGroupHeartbeat') this.#heardByEpoch('streams', request, connection)
     else if (api === 'Fetch') this.#fetched(request, connection)
     else if (api === 'ShareFetch') this.#acquired(request, connection)
     else if (api === 'JoinGroup') {
@@ -131,7 +132,11 @@ export class Members {
     this.#heard({ groupId, memberId, sessionMs, renew }, request, connection)
   }
 
-  #heardByEpoch(kind: 'consumer' | 'share', request: ClientRequest, connection: object): void {
+  #heardByEpoch(
+    kind: 'consumer' | 'share' | 'streams',
+    request: ClientRequest,
+    connection: object,
+  ): void {
     const body = request.body as Decoded<typeof ShareGroupHeartbeatRequest>
     const { groupId, memberId, memberEpoch } = body
     // With version 0 a member has no id until the coordinator has answered.

@@ -282,7 +282,7 @@ function newFolderIn(dir: string): string {
 /** After a lock has ended, the record's new state is stored. */
 const STORE_MS = 100
 
-/** What skipped time needs from inside the brokers about consumer and share groups. */
+/** What skipped time needs from inside the brokers about the newer kinds of groups. */
 class RunningGroups {
   readonly #nodes: Nodes
 
@@ -291,7 +291,7 @@ class RunningGroups {
   }
 
   /** 0 if no broker runs. */
-  sessionMsOf(kind: 'consumer' | 'share', groupId: string): number {
+  sessionMsOf(kind: 'consumer' | 'share' | 'streams', groupId: string): number {
     return this.#settingsOf(groupId)?.get(`${kind}.session.timeout.ms`) ?? 0
   }
 

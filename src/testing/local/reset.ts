@@ -88,8 +88,11 @@ function deleteAll(local: LocalCluster, living: ReadonlySet<string>): Promise<Ma
       if (group === null) continue
       if (!living.has(id)) await deleteGroup(client, group)
       else
-        for (const { topics, partitions } of group.members)
-          for (const topic of [...topics, ...partitions.map((it) => it.topic)]) read.add(topic)
+        for (const { topics, partitions } of group.members) {
+          // The broker creates a streams group's internal topics again, with their settings.
+          const assigned = group.kind === 'streams' ? [] : partitions.map((it) => it.topic)
+          for (const topic of [...topics, ...assigned]) read.add(topic)
+        }
     }
     const topics = (await client.metadata(null)).topics.filter(
       ({ name, isInternal }) => !isInternal && !isKept(local, name),

@@ -10,6 +10,8 @@ import {
   LeaveGroupResponse,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
+  StreamsGroupHeartbeatRequest,
+  StreamsGroupHeartbeatResponse,
 } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
@@ -61,15 +63,22 @@ export async function deleteGroup(client: ClusterClient, found: GroupDescription
   if (!harmless.includes(errorCode)) checkError(errorCode, `delete group '${group}'`)
 }
 
-/** LeaveGroup removes members of any consumer group. A share group's members can only leave. */
+/** LeaveGroup removes members of any consumer group. Those of other kinds can only leave. */
 function removeMembers(
   node: NodeConnection,
   { group: groupId, kind, members }: GroupDescription,
 ): Promise<unknown> {
-  if (kind !== 'share')
+  if (kind === 'classic' || kind === 'consumer')
     return node.send(LeaveGroupRequest, LeaveGroupResponse, { groupId, members })
   const leaving = members.map(({ memberId }) => ({ groupId, memberId, memberEpoch: -1 }))
   return Promise.all(
-    leaving.map((it) => node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, it)),
+    leaving.map((it) =>
+      kind === 'share'
+        ? node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, it)
+        : node.send(StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, {
+            ...it,
+            endpointInformationEpoch: -1,
+          }),
+    ),
   )
 }

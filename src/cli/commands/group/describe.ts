@@ -22,7 +22,7 @@ import type { Column } from '../../text/table.ts'
 import { connectionOf, noteDiagnosis } from './diagnosis-text.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
-import { memberColumns, WAIT_COLUMNS, waitRows } from './member-tables.ts'
+import { memberColumns, SUBTOPOLOGY_COLUMNS, WAIT_COLUMNS, waitRows } from './member-tables.ts'
 import {
   deadLetterProblems,
   deadLettersOf,
@@ -48,7 +48,7 @@ export function register(group: Command): void {
       )
       .argument('<group...>', 'the groups to describe'),
   )
-    .option('--members', 'list the members, too')
+    .option('--members', "list the members, too, and a streams group's tasks and topology")
     .option(
       '-w, --watch',
       'look for three commit intervals or more, to tell what stands still or is too slow',
@@ -127,6 +127,10 @@ async function printGroup(group: Described, showMembers: boolean): Promise<void>
   if (waits.length > 0) {
     printText('')
     await printTable(WAIT_COLUMNS, waitRows(group))
+  }
+  if (showMembers && group.topology?.subtopologies.length) {
+    printText('')
+    await printTable(SUBTOPOLOGY_COLUMNS, group.topology.subtopologies)
   }
   if (!showMembers || members.length === 0) return
   printText('')

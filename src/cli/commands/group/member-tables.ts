@@ -1,6 +1,11 @@
 /** The tables of `group describe` about members: what each has, and who waits for whom. */
 import { byTopic } from '../../../base/index.ts'
-import type { GroupDescription, GroupKind, GroupMember } from '../../../client/admin/index.ts'
+import type {
+  GroupDescription,
+  GroupKind,
+  GroupMember,
+  Subtopology,
+} from '../../../client/admin/index.ts'
 import type { Column } from '../../text/table.ts'
 
 const WHO: readonly Column<GroupMember>[] = [
@@ -32,9 +37,26 @@ export function memberColumns(kind: GroupKind): Column<GroupMember>[] {
       SUBSCRIPTION,
     ],
     share: [...WHO.filter(({ title }) => title !== 'instance'), PARTITIONS, EPOCH, SUBSCRIPTION],
-    streams: [...WHO, EPOCH],
+    streams: [
+      ...WHO,
+      EPOCH,
+      { title: 'process', cell: ({ tasks }) => tasks?.processId ?? null },
+      { title: 'endpoint', cell: ({ tasks }) => tasks?.endpoint ?? null },
+      { title: 'active tasks', cell: ({ tasks }) => listed(tasks?.active) },
+      { title: 'standby tasks', cell: ({ tasks }) => listed(tasks?.standby) },
+    ],
   }
   return columns[kind]
+}
+
+export const SUBTOPOLOGY_COLUMNS: readonly Column<Subtopology>[] = [
+  { title: 'subtopology', cell: ({ id }) => id },
+  { title: 'reads', cell: (it) => listed([...it.sourceTopics, ...it.repartitionTopics]) },
+  { title: 'changelogs', cell: ({ changelogTopics }) => listed(changelogTopics) },
+]
+
+function listed(names: readonly string[] = []): string | null {
+  return names.join(',') || null
 }
 
 interface WaitRow {
