@@ -23,6 +23,7 @@ const LONG_PAGES = new Set([
   'docs/guides/command-line.md',
   'docs/guides/console.md',
   'docs/guides/consumer-groups.md',
+  'docs/guides/kafka-streams.md',
   'docs/guides/queues.md',
   'docs/guides/testing.md',
   'docs/guides/topics.md',

@@ -44,7 +44,8 @@ function cellsOf({ event, levels, fields, meaning }: Event): string[] {
 export function render(): string {
   const calls = Map.groupBy(logCallsIn(productSources()), ({ event }) => event)
   checkDescribed(calls.keys(), Object.keys({ ...MEANINGS, ...FAMILIES }), MEANINGS_FILE)
-  const loggers = new Set([ROOT_LOGGER, ...[...calls.keys()].map(loggerOf)])
+  // `feature` has no event any more, but a start with `--log-level feature=…` must not fail.
+  const loggers = new Set([ROOT_LOGGER, 'feature', ...[...calls.keys()].map(loggerOf)])
   checkDescribed(loggers, LOGGERS, 'LOGGERS of src/io/log-levels.ts')
   const events = [...calls]
     .flatMap(([event, itsCalls]) => eventsOf(event, itsCalls))
