@@ -5,6 +5,7 @@ import { alterConfigs } from '../../src/client/admin/index.ts'
 import { startJavaLoad } from '../../test/harness/apache.ts'
 import { TestClient } from '../../test/harness/client.ts'
 import { cpuSecondsOf } from '../lib/figures.ts'
+import { DEFAULT_LOADS } from '../limit/loads.ts'
 import type { Stage } from '../limit/stage.ts'
 import type { Turn } from '../limit/turn.ts'
 
@@ -25,6 +26,9 @@ export const CALL_LOADS: readonly CallLoad[] = [
   { name: 'commit', title: 'one consumer commits offsets' },
   { name: 'commit-16', title: '16 consumers commit offsets', kind: 'commit', callers: 16 },
 ]
+
+/** Of the case `limit`. Here they share the warm-up, and can run on the volume. */
+export const BATCH_LOADS = DEFAULT_LOADS.filter(({ name }) => /^(plain|wide)-/.test(name))
 
 export const TUNINGS = ['default', 'tuned'] as const
 export type Tuning = (typeof TUNINGS)[number]

@@ -1,31 +1,27 @@
 /** Calls that wait for their answers, on warm servers in turns. bench/README.md has the method. */
 import { kafkaJars } from '../../test/harness/apache.ts'
 import { runOk } from '../../test/harness/processes.ts'
-import { CALL_LOADS, JavaCallers } from '../calls/loads.ts'
+import { BATCH_LOADS, CALL_LOADS, JavaCallers } from '../calls/loads.ts'
 import type { CallLoad, CallTurn, TakeTurn, Tuning } from '../calls/loads.ts'
 import { startServers } from '../calls/servers.ts'
 import type { CallServer } from '../calls/servers.ts'
-import { compilerSecondsOf, geometricMean, median } from '../lib/figures.ts'
+import { compilerSecondsOf, cpuSecondsOf, geometricMean, median } from '../lib/figures.ts'
 import { chosen } from '../lib/options.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { inTurns } from '../lib/rounds.ts'
 import type { Row, Table } from '../lib/table.ts'
-import { DEFAULT_LOADS } from '../limit/loads.ts'
 import type { Load } from '../limit/loads.ts'
 import { takeTurn } from '../limit/turn.ts'
 import { warmUp } from '../limit/warm-up.ts'
 import { onVolume } from '../volume/setting.ts'
 import type { Limited } from '../volume/setting.ts'
 
-/** Of the case `limit`. Here they share the warm-up, and can run on the volume. */
-export const BATCH_LOADS = DEFAULT_LOADS.filter(({ name }) => /^(plain|wide)-/.test(name))
-
 /** The lengths of a lead-in and a turn, in multiples of `--seconds`. Batches must first use up the volume's burst. */
 const LENGTHS = { calls: [0.1, 1], batches: [2, 4] } as const
 /** V8 needs far fewer calls than a JVM, so Highwater gets this share of the warm-up's times. */
 const NODE_WARM_UP_SHARE = 1 / 3
-/** A JVM counts as warm while its compilers use less than this share of a core. */
-const COMPILER_CORES_MAX = 0.05
+/** A JVM counts as warm while its compilers take less than this share of its CPU time. */
+const COMPILER_SHARE_MAX = 0.1
 /** What retention leaves of the batches on one server, with room to spare. */
 const SERVER_MIB = 3072
 
@@ -40,7 +36,7 @@ interface Lane {
 }
 
 interface Measured extends CallTurn {
-  readonly compilerCores: number
+  readonly compilerShare: number
 }
 
 export async function callsCase(table: Table, options: BenchOptions): Promise<void> {
@@ -129,10 +125,10 @@ async function measure(
   if (isBatches) await runOk('sync', [])
   const flushes = !server.isApache && server.stage.nodes === 1
   return limited(async () => {
-    const [before, startMs] = [compilerSecondsOf(server.pids), performance.now()]
+    const [compilerBefore, allBefore] = [compilerSecondsOf(server.pids), cpuSecondsOf(server.pids)]
     const turn = await take(leadIn * durationMs, length * durationMs)
-    const seconds = (performance.now() - startMs) / 1000
-    return { ...turn, compilerCores: (compilerSecondsOf(server.pids) - before) / seconds }
+    const compilerSeconds = compilerSecondsOf(server.pids) - compilerBefore
+    return { ...turn, compilerShare: compilerSeconds / (cpuSecondsOf(server.pids) - allBefore) }
   }, flushes)
 }
 
@@ -143,7 +139,7 @@ function rowOf(lane: Lane, turns: readonly Measured[], ours: readonly Measured[]
   const ratios = ours.map(
     ({ recordsPerSecond }, round) => recordsPerSecond / (turns[round]?.recordsPerSecond ?? NaN),
   )
-  const warmth = of('compilerCores') < COMPILER_CORES_MAX ? 'yes' : 'no'
+  const warmth = of('compilerShare') < COMPILER_SHARE_MAX ? 'yes' : 'no'
   return {
     load: lane.load.name,
     settings: lane.tuning,
@@ -156,6 +152,6 @@ function rowOf(lane: Lane, turns: readonly Measured[], ours: readonly Measured[]
     'client cores': text('clientCores'),
     'ratio of rate': (of('recordsPerSecond', ours) / of('recordsPerSecond')).toFixed(2),
     'in the rounds': `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`,
-    warm: lane.server.isApache ? `${warmth} (${text('compilerCores')})` : '',
+    warm: lane.server.isApache ? `${warmth} (${text('compilerShare')})` : '',
   }
 }

@@ -8,7 +8,8 @@ import type { MedianOf, Pair } from './selection.ts'
 /** A peer whose runs differ by a greater factor counts with its best run. */
 const PEER_SPREAD_MAX = 1.5
 export const MEDIAN_NOTE = 'Each row is the median of three runs, by its ratio.'
-const BEST_RUN_NOTE = '† Its runs differed by more than half, so all ratios are to its best run.'
+export const BEST_RUN_NOTE =
+  '† Its runs differed by more than half, so all ratios are to its best run.'
 
 interface Headline {
   readonly case: string
@@ -56,9 +57,13 @@ const ALL = [...AT_EQUAL_DURABILITY, ...WITH_DEFAULTS]
 export const THREE_NODE_LOADS = ['plain', 'single', 'backlog']
 const THREE_NODES = THREE_NODE_LOADS.map((load) => limit(code(load), load, 'limit-3'))
 
+/** The cases that have no row in the README, and run three times too. */
+const ALSO_REPEATED = ['volume', 'calls', 'calls-volume', 'calls-3']
+
 /** The names under which the runs of a case keep their results. */
 export function runsOf(name: string): string[] {
-  const isRepeated = name === 'volume' || [...ALL, ...THREE_NODES].some((it) => it.case === name)
+  const isRepeated =
+    ALSO_REPEATED.includes(name) || [...ALL, ...THREE_NODES].some((it) => it.case === name)
   return isRepeated ? [name, `${name}.2`, `${name}.3`] : [name]
 }
 
@@ -109,7 +114,10 @@ function paragraphsOf(
 }
 
 /** By rising ratio. */
-function sortedRuns(results: Results, { case: name, unit, pairOf }: Headline) {
+export function sortedRuns(
+  results: Results,
+  { case: name, unit, pairOf }: Pick<Headline, 'case' | 'unit' | 'pairOf'>,
+) {
   const measured = runsOf(name).map((run) => pairOf(results, run))
   const figures = measured.map(({ theirs }) => theirs)
   const [least, most] = [Math.min(...figures), Math.max(...figures)]

@@ -29,6 +29,8 @@ interface Planned {
   readonly budgetSeconds: number
 }
 
+const CALLS_ARGS = '--apache --seconds 0.25 --rounds 3'
+
 const PLAN: Readonly<Record<string, Planned>> = {
   day: { args: '--apache --seconds 2 --rounds 6 --warm-seconds 120', budgetSeconds: 200 },
   limit: {
@@ -40,6 +42,17 @@ const PLAN: Readonly<Record<string, Planned>> = {
     case: 'limit',
     args: `--nodes 3 --apache --loads ${THREE_NODE_LOADS.join('|')} --seconds 1.5 --rounds 3 --warm-seconds 300`,
     budgetSeconds: 460,
+  },
+  calls: { args: `${CALLS_ARGS} --warm-seconds 150`, budgetSeconds: 280 },
+  'calls-volume': {
+    case: 'calls',
+    args: `--disk volume ${CALLS_ARGS} --warm-seconds 150`,
+    budgetSeconds: 280,
+  },
+  'calls-3': {
+    case: 'calls',
+    args: `--nodes 3 ${CALLS_ARGS} --warm-seconds 300`,
+    budgetSeconds: 480,
   },
   start: { args: '--apache', budgetSeconds: 35 },
   memory: { args: '--apache --seconds 0.5', budgetSeconds: 55 },

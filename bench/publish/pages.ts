@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { code, table } from '../../tools/reference/markdown.ts'
+import { callsParagraphs } from './calls.ts'
 import { chart, CHART_TITLE } from './chart.ts'
 import { headlines, mediansOf, runsOf, threeNodes } from './headlines.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
@@ -58,6 +59,13 @@ export function pagesOf(all: Results, read = readPage): Record<string, string | 
       oneNode && limitParagraphs(oneNode).toSpliced(1, 0, picture),
     ),
     ...section('Three nodes', ['limit-3'], threeNodes(results)),
+    ...section('Calls that wait, on one node', ['calls'], callsParagraphs(results, 'calls')),
+    ...section(
+      "Calls that wait, on a cloud's volume",
+      ['calls-volume'],
+      callsParagraphs(results, 'calls-volume'),
+    ),
+    ...section('Calls that wait, on three nodes', ['calls-3'], callsParagraphs(results, 'calls-3')),
     ...section('Start and memory', ['start', 'memory'], pairTable(costs(selection))),
     ...section('The job queue', ['queue'], queueParagraphs(selection)),
     ...section("A cloud's volume", ['volume'], volumeParagraphs(results)),

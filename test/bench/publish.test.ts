@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { BATCH_LOADS, CALL_LOADS, TUNINGS } from '../../bench/calls/loads.ts'
 import type { Row } from '../../bench/lib/table.ts'
 import { DEFAULT_LOADS, LOADS } from '../../bench/limit/loads.ts'
 import { headlines, runsOf } from '../../bench/publish/headlines.ts'
@@ -70,6 +71,9 @@ const ROWS: Record<string, Row[]> = {
   ),
   limit: SERVERS.flatMap(limitRows),
   'limit-3': SERVERS.flatMap(limitRows),
+  calls: callsRows(100),
+  'calls-volume': callsRows(100),
+  'calls-3': callsRows(100),
   volume: volumeRows(100),
   start: [
     { case: 'exec to first acknowledged produce', 'Highwater, ms': 1, 'Apache Kafka, ms': 2 },
@@ -116,6 +120,22 @@ const ROWS: Record<string, Row[]> = {
       { case: name, beside: 'registrations', 'registrations/s': 400, 'p99 ms': 3 },
     ]),
   ],
+}
+
+/** Apache Kafka makes 100 calls a second by default, and `tuned` when it is tuned. */
+function callsRows(ours: number, tuned = 200, warm = 'yes (0.02)'): Row[] {
+  return [...CALL_LOADS, ...BATCH_LOADS].flatMap(({ name: load }) =>
+    TUNINGS.flatMap((settings) => [
+      { load, settings, server: 'Highwater', 'a second': ours, warm: '' },
+      { load, settings, server: '../before', 'a second': 1, warm: '' },
+      {
+        load,
+        settings,
+        server: 'Apache Kafka',
+        ...(settings === 'tuned' ? { 'a second': tuned, warm } : { 'a second': 100, warm: 'yes' }),
+      },
+    ]),
+  )
 }
 
 function volumeRows(Highwater: number): Row[] {
@@ -219,6 +239,29 @@ test('a row of the volume is the median run, held against the better peer', () =
   })
   expect(page).toContain('| commits/s | 150 | 90 | 40 | 200 | 0.75 (0.50 to 1.50) |')
   expect(page).toContain('| p99, ms | 150 | 90 | 50 | 400 | 3.00 (2.00 to 6.00) |')
+})
+
+test('a row of calls has the median run under each of the settings', () => {
+  const page = pageOf({
+    calls: callsRows(300),
+    'calls.2': callsRows(100),
+    'calls.3': callsRows(150),
+  })
+  expect(page).toContain(
+    '| one consumer commits offsets | 150 | 100 | 1.50 (1.00 to 3.00) | 150 | 200 | 0.75 (0.50 to 1.50) |',
+  )
+  expect(page).toContain(
+    '| batches of 75 records, records/s | 150 | 100 | 1.50 (1.00 to 3.00) |  |  |  |',
+  )
+  expect(page).not.toContain('‡')
+})
+
+test('a row of calls says if Apache Kafka was cold or much faster in one of its runs', () => {
+  const page = pageOf({ 'calls-3': callsRows(100), 'calls-3.3': callsRows(100, 400, 'no (0.30)') })
+  expect(page).toContain(
+    '| 100 | 100 | 1.00 (1.00 to 1.00) | 100 | 400 † ‡ | 0.25 (0.25 to 0.25) |',
+  )
+  expect(page).toMatch(/^† .*\n\n‡ .*not warm/m)
 })
 
 test('the whole page says where Apache Kafka is faster or was not warm', () => {
