@@ -30,7 +30,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <pre>
  * NAME open KIND CALLERS BOOTSTRAP [producer.KEY=VALUE | consumer.KEY=VALUE]...
- * NAME run MILLISECONDS    answers with the calls, their seconds, and their p50 and p99 in ms
+ * NAME run MILLISECONDS    answers with all calls, their seconds, the rate, and the p50 and p99 in ms
  * NAME check               compares what the server holds with what it has confirmed
  * </pre>
  */
@@ -70,7 +70,7 @@ public final class Calls {
         return "";
     }
 
-    /** Each caller makes at least one call. */
+    /** Each caller makes at least two calls. */
     private static String run(List<Caller> callers, long nanos) throws Exception {
         long start = System.nanoTime();
         var tasks = callers.stream().<Callable<LongStream>>map(caller -> () -> caller.callUntil(start + nanos)).toList();
@@ -79,7 +79,8 @@ public final class Calls {
         var all = LongStream.builder();
         for (var result : results) result.get().forEach(all);
         long[] times = all.build().sorted().toArray();
-        return " " + times.length + " " + seconds + " " + times[times.length / 2] / 1e6 + " " + times[(int) (times.length * 0.99)] / 1e6;
+        double rate = callers.size() * 1e9 / LongStream.of(times).average().orElseThrow();
+        return " " + (times.length + callers.size()) + " " + seconds + " " + rate + " " + times[times.length / 2] / 1e6 + " " + times[(int) (times.length * 0.99)] / 1e6;
     }
 
     private static Caller caller(String[] words, int index) {
@@ -150,8 +151,10 @@ public final class Calls {
         /** For what a call does not check itself. */
         void check() { }
 
-        /** Returns the nanoseconds of each call. */
+        /** Returns the nanoseconds of each call but the first, which no earlier transaction holds up. */
         final LongStream callUntil(long endNanos) throws Exception {
+            call();
+            calls++;
             var times = LongStream.builder();
             long now = System.nanoTime();
             do {

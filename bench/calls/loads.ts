@@ -71,7 +71,7 @@ export class JavaCallers {
     })
   }
 
-  /** Makes a new topic and its clients, and one call. `pids` are the server's. */
+  /** Makes a new topic and its clients, and the first calls. `pids` are the server's. */
   async open(
     load: CallLoad,
     tuning: Tuning,
@@ -91,9 +91,9 @@ export class JavaCallers {
       const figures = await this.#ask(name, 'run', durationMs)
       const [server, client] = cpuSeconds()
       await this.#ask(name, 'check')
-      const [calls = NaN, seconds = NaN, p50Ms = NaN, p99Ms = NaN] = figures
+      const [calls = NaN, seconds = NaN, recordsPerSecond = NaN, p50Ms = NaN, p99Ms = NaN] = figures
       return {
-        recordsPerSecond: calls / seconds,
+        recordsPerSecond,
         cpuMicros: ((server - serverBefore) * 1e6) / calls,
         serverCores: (server - serverBefore) / seconds,
         clientCores: (client - clientBefore) / seconds,
