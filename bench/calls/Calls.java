@@ -114,8 +114,9 @@ public final class Calls {
             return consumer;
         }
 
+        /** It stays a member while other servers warm up. */
         KafkaShareConsumer<byte[], byte[]> shareConsumer() {
-            var settings = settings("consumer.", Map.of("group.id", topic));
+            var settings = settings("consumer.", Map.of("group.id", topic, "max.poll.interval.ms", 86_400_000));
             var consumer = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
             consumer.subscribe(List.of(topic));
             return consumer;

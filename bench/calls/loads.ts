@@ -123,7 +123,9 @@ export class JavaCallers {
 async function shareFromEarliest(bootstrap: string, group: string): Promise<void> {
   const client = new TestClient(bootstrap)
   const change = { name: 'share.auto.offset.reset', value: 'earliest' }
-  await alterConfigs(client, { kind: 'group', name: group }, [change], false).finally(() =>
-    client.close(),
-  )
+  try {
+    await alterConfigs(client, { kind: 'group', name: group }, [change], false)
+  } finally {
+    await client.close()
+  }
 }

@@ -27,7 +27,9 @@ export function callsParagraphs(results: Results, name: keyof typeof SETUPS): st
   const batches = (name === 'calls-3' ? [] : BATCH_LOADS).map(({ name: load, title }) => [
     `${title}, records/s`,
     ...cellsOf(results, name, load, 'default'),
-    ...['', '', ''],
+    '',
+    '',
+    '',
   ])
   results.check()
   const head = TUNINGS.flatMap((settings) => [`${settings}: Highwater`, KAFKA, 'ratio (range)'])
