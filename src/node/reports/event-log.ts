@@ -13,7 +13,7 @@ export const NOTABLE =
   /^(backup\.|broker\.|change\.|config\.log_levels$|console\.|controller\.(active|resigned)$|disk\.|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.(blocked|failed|hanging|recovered|slow)|lost|rebuilt|repair\.failed|repaired|retention\.seconds|truncated)$|partition\.|quorum\.(leader|failed|truncated)$|topic\.)/
 
 /** Clients cause these, and must not push an election or a damage out of memory. */
-const CHANGE = /^(change|config|console)\./
+const CHANGE = /^(change|config|console|topic)\./
 
 /** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {

@@ -48,6 +48,18 @@ test('without an authorizer, the inter-broker listener ignores the name and the 
   await expect(lastAnswer([naming('x')], 'OUT')).rejects.toThrow('only nodes')
 })
 
+test('without an authorizer, the session keeps the name for the log', () => {
+  const claims: unknown[] = []
+  const start = (_: Buffer, { session }: ConnectionContext) => {
+    claims.push(session.claimedUser)
+    return { response: [] }
+  }
+  const dispatch = withImpersonation({ start }, { authorizer: null, interBrokerName: 'IN' })
+  const origin = { session: anonymousSession('IN', '::2') } as ConnectionContext
+  for (const frame of [naming(''), REQUEST]) dispatch.start(frame, origin)
+  expect(claims).toEqual([{ principal: 'User:a', clientHost: '::1' }])
+})
+
 test('the private port serves only ApiVersions without its secret', async () => {
   const port = { secret: 's' }
   expect(await lastAnswer([naming('s'), REQUEST], 'IN', port)).toBe('User:a with routes')
