@@ -12,8 +12,8 @@ export const classicMemberKeepsHeirOut: Exhibit = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/validation.ts',
-      find: 'former.current.epoch === AWAY || former.profile.classic !== null',
+      file: 'src/coordinators/groups/epochs/members.ts',
+      find: 'former.current.epoch === AWAY || isClassic(former)',
       replace: 'former.current.epoch === AWAY',
     },
   ],

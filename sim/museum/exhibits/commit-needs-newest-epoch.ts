@@ -10,7 +10,7 @@ export const commitNeedsNewestEpoch: Exhibit = {
   seeds: 10,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/kind.ts',
+      file: 'src/coordinators/groups/epochs/offsets.ts',
       find: 'if (epoch < current.epoch && hasHadAll) return 0',
       replace: '',
     },

@@ -10,7 +10,7 @@ export const fencedMemberStaysOut: Exhibit = {
   seeds: 30,
   patches: [
     {
-      file: 'src/coordinators/groups/consumer/validation.ts',
+      file: 'src/coordinators/groups/epochs/members.ts',
       find: 'if (former.memberId === call.memberId) return null',
       replace:
         "if (former.memberId === call.memberId) return refusal('FENCED_MEMBER_EPOCH', 'Too old.')",

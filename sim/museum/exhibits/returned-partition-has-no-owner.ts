@@ -13,13 +13,8 @@ export const returnedPartitionHasNoOwner: Exhibit = {
     {
       file: 'src/coordinators/groups/consumer/group.ts',
       find: '    member.current = current\n',
-      replace: '    const { revoking } = member.current\n    member.current = current\n',
-    },
-    {
-      file: 'src/coordinators/groups/consumer/group.ts',
-      find: '      if (owners.size > 0) this.owners.set(topicId, owners)\n',
       replace:
-        '      for (const index of revoking.get(topicId) ?? []) {\n        if (current.assigned.get(topicId)?.includes(index)) owners.delete(index)\n      }\n      if (owners.size > 0) this.owners.set(topicId, owners)\n',
+        '    for (const [topicId, partitions] of member.current.revoking) {\n      const returned = partitions.filter((index) => current.assigned.get(topicId)?.includes(index))\n      for (const index of returned) this.owners.get(topicId)?.delete(index)\n    }\n    member.current = current\n',
     },
   ],
 }

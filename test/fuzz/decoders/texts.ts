@@ -130,7 +130,7 @@ const groupRecord: Target = {
     const keyBytes = input.subarray(2, keyEnd)
     const key = refusing([WireError], () => readKey(keyBytes) ?? readForeignKey(keyBytes))
     if (key === REFUSED || key === null) return 'refused'
-    // The values of foreign groups are never read.
+    // The removal of leftovers reads no values.
     if ('protocol' in key) return 'read'
     const bytes = input.subarray(keyEnd)
     const value = refusing([WireError], () =>

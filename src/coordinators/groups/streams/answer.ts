@@ -5,10 +5,11 @@ import type { Draft } from '../../../wire/index.ts'
 import { hurriedIntervalMs, usualIntervalMs } from '../epochs/heartbeat.ts'
 import { JOINS } from '../epochs/members.ts'
 import type { CallContext, GroupStep } from '../kind.ts'
+import { endpointsOf } from './endpoints.ts'
 import type { Member, StreamsGroup } from './group.ts'
 import type { CurrentTasks } from './records.ts'
 import { isSameRoles, listsOf } from './roles.ts'
-import type { Roles, Tasks } from './roles.ts'
+import type { Roles } from './roles.ts'
 import type { Configured } from './stored-topology.ts'
 import { StreamsGroups } from './stored.ts'
 import { nextTargetInMs } from './target.ts'
@@ -16,7 +17,6 @@ import type { Heartbeat } from './validation.ts'
 
 type Response = Draft<typeof StreamsGroupHeartbeatResponse>
 type Status = NonNullable<Response['status']>[number]
-type Endpoints = NonNullable<Response['partitionsByUserEndpoint']>
 
 /** `missingTopics` is no part of the response: the caller shall have those topics created. */
 export type HeartbeatAnswer = Response & { readonly missingTopics?: Configured['missingTopics'] }
@@ -49,13 +49,12 @@ export function answerOf(
   const topology = present(group.topology, 'A group that answers has a topology')
   const configured = topology.configured(step.config.image())
   const { epoch, assigned } = member.current
-  const isJoin = call.memberEpoch === JOINS
   // After a lost answer a client names its tasks. Apache Kafka does not tell it again.
   const isNews =
-    isJoin || !isSameRoles(assigned, held.assigned) || !isSameRoles(assigned, owned ?? assigned)
-  // Another coordinator has counted its own endpoint epochs.
-  const knowsEndpoints =
-    call.endpointInformationEpoch === group.endpointEpoch && (member.isHeard || isJoin)
+    call.memberEpoch === JOINS ||
+    !isSameRoles(assigned, held.assigned) ||
+    !isSameRoles(assigned, owned ?? assigned)
+  const endpoints = endpointsOf(step, group, configured)
   return {
     errorCode: 0,
     memberId: member.memberId,
@@ -73,8 +72,9 @@ export function answerOf(
         : null,
     ].filter((status) => status !== null),
     ...(isNews && listsOf(assigned)),
-    endpointInformationEpoch: group.endpointEpoch,
-    partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(step, group, configured),
+    endpointInformationEpoch: endpoints.epoch,
+    partitionsByUserEndpoint:
+      call.endpointInformationEpoch === endpoints.epoch ? null : endpoints.entries,
     ...(configured.missingTopics.length > 0 && { missingTopics: configured.missingTopics }),
   }
 }
@@ -134,33 +134,4 @@ function heartbeatIntervalMs(
   if (dueInMs !== null) return hurried({ dueInMs })
   if (group.isReconciled(member)) return usualMs
   return hurried({ waitedMs: step.nowMs - epochs.assignedAtMs })
-}
-
-/** All members ask for the same list after each change. */
-const lastEndpoints = new WeakMap<StreamsGroup, { epoch: number; endpoints: Endpoints }>()
-
-/** For interactive queries: one entry for each member with an endpoint, even if they share it. */
-function endpointsOf(step: GroupStep, group: StreamsGroup, configured: Configured): Endpoints {
-  const { subtopologies } = configured
-  if (subtopologies === null) return []
-  const last = lastEndpoints.get(group)
-  if (last?.epoch === group.endpointEpoch) return last.endpoints
-  const partitionsOf = (tasks: Tasks) =>
-    [...tasks].flatMap(([subtopologyId, indexes]) => {
-      const { sourceTopics = [], repartitionSourceTopics = [] } =
-        subtopologies.get(subtopologyId) ?? {}
-      return [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)].map((topic) => {
-        const count = step.topics.byName(topic)?.partitions.length ?? 0
-        return { topic, partitions: indexes.filter((index) => index < count) }
-      })
-    })
-  const endpoints = [...group.members.values()].flatMap(({ profile, current }) => {
-    const { userEndpoint } = profile
-    if (userEndpoint === null) return []
-    const activePartitions = partitionsOf(current.assigned.active)
-    const standbyPartitions = partitionsOf(current.assigned.standby)
-    return [{ userEndpoint, activePartitions, standbyPartitions }]
-  })
-  lastEndpoints.set(group, { epoch: group.endpointEpoch, endpoints })
-  return endpoints
 }

@@ -7,7 +7,7 @@ import type { Connection } from '../epochs/disconnects.ts'
 import { changeOwned } from '../epochs/members.ts'
 import { newEpochs } from '../epochs/target.ts'
 import { NO_BASIS, NO_CURRENT_TASKS, NO_PROFILE, STABLE } from './records.ts'
-import type { Basis, CurrentTasks, Profile } from './records.ts'
+import type { CurrentTasks, Profile } from './records.ts'
 import { isSameRoles, ROLES } from './roles.ts'
 import type { Roles } from './roles.ts'
 import type { StoredTopology } from './stored-topology.ts'
@@ -28,15 +28,13 @@ export interface Member {
   /** Not in the log: how far its stores are, and how far their changelogs. */
   taskOffsets: readonly TaskOffset[]
   taskEndOffsets: readonly TaskOffset[]
-  /** Not in the log: false until this coordinator has answered it. */
-  isHeard: boolean
   /** Not in the log: the connection of its last heartbeat. */
   connection?: Connection | undefined
 }
 
 export function newMember(memberId: string): Member {
   const stored = { profile: NO_PROFILE, current: NO_CURRENT_TASKS, target: null }
-  return { memberId, ...stored, taskOffsets: [], taskEndOffsets: [], isHeard: false }
+  return { memberId, ...stored, taskOffsets: [], taskEndOffsets: [] }
 }
 
 /** Kafka's names, which StreamsGroupDescribe and ListGroups show. */
@@ -57,7 +55,7 @@ export class StreamsGroup {
   readonly processes = new Map<string, Set<Member>>()
 
   /** Not in the log: rises whenever the answer about the members' endpoints may have changed. */
-  endpointEpoch = 0
+  endpointChanges = 0
   /** Not in the log: the member that has asked all to shut down. */
   shutdownBy: string | null = null
   /** Not in the log: when the initial rebalance delay ends, while it runs. */
@@ -99,20 +97,13 @@ export class StreamsGroup {
     this.setCurrentTasks(member, NO_CURRENT_TASKS)
     this.#unindex(member)
     this.members.delete(member.memberId)
-    if (member.profile.userEndpoint !== null) this.endpointEpoch += 1
+    if (member.profile.userEndpoint !== null) this.endpointChanges += 1
     if (this.members.size === 0) this.shutdownBy = null
-  }
-
-  setBasis(groupEpoch: number, basis: Basis): void {
-    // Other topics mean other partitions for the same tasks.
-    if (basis.hash !== this.basis.hash && this.endpointEpoch > 0) this.endpointEpoch += 1
-    this.epochs.groupEpoch = groupEpoch
-    this.basis = basis
   }
 
   setProfile(member: Member, profile: Profile): void {
     const [before, after] = [member.profile.userEndpoint, profile.userEndpoint]
-    if (before?.host !== after?.host || before?.port !== after?.port) this.endpointEpoch += 1
+    if (before?.host !== after?.host || before?.port !== after?.port) this.endpointChanges += 1
     this.#unindex(member)
     member.profile = profile
     this.#index(member)
@@ -121,7 +112,7 @@ export class StreamsGroup {
   setCurrentTasks(member: Member, current: CurrentTasks): void {
     const isServing = member.profile.userEndpoint !== null
     if (isServing && !isSameRoles(member.current.assigned, current.assigned))
-      this.endpointEpoch += 1
+      this.endpointChanges += 1
     changeOwned(this.owners, member, member.current.since, current.since)
     member.current = current
   }

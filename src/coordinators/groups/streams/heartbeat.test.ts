@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { errorCodes } from '../../../protocol/index.ts'
-import { clusterOf, Harness, owning, TOPOLOGY } from './harness.fixture.ts'
+import { clusterOf, compacted, Harness, owning, TOPOLOGY } from './harness.fixture.ts'
 import type { Heartbeat } from './validation.ts'
 
 const STANDBY = { 'group.streams.num.standby.replicas': '1' }
@@ -319,10 +319,16 @@ describe('endpoints', () => {
     expect(core.last.partitionsByUserEndpoint).toHaveLength(1)
   })
 
-  test('are sent by a new coordinator even if its epoch is the same by chance', () => {
-    const core = alone({}, { userEndpoint }).moved()
-    core.beat('a', 2, null, { endpointInformationEpoch: core.streams.endpointEpoch })
-    expect(core.last.partitionsByUserEndpoint).toHaveLength(1)
+  test('have the same epoch at a new coordinator only if they are the same', () => {
+    const first = alone({}, { userEndpoint })
+    const fields = known(first)
+    const core = first.moved()
+    core.beat('a', 2, null, fields)
+    expect(core.last.partitionsByUserEndpoint).toBeNull()
+    core.beat('a', 2, null, { userEndpoint: { host: 'h', port: 1 } })
+    const next = core.moved(compacted(core.log))
+    next.beat('a', 3, null, fields)
+    expect(next.last.partitionsByUserEndpoint).toMatchObject([{ userEndpoint: { port: 1 } }])
   })
 
   test('are left out while a source topic is missing', () => {

@@ -187,7 +187,7 @@ function accept(step: GroupStep, beat: Accepted): void {
     const response = answerOf(next, beat, written, stored, member.current)
     const { taskOffsets, taskEndOffsets } = member
     const connection = beat.context.onDisconnect
-    Object.assign(stored, { taskOffsets, taskEndOffsets, connection, isHeard: true })
+    Object.assign(stored, { taskOffsets, taskEndOffsets, connection })
     next.answerWhenCommitted(beat.id, response)
   }
   inSteps(step, [answer], (next, errorCode) => {

@@ -52,7 +52,8 @@ export class StreamsGroups {
     } else if (value === null) this.#delete(groupId)
     else {
       const { epoch, ...basis } = readValue(GroupEpochValue, value)
-      group.setBasis(epoch, basis)
+      group.epochs.groupEpoch = epoch
+      group.basis = basis
     }
   }
 
