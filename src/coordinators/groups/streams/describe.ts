@@ -70,8 +70,8 @@ function describeTopology(step: GroupStep, topology: StoredTopology) {
       const one = (status === null ? subtopologies?.get(subtopologyId) : undefined) ?? asStored
       return {
         subtopologyId,
-        sourceTopics: one.sourceTopics.toSorted(),
-        repartitionSinkTopics: one.repartitionSinkTopics.toSorted(),
+        sourceTopics: [...one.sourceTopics].sort(),
+        repartitionSinkTopics: [...one.repartitionSinkTopics].sort(),
         stateChangelogTopics: sortedBy(one.stateChangelogTopics, 'name'),
         repartitionSourceTopics: sortedBy(one.repartitionSourceTopics, 'name'),
       }
