@@ -207,7 +207,7 @@ function assignStandbys(
   processes: Process[],
   replicas: number,
 ): void {
-  const tasks = all.filter(({ isStateful }) => isStateful).reverse()
+  const tasks = all.filter(({ isStateful }) => isStateful).toReversed()
   const quota = new Quota(all.length + tasks.length * replicas, threads)
   for (const task of tasks.toSorted((a, b) => b.partition - a.partition)) {
     const former = task.formerActive
