@@ -2,7 +2,11 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { ShareSession } from '../client/consumer/index.ts'
-import { IncrementalAlterConfigsRequest } from '../protocol/index.ts'
+import {
+  FindCoordinatorRequest,
+  IncrementalAlterConfigsRequest,
+  OffsetCommitRequest,
+} from '../protocol/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { inWorld } from './queue-world.fixture.ts'
 import { findBacklogs } from './storage/backlog.ts'
@@ -66,5 +70,22 @@ it(
     }
     expect(await changesWhileOpening()).toBeGreaterThan(0)
     expect(await changesWhileOpening()).toBe(0)
+  }),
+)
+
+it(
+  'a worker that moves delayed jobs does not look up its coordinator for each commit',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    queue.work(() => {})
+    await world.sleep(8_000)
+    const sent = vi.spyOn(NodeConnection.prototype, 'send')
+    for (let count = 0; count < 20; count++) {
+      await queue.add('', { delayMs: 100 })
+      await world.sleep(200)
+    }
+    const countOf = (request: unknown) => sent.mock.calls.filter(([it]) => it === request).length
+    expect(countOf(OffsetCommitRequest)).toBeGreaterThan(15)
+    expect(countOf(FindCoordinatorRequest)).toBeLessThan(5)
   }),
 )

@@ -6,6 +6,7 @@ import { partitionKey, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { aborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
 import { retry } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError, isRetriable } from '../errors.ts'
@@ -118,13 +119,17 @@ export async function commitAsMember(
 ): Promise<boolean> {
   if (commits.length === 0) return true
   const isDone = await patiently(client, member, lost, async () => {
-    const node = await client.coordinator(groupId, 'group')
+    const last = lastCommits.get(member)
+    lastCommits.delete(member)
+    const isRecent = last?.node.isClosed === false && client.nowMs() - last.atMs < RECENT_MS
+    const node = isRecent ? last.node : await client.coordinator(groupId, 'group')
     if (lost.aborted) return false
     const { memberId, epoch: generationId } = member
     const results = await commitOffsets(node, { groupId, memberId, generationId }, commits)
     for (const { errorCode } of results) {
       checkError(errorCode, `commit offsets of group '${groupId}'`)
     }
+    lastCommits.set(member, { node, atMs: client.nowMs() })
     return true
   })
   return isDone === true
@@ -150,6 +155,10 @@ async function patiently<T>(
     },
   )
 }
+
+/** A coordinator that has taken a commit within this time is not looked up again. */
+const RECENT_MS = 1_000
+const lastCommits = new WeakMap<Membership, { node: NodeConnection; atMs: number }>()
 
 /** After these, the next heartbeat brings a new epoch or says that the member was dropped. */
 const BEHIND = new Set<number>([
