@@ -46,7 +46,7 @@ const QUEUE_COMMON = 'jobs, delayed jobs, failed attempts, dead letters'
 const QUEUE_RARE =
   'records of a topic, time limits, lost locks, repeats, letters of crashing jobs, ' +
   'retried letters, trimmed records, closes with running jobs, duplicates, due times, ' +
-  'cancelled jobs, pauses, concurrent retries, restarts with unwritable topics, working backups, ' +
+  'cancelled jobs, emptied jobs, pauses, concurrent retries, restarts with unwritable topics, working backups, ' +
   'backlogs on disk, cuts after a retry or a delay'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'

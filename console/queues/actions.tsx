@@ -9,7 +9,7 @@ import { href } from '../state/route.ts'
 
 /** What the user is about to do. `dead` and `ends` are those of the moment of the click. */
 export type Action =
-  | { kind: 'pause' | 'resume' | 'deleteQueue' }
+  | { kind: 'pause' | 'resume' | 'cancelAll' | 'deleteQueue' }
   | { kind: 'cancel' | 'retry' | 'delete'; id: string }
   | { kind: 'retryAll' | 'deleteAll'; dead: number; ends: number[] }
   | { kind: 'runSchedule' | 'removeSchedule'; name: string }
@@ -110,6 +110,13 @@ function questionOf(action: Action, detail: JobQueueDetail): Question {
         consequence: 'The workers start its waiting jobs, and its schedules make jobs again.',
         run: () => change('resumeQueue', { queue }),
         isHarmless: true,
+      }
+    case 'cancelAll':
+      return {
+        action: 'Cancel all jobs',
+        consequence: `Each waiting or delayed job ${IS_LOST} That includes those that are added until you confirm. Running jobs, dead letters and schedules stay.`,
+        run: () => change('cancelAllJobs', { queue }),
+        name: queue,
       }
     case 'deleteQueue':
       return aboutDeletion(detail)

@@ -89,6 +89,7 @@ function Details(props: Props) {
             <button onClick={() => onAction({ kind: isPaused ? 'resume' : 'pause' })}>
               {isPaused ? 'Resume…' : 'Pause…'}
             </button>
+            <button onClick={() => onAction({ kind: 'cancelAll' })}>Cancel all jobs…</button>
             <button onClick={() => onAction({ kind: 'deleteQueue' })}>Delete the queue…</button>
           </div>
         </IfAllowed>

@@ -1,9 +1,11 @@
 /** Every call of `cancel`, and what its answer says about the jobs with that id. */
 import type { World } from '../index.ts'
+import type { Emptyings } from './emptyings.ts'
 
 /** The times of its `add`, as in the ledger. */
 interface AddedJob {
   readonly id: string | null
+  readonly hasOwnId: boolean
   readonly addedMs: number
   readonly confirmedMs: number
 }
@@ -17,9 +19,11 @@ interface Call {
 
 export class Cancellations {
   readonly #world: World
+  readonly #emptyings: Emptyings
   readonly #callsById = new Map<string | null, Call[]>()
 
-  constructor(world: World) {
+  constructor(world: World, emptyings: Emptyings) {
+    this.#emptyings = emptyings
     this.#world = world
   }
 
@@ -35,10 +39,13 @@ export class Cancellations {
 
   /** How many calls may have cancelled a job with this id. */
   possibleCount(id: string): number {
-    return (this.#callsById.get(id) ?? []).filter(({ answer }) => answer !== false).length
+    const calls = this.#callsById.get(id) ?? []
+    return this.#emptyings.count + calls.filter(({ answer }) => answer !== false).length
   }
 
-  mayBeCancelled({ id, addedMs }: AddedJob): boolean {
+  mayBeCancelled(job: AddedJob): boolean {
+    if (this.#emptyings.mayHaveCancelled(job)) return true
+    const { id, addedMs } = job
     const calls = this.#callsById.get(id) ?? []
     return calls.some(({ answer, endedMs }) => answer !== false && endedMs >= addedMs)
   }

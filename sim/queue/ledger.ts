@@ -4,6 +4,7 @@ import type { Job, JobCounts, JobStatus, StoredDeadLetter } from '../../src/queu
 import { Violation } from '../violation.ts'
 import { Cancellations } from './cancellations.ts'
 import { DueTimes } from './due-times.ts'
+import { Emptyings } from './emptyings.ts'
 import { hasFaults } from './profile.ts'
 import type { JobKind } from './profile.ts'
 import type { Scene } from './scene.ts'
@@ -51,6 +52,8 @@ export class Ledger {
   /** Also those whose process has died. */
   readonly running = new Set<Job<Entry>>()
   readonly #cancellations: Cancellations
+  readonly #emptyings: Emptyings
+  readonly #records = new Set<Entry>()
   readonly #scene: Scene
   readonly #prng: Prng
   readonly #entries: Entry[] = []
@@ -62,7 +65,8 @@ export class Ledger {
     this.rowsSinceMs = scene.profile.queue.isOld ? Infinity : 0
     this.#prng = scene.world.prng('jobs')
     this.dueTimes = new DueTimes(scene)
-    this.#cancellations = new Cancellations(scene.world)
+    this.#emptyings = new Emptyings(scene)
+    this.#cancellations = new Cancellations(scene.world, this.#emptyings)
   }
 
   /** Nothing has happened so far that could interrupt a job. */
@@ -110,7 +114,9 @@ export class Ledger {
 
   /** The same without options, for the existing topic. */
   drawRecord(): Entry {
-    return this.enter(this.#drawKind())
+    const entry = this.enter(this.#drawKind())
+    this.#records.add(entry)
+    return entry
   }
 
   enter(kind: JobKind, delayMs = 0, ownId: string | null = null): Entry {
@@ -169,6 +175,33 @@ export class Ledger {
       if (wasStored && isDelayed && !this.#cancellations.mayBeCancelled(entry)) {
         throw new Violation('cancel', `it says false of ${nameOf(entry)}, which is delayed`)
       }
+    }
+  }
+
+  /** Call it right before `cancelAll`. Returns the function that takes the answer, or null for none. */
+  cancellingAll(): (count: number | null) => void {
+    const { world, profile } = this.#scene
+    const stored = this.#entries.filter((it) => it.confirmedMs < Infinity && !this.#records.has(it))
+    const note = this.#emptyings.begin()
+    world.note('operator: cancels all jobs')
+    return (count) => {
+      world.note(`operator: cancelAll says ${count}`)
+      if (count === null) return note(null)
+      const unstarted = stored.filter((it) => !it.isJob)
+      // Without a row, a job that a dead worker had received counts as running.
+      const isExact = (it: Entry): boolean =>
+        this.isUndisturbed || (it.hasOwnId && it.addedMs > this.rowsSinceMs)
+      const cancelled = unstarted.filter(
+        (it) => this.#isDelayed(it) || (it.addedMs > this.pausedMs && isExact(it)),
+      )
+      const slotCount = profile.queue.workers.reduce((sum, it) => sum + it, 0)
+      note({
+        cancelled: new Set(cancelled),
+        unstarted: new Set(unstarted),
+        takenMax: this.isUndisturbed ? slotCount : Infinity,
+      })
+      this.#scene.count('emptyings')
+      this.#scene.count('emptied jobs', cancelled.length)
     }
   }
 
@@ -233,7 +266,7 @@ export class Ledger {
         throw new Violation('counts', `${JSON.stringify(counts)}, but ${bounds}`)
       }
       this.#scene.count('checked counts')
-      const hasDiscards = ownIdChance > 0 || cancels || retriesLetters
+      const hasDiscards = ownIdChance > 0 || cancels || retriesLetters || profile.queue.empties
       const waitingMin = hasDiscards ? 0 : running.filter((it) => this.#stillRuns(it)).length
       const mayDie = this.#entries.filter(({ kind }) => kind !== 'quick')
       const deadMax = this.isUndisturbed && !retriesLetters ? mayDie.length : Infinity
@@ -302,6 +335,7 @@ export class Ledger {
     if (this.#cancellations.cancelledMs(entry) < world.nowMs && !mayBeRetried) {
       throw new Violation('cancel', `${what} starts, although cancel has said true`)
     }
+    if (entry.retries === 0) this.#emptyings.checkStart(entry, what)
     const dueMs = entry.dueMs[attempt]
     if (dueMs === undefined || attempt > profile.queue.attempts) {
       throw new Violation('attempts', `${what} is one too many`)
@@ -330,7 +364,8 @@ export class Ledger {
   checkEnd(letters: readonly StoredDeadLetter[]): void {
     const dead = new Set(letters.map((letter) => this.checkLetter(letter)))
     this.#scene.count('dead letters', letters.length)
-    this.dueTimes.checkEnd()
+    // Any job of the schedule may have waited during a `cancelAll`.
+    if (this.#emptyings.count === 0) this.dueTimes.checkEnd()
     for (const entry of this.#entries) {
       const hasBegun = entry.confirmedMs < Infinity || entry.isJob
       if (!hasBegun || entry.isDone || dead.has(entry)) continue

@@ -32,12 +32,14 @@ export class Operator {
 
   /** Resolves when the faults have ended, and all its calls are answered. */
   async run(): Promise<void> {
-    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance, cuts } =
+    const { retriesLetters, cancels, pauses, timing, isOld, ownIdChance, cuts, empties } =
       this.#scene.profile.queue
     await Promise.all([
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
       cancels && this.#repeat(800, () => this.#cancel()),
       cancels && this.#repeat(3_000, () => this.#cancel()),
+      empties && this.#repeat(4_000, () => this.#cancelAll()),
+      empties && this.#repeat(10_000, () => this.#cancelAll()),
       isOld && this.#repeat(8_000, () => this.#upgrade()),
       ownIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
@@ -197,6 +199,13 @@ export class Operator {
     if (program === null || entry === null) return
     const onAnswer = this.#ledger.cancelling(entry)
     await program.call((queue) => queue.cancel(String(entry.id)).then(onAnswer))
+  }
+
+  async #cancelAll(): Promise<void> {
+    const program = this.#anyProgram()
+    if (program === null) return
+    const onEnd = this.#ledger.cancellingAll()
+    onEnd(await program.call((queue) => queue.cancelAll()))
   }
 
   async #pause(): Promise<void> {

@@ -77,6 +77,8 @@ export interface QueuePlan {
   readonly isOld: boolean
   /** The run has the second queue of `results.ts`. */
   readonly asksForResults?: boolean
+  /** The operator calls `cancelAll`. */
+  readonly empties: boolean
   /** Only in seeds with aimed power cuts. */
   readonly cuts?: {
     /** Another topic sets `flush.before.ack=true`, so the coordinators flush whatever the queue does. */
@@ -107,9 +109,10 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
     isOld: seed % 3 === 1,
     hasBackup: plan.hasBackup || restores,
     asksForResults: seed % 4 === 3,
+    empties: empties(seed),
   }
   // A queue's first cancel or pause takes up to five seconds.
-  const ticks = prng.int(30, 70) + (queue.cancels || queue.pauses ? 50 : 0)
+  const ticks = prng.int(30, 70) + (queue.cancels || queue.pauses || queue.empties ? 50 : 0)
   const faults = isCalm ? 0 : prng.int(1, 8)
   const gapMs = (ticks * TICK_MS) / (faults + 1)
   const properties = propertiesOf(queue)
@@ -131,6 +134,10 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
     faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
     queue,
   }
+}
+
+function empties(seed: number): boolean {
+  return seed % 11 < 4
 }
 
 function drawWithCuts(seed: number, bounds: ProfileBounds): QueueProfile {
@@ -159,6 +166,7 @@ function drawWithCuts(seed: number, bounds: ProfileBounds): QueueProfile {
     hasBackup: false,
     restores: false,
     isOld: prng.chance(0.2),
+    empties: empties(seed),
     cuts,
   }
   const nodes = cluster.nodes.map((node) => ({
@@ -191,7 +199,10 @@ export function mayJumpNodeClocks({ faults, faultKinds }: QueueProfile): boolean
   return faults > 0 && faultKinds.includes('clockJump')
 }
 
-function drawPlan(prng: Prng, mayBeUnwritable: boolean): Omit<QueuePlan, 'restores' | 'isOld'> {
+function drawPlan(
+  prng: Prng,
+  mayBeUnwritable: boolean,
+): Omit<QueuePlan, 'restores' | 'isOld' | 'empties'> {
   const lockMs = prng.pick([1_000, 1_500])
   return {
     shareVersion: prng.pick([1, 2]),

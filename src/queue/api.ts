@@ -130,6 +130,12 @@ export interface Queue<T = unknown> {
    */
   cancel(id: string): Promise<boolean>
   /**
+   * Cancels all waiting and delayed jobs, also those that wait for a retry, and resolves with their
+   * number. Running jobs, dead letters, schedules and the records of `topic` stay. Rejects with
+   * `REFUSED` while the queue has a worker of Highwater 0.6 or earlier.
+   */
+  cancelAll(): Promise<number>
+  /**
    * Pauses the queue. Once it resolves, no worker in any process starts another job. Running jobs
    * continue.
    */

@@ -1,5 +1,5 @@
 /** Implements the public `Queue` interface. `api.ts` documents its members. */
-import { present, randomUuid } from '../base/index.ts'
+import { present, randomUuid, Semaphore } from '../base/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { sleep, unlessAborted, within } from '../io/index.ts'
@@ -71,6 +71,8 @@ export interface JobQueueOptions<T>
 const CLOSE_TIMEOUT_MS = 30_000
 /** How long a close waits for the running jobs to be requeued, after its timeout. */
 const REQUEUE_TIMEOUT_MS = 5_000
+/** Further calls of `add` with an id wait, because each takes kilobytes while it is under way. */
+const ID_ADDS_AT_ONCE = 5_000
 const IDLE_POLL_MS = 50
 const ADD_FORM = 'add(value, options), without the name that a job has in BullMQ'
 const ADD_ADVICE = `. The call is ${ADD_FORM}`
@@ -94,6 +96,7 @@ export class JobQueue<T> implements Queue<T> {
   readonly #closeTimedOut = Promise.withResolvers<void>()
   /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
+  readonly #idAdds = new Semaphore(ID_ADDS_AT_ONCE)
   #results: JobResults | null = null
   #addedCount = 0
   #hasWarnedOfGeneratedId = false
@@ -244,7 +247,7 @@ export class JobQueue<T> implements Queue<T> {
       if (options?.id === undefined) await this.#store.add(job, options?.signal)
       else
         await unlessAborted(options.signal, () =>
-          this.#track(this.#addDeduplicated(job, options).then(onClaimed)),
+          this.#track(this.#idAdds.run(() => this.#addDeduplicated(job, options)).then(onClaimed)),
         )
     } catch (error) {
       const isAborted = options?.signal?.aborted && error === options.signal.reason
@@ -367,6 +370,14 @@ export class JobQueue<T> implements Queue<T> {
     return this.#call('cancel a job of', (action) => {
       checkArgument(action, 'id', id, JOB_ID)
       return this.#admin.cancel(id)
+    })
+  }
+
+  cancelAll(...surplus: unknown[]): Promise<number> {
+    return this.#call('cancel all jobs of', (action) => {
+      // A caller who passes a state or a filter expects the other jobs to stay.
+      if (surplus[0] === undefined) return this.#admin.cancelAll()
+      throw invalidArgumentError(`Cannot ${action} with an argument: cancelAll() takes none`)
     })
   }
 

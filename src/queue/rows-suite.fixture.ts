@@ -12,7 +12,7 @@ import { layoutOf } from './storage/layout.ts'
 import { readSizeLimits } from './storage/setup.ts'
 import { LeaderClocks } from './worker/leader-clocks.ts'
 
-interface Site {
+export interface Site {
   /** Each call stands for another program of the same queue. */
   open(options?: Pick<QueueOptions, 'keepHistoryMs'>): Promise<Queue<string>>
   readonly client: ClusterClient
@@ -21,7 +21,7 @@ interface Site {
 
 const HOUR_MS = 3_600_000
 
-async function until(site: Site, holds: () => unknown): Promise<void> {
+export async function until(site: Site, holds: () => unknown): Promise<void> {
   for (let count = 0; !(await holds()); count++) {
     expect(count, String(holds)).toBeLessThan(1_200)
     await site.sleep(100)
@@ -32,7 +32,10 @@ function statesOf(queue: Queue<string>, ids: readonly string[]) {
   return Promise.all(ids.map(async (id) => (await queue.get(id))?.state))
 }
 
-async function expectCounts(queue: Queue<string>, expected: { waiting: number; delayed: number }) {
+export async function expectCounts(
+  queue: Queue<string>,
+  expected: { waiting: number; delayed: number },
+) {
   expect(await queue.counts()).toMatchObject(expected)
   const listed = { waiting: 0, delayed: 0 }
   for (const list of ['waiting', 'delayed'] as const)

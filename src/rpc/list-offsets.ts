@@ -39,6 +39,8 @@ export interface ListedOffset extends TopicPartition {
   /** -1 with an error, or if all records are older than the timestamp. */
   readonly offset: number
   readonly timestampMs: number
+  /** For the end of a log, that of its present leader. -1 if it is unknown. */
+  readonly leaderEpoch: number
 }
 
 /** Sends one request, without retries. Each answer has its own error code. Rejects with RpcError. */
@@ -65,6 +67,7 @@ export async function sendListOffsets(
       errorCode: answer.errorCode,
       offset: answer.offset,
       timestampMs: answer.timestamp,
+      leaderEpoch: answer.leaderEpoch,
     })),
   )
 }

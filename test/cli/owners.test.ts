@@ -141,6 +141,7 @@ const ACTIONS: Readonly<Record<keyof Changes, (Attempt & { query?: object }) | n
   runSchedule: { ...OF_QUEUE, query: { name: 'spare' } },
   removeSchedule: { ...OF_QUEUE, query: { name: 'spare' } },
   cancelJob: { ...OF_QUEUE, query: { id: 'second' } },
+  cancelAllJobs: OF_QUEUE,
   retryLetters: { ...OF_QUEUE, query: { id: null, ends: [0] } },
   deleteLetters: { ...OF_QUEUE, query: { id: null, ends: [0] } },
   deleteQueue: { on: allBut('mails') },

@@ -141,6 +141,17 @@ test('lists and cancels jobs, pauses, keeps schedules, and deletes the queue', a
   expect((await hw('queue delete managed')).stderr).toContain("there is no job queue 'managed'")
 })
 
+test('cancels all jobs only with --all, and not in a dry run', async () => {
+  const queue = await open('emptied')
+  await queue.add('now', { id: 'a' })
+  await queue.add('later', { delayMs: 3_600_000 })
+  for (const rest of ['', ' a --all'])
+    expect((await hw(`queue cancel emptied${rest}`)).code).toBe(2)
+  expect(await ok('queue cancel emptied --all --dry-run')).toContain('Would cancel 2 jobs')
+  expect(await ok('queue cancel emptied --all')).toBe("Cancelled 2 jobs of queue 'emptied'\n")
+  expect(await queue.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })
+})
+
 test('runs a schedule now, and shows its job by the id', { tags: 'ci' }, async () => {
   const queue = await openQueue('asked', { brokers: kafka.bootstrap, keepHistoryMs: 3_600_000 })
   onTestFinished(() => queue.close())

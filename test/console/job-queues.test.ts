@@ -174,6 +174,17 @@ test(
 )
 
 test(
+  'cancelling all jobs leaves the dead letters and the schedules',
+  inWorld(async (world) => {
+    const { view, change } = consoleOf(world)
+    await fillMails(world)
+    expect((await change('cancelAllJobs')).done).toBe('Cancelled 3 jobs of queue mails')
+    const status = { waiting: 0, delayed: 0, dead: 1, scheduleCount: 1 }
+    expect(await view('jobQueue')).toMatchObject(status)
+  }),
+)
+
+test(
   "the console neither moves nor deletes the offsets of a queue's groups",
   inWorld(async (world) => {
     const { view, change } = consoleOf(world)
@@ -204,7 +215,13 @@ test(
       await expect(read('jobs', { state })).rejects.toThrow(/AUTHORIZATION/)
     await expect(read('schedules')).rejects.toThrow(/AUTHORIZATION/)
     const query = { id: 'ann', name: 'report' }
-    for (const name of ['cancelJob', 'pauseQueue', 'removeSchedule', 'deleteQueue'] as const)
+    for (const name of [
+      'cancelJob',
+      'cancelAllJobs',
+      'pauseQueue',
+      'removeSchedule',
+      'deleteQueue',
+    ] as const)
       await expect(change(name, query)).rejects.toThrow(/AUTHORIZATION/)
     const unchanged = { waiting: 2, isPaused: false, scheduleCount: 1 }
     expect(await consoleOf(world).view('jobQueue')).toMatchObject(unchanged)

@@ -98,8 +98,12 @@ test('a queue is paused, loses a job and a schedule, and is deleted', async ({ s
   await confirm(admin, 'Resume…', 'Resume the queue', 'Resumed queue hooks.')
 
   await hooks.close()
+  await admin.use('Cancel all jobs…')
+  await admin.type('Type "hooks" to confirm', 'hooks\n')
+  await admin.sees('Cancelled 1 job of queue hooks.')
+  await admin.press('Escape')
   await admin.use('Delete the queue…')
-  await admin.sees('Waiting jobs: 1. Delayed jobs: 0.')
+  await admin.sees('Waiting jobs: 0. Delayed jobs: 0.')
   await admin.type('Type "hooks" to confirm', 'hooks\n')
   await admin.sees('Deleted queue hooks.')
   await admin.press('Escape')

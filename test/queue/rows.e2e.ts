@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 
+import { CANCEL_ALL_TESTS } from '../../src/queue/cancel-all-suite.fixture.ts'
 import type { openQueue, Queue } from '../../src/queue/package/index.ts'
 import { ROW_TESTS } from '../../src/queue/rows-suite.fixture.ts'
 import { installCommit } from '../deploy/earlier-version.ts'
@@ -16,7 +17,7 @@ import { HOUR_MS, sharedBroker, until, whenCount } from './scene.fixture.ts'
 
 const sceneOf = sharedBroker()
 
-for (const [title, run] of Object.entries(ROW_TESTS)) {
+for (const [title, run] of Object.entries({ ...ROW_TESTS, ...CANCEL_ALL_TESTS })) {
   test(title, { concurrent: false }, (context) => {
     const scene = sceneOf(context)
     return run({ client: scene.client, open: (options) => scene.open(options), sleep })

@@ -73,6 +73,7 @@ const QUEUE_ATTEMPTS: Record<string, Attempt> = {
   isPaused: onQueue((it) => it.isPaused()),
   idle: onQueue((it) => it.idle()),
   cancel: onQueue((it) => it.cancel('late')),
+  cancelAll: onQueue((it) => it.cancelAll()),
   pause: onQueue((it) => it.pause()),
   resume: onQueue(async (it, world) => {
     await using admin = await world.open(it.name, KEEPS_HISTORY)

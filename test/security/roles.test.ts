@@ -196,6 +196,9 @@ const QUEUE_SCENES: Record<string, Scene> = {
     expect(await queue.retryDeadLetters(['dead-2'])).toBe(1)
     expect(await queue.deleteDeadLetters()).toBe(2)
     await queue.upgrade()
+    await used.add('emptied', { delayMs: 60_000 })
+    expect(await queue.cancelAll()).toBeGreaterThan(0)
+    expect(await used.counts()).toEqual({ waiting: 0, delayed: 0, dead: 0 })
     await queue.close()
   },
 

@@ -526,7 +526,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'share.records_deleted': [
     'Records of a topic that a job queue reads were deleted before they had run.',
-    'Keep the records for longer, or run more workers.',
+    'Nothing, after all jobs were cancelled. Otherwise keep the records for longer, or run more workers.',
   ],
   'share.start_beyond_end': [
     'The state of a share group reaches beyond the end of a partition: the offsets were reset that far, or the partition has lost records under a share coordinator of Apache Kafka.',

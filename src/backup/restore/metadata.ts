@@ -27,7 +27,7 @@ const DROPPED_SETTINGS = new Set([
  * Clients may have seen producer ids and leader epochs after the point: in the old cluster, or in
  * another restore of it. So these counters leap to where the clock says that no cluster has come.
  * The least leaps are for a clock that is behind. `mayBeRestored` knows a cluster by its producer ids,
- * and the job queue knows its records by their epochs (`withRestoreEpoch`).
+ * and the job queue knows its records by their epochs (`RESTORE_EPOCH_MIN`).
  */
 const PRODUCER_IDS_PER_MS = 1000
 const PRODUCER_ID_LEAP_MIN = 1_000_000

@@ -19,7 +19,7 @@ const TIMESTAMPS = {
 
 export type Offsets = Map<LedPartition, number | Reason>
 
-type OffsetResult = Omit<ListedOffset, 'timestampMs'>
+type OffsetResult = Omit<ListedOffset, 'timestampMs' | 'leaderEpoch'>
 type Send = (connection: NodeConnection, led: readonly LedPartition[]) => Promise<OffsetResult[]>
 
 /** Reads the offsets for one point. A broker that has not answered once is not asked again. */

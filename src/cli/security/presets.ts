@@ -61,6 +61,7 @@ export function queuePresets(queue: string): Presets {
     'isPaused',
     'idle',
     'cancel',
+    'cancelAll',
     'pause',
     'resume',
   ]
@@ -107,7 +108,15 @@ export function queuePresets(queue: string): Presets {
       },
       manage: {
         who: 'an operator, or a program that cancels jobs',
-        calls: ['cancel', 'pause', 'resume', 'retryDeadLetters', 'deleteDeadLetters', 'upgrade'],
+        calls: [
+          'cancel',
+          'cancelAll',
+          'pause',
+          'resume',
+          'retryDeadLetters',
+          'deleteDeadLetters',
+          'upgrade',
+        ],
         alsoAllows: [
           'add',
           'addIfAbsent',

@@ -59,6 +59,15 @@ export const cancelJob: Endpoint<Changes['cancelJob']> = {
   },
 }
 
+export const cancelAllJobs: Endpoint<Changes['cancelAllJobs']> = {
+  query: v.object(ofQueue),
+  async run(context, { queue }) {
+    const count = await withQueueAdmin(context, queue, (admin) => admin.cancelAll())
+    const done = `Cancelled ${counted(count, 'job')} of queue ${queue}`
+    return withFormatWarning(context.client, queue, done)
+  },
+}
+
 export const pauseQueue: Endpoint<Changes['pauseQueue']> = {
   query: v.object(ofQueue),
   async run(context, { queue }) {

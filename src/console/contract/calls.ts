@@ -62,6 +62,7 @@ export interface Changes extends AccessChanges {
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
   cancelJob: { query: { queue: string; id: string }; value: Done }
+  cancelAllJobs: { query: { queue: string }; value: Done }
   pauseQueue: { query: { queue: string }; value: Done }
   resumeQueue: { query: { queue: string }; value: Done }
   runSchedule: { query: { queue: string; name: string }; value: Done }

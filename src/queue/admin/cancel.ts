@@ -1,17 +1,22 @@
 /**
- * Cancels a job: by its row, or else by a scan of the topics. A job has several "copies" (records) if
+ * Cancels jobs: by their rows, or else by one scan of the topics. A job has several "copies" (records) if
  * it was written again, for example when it became due and was promoted to the main topic.
  */
+import { slices } from '../../base/index.ts'
 import { findGroup } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
+import { isEmptied, lastMarksOf } from '../state/emptying.ts'
+import type { Mark } from '../state/emptying.ts'
 import { formatOf } from '../state/format.ts'
-import { toJobRef } from '../state/machine.ts'
+import { discardKey, toJobRef } from '../state/machine.ts'
 import type { JobRef } from '../state/machine.ts'
 import { isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
+import type { JobRecord } from '../storage/job-record.ts'
+import { withMarkedEnds } from '../storage/marked-ends.ts'
 import {
   findCopiesWithoutRow,
   hasRowForEachRecord,
@@ -28,6 +33,9 @@ const WORKER_REGISTRATION_TIMEOUT_MS = 60_000
 const WORKER_REGISTRATION_POLL_MS = 250
 /** How long a worker may take to commit a delayed job's offset after it has promoted the job. */
 const PROMOTION_COMMIT_DELAY_MS = 1_000
+const COMMITS_AT_ONCE = 1_000
+
+type Ids = ReadonlySet<string>
 
 export class Canceller {
   readonly #client: ClusterClient
@@ -38,56 +46,71 @@ export class Canceller {
     this.#sharedState = sharedState
   }
 
-  /** Refresh the state first. Throws QueueError and the client's errors. */
-  async cancel(id: string): Promise<boolean> {
+  /** Returns the ids that it has cancelled. Refresh the state first. Throws QueueError and the client's errors. */
+  async cancel(ids: Ids): Promise<Set<string>> {
     const hadState = this.#sharedState.current !== null
     const copies =
-      hadState && !this.#mayLackRow(id)
-        ? await this.#findCopiesWithoutRow(id)
-        : await this.#findUnstartedCopies(id)
-    if (!hadState && this.#sharedState.current === null) return this.#cancelCopies(id, copies)
+      hadState && !this.#mayLackRow(ids)
+        ? await this.#findCopiesWithoutRow(ids)
+        : await this.#findUnstartedCopies(ids)
+    if (!hadState && this.#sharedState.current === null)
+      return new Set(await this.#cancelCopies(copies))
     const format = formatOf(this.#sharedState.loaded)
-    const isCancelled = await this.#cancelRows(
-      id,
-      copies.filter(({ job }) => format.givesRowTo(job)),
-    )
+    const withRow = copies.filter(({ job }) => format.givesRowTo(job))
     const others = copies.filter(({ job }) => !format.givesRowTo(job))
-    return (await this.#cancelCopies(id, others)) || isCancelled
+    return new Set([
+      ...(await this.#cancelRows(ids, withRow)),
+      ...(await this.#cancelCopies(others)),
+    ])
   }
 
-  #mayLackRow(id: string): boolean {
+  #mayLackRow(ids: Ids): boolean {
     const state = this.#sharedState.loaded
-    return formatOf(state).mayLackRow(state, id)
+    return [...ids].some((id) => formatOf(state).mayLackRow(state, id))
   }
 
-  async #cancelRows(id: string, copies: readonly StoredJob[]): Promise<boolean> {
+  async #cancelRows(ids: Ids, copies: readonly StoredJob[]): Promise<string[]> {
     const shared = this.#sharedState
     await shared.recordStored(copies.map(({ job }) => job))
-    const state = shared.loaded
-    const jobs = [rowOfId(state, id), ...copies.map(({ job }) => rowOfJob(state, job))].flatMap(
-      (it) => (it?.row.status === 'waiting' ? [{ key: it.key, token: it.row.token }] : []),
-    )
-    if (jobs.length === 0) return false
+    const [state, copiesById] = [shared.loaded, byId(copies)]
+    const waiting = [...ids].flatMap((id) => {
+      const ofCopies = (copiesById.get(id) ?? []).map(({ job }) => rowOfJob(state, job))
+      const jobs = [rowOfId(state, id), ...ofCopies].flatMap((it) =>
+        it?.row.status === 'waiting' ? [{ key: it.key, token: it.row.token }] : [],
+      )
+      return jobs.length === 0 ? [] : { id, jobs }
+    })
+    if (waiting.length === 0) return []
     await this.#awaitWorkers()
-    return shared.commitToRows('cancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
+    const nowMs = this.#client.io.clock.wallMs()
+    return commitEach(waiting, ({ jobs }) => shared.commitToRows('cancel', { jobs, nowMs }))
   }
 
-  async #cancelCopies(id: string, allCopies: readonly StoredJob[]): Promise<boolean> {
-    const copies = allCopies.filter(({ job }) => !this.#isDiscarded(job))
-    if (copies.length === 0) return false
-    const jobs = copies.map(({ job }) => toJobRef(job))
-    const duplicates = allCopies
-      .filter((it) => !copies.includes(it))
-      .map(({ job }) => toJobRef(job))
+  async #cancelCopies(allCopies: readonly StoredJob[]): Promise<string[]> {
+    const shared = this.#sharedState
+    const candidates = [...byId(allCopies)].flatMap(([id, all]) => {
+      const copies = all.filter(({ job }) => !this.#isDiscarded(job))
+      const duplicates = refsOf(all.filter((it) => !copies.includes(it)))
+      return copies.length === 0 ? [] : { id, copies, duplicates }
+    })
+    if (candidates.length === 0) return []
+    const copies = candidates.flatMap((it) => it.copies)
     // By default, workers check the shared state only before jobs with a deduplication key. The
     // command `askForAll` makes them check before every job, so they see the cancellation.
-    const workersCheckEveryJob = this.#sharedState.current?.asksForAll
-    if (!workersCheckEveryJob) await this.#sharedState.commit('askForAll', undefined)
+    const workersCheckEveryJob = shared.current?.asksForAll
+    if (!workersCheckEveryJob) await shared.commit('askForAll', undefined)
     await this.#awaitWorkers()
-    await this.#sharedState.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
+    for (const jobs of slices(refsOf(copies), COMMITS_AT_ONCE))
+      await shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
     // From now on no worker starts a copy. Check whether one was started before that commit.
-    const isWaiting = await this.#isStillWaiting(id, copies)
-    return this.#sharedState.commit('endCancel', { jobs, duplicates, isWaiting })
+    const waitingIds = await this.#findStillWaiting(copies)
+    return commitEach(candidates, ({ id, copies, duplicates }) =>
+      shared.commit('endCancel', {
+        jobs: refsOf(copies),
+        duplicates,
+        isWaiting: waitingIds.has(id),
+      }),
+    )
   }
 
   #awaitWorkers(): Promise<void> {
@@ -95,50 +118,53 @@ export class Canceller {
     return awaitWorkerRegistration(this.#client, this.#sharedState, action)
   }
 
-  async #findCopiesWithoutRow(id: string): Promise<StoredJob[]> {
+  async #findCopiesWithoutRow(ids: Ids): Promise<StoredJob[]> {
     const [client, shared] = [this.#client, this.#sharedState]
     const ranges = [
       ...(await findUnacquiredRanges(client, shared, 'delayed', false)),
       ...(await findUnacquiredRanges(client, shared, 'waiting', false)),
     ]
-    if (sizeOf(ranges) <= SHORT_SCAN_RECORDS) return this.#findUnstartedCopies(id)
+    if (sizeOf(ranges) <= SHORT_SCAN_RECORDS) return this.#findUnstartedCopies(ids)
     const copies: StoredJob[][] = []
     if (!(await hasRowForEachRecord(client, shared, ranges))) {
       for (const list of ['delayed', 'waiting'] as const) {
         for (const range of await this.#findUnacquiredRanges(list))
-          copies.push(await findCopiesWithoutRow(client, shared.loaded, id, range))
+          copies.push(await findCopiesWithoutRow(client, shared.loaded, ids, range))
       }
     }
-    // A worker may have given a second job of this id its row meanwhile.
-    return this.#mayLackRow(id) ? this.#findUnstartedCopies(id) : copies.flat()
+    // A worker may have given a second job of an id its row meanwhile.
+    return this.#mayLackRow(ids) ? this.#findUnstartedCopies(ids) : copies.flat()
   }
 
   #findUnacquiredRanges(list: JobState): Promise<Backlog[]> {
     return findUnacquiredRanges(this.#client, this.#sharedState, list)
   }
 
-  #isDiscarded(job: JobRef): boolean {
+  #isDiscarded(job: JobRecord): boolean {
     const state = this.#sharedState.current
-    return state !== null && isDiscarded(state, job)
+    return state !== null && (isDiscarded(state, job) || isEmptied(state, job))
   }
 
   /** Searches the delayed jobs first, so that a job which becomes due meanwhile is not missed. */
-  async #findUnstartedCopies(id: string): Promise<StoredJob[]> {
-    const delayed = await this.#findCopies(id, await this.#findUnacquiredRanges('delayed'))
+  async #findUnstartedCopies(ids: Ids): Promise<StoredJob[]> {
+    const delayed = await this.#findCopies(ids, await this.#findUnacquiredRanges('delayed'))
     return [
       ...delayed,
-      ...(await this.#findCopies(id, await this.#findUnacquiredRanges('waiting'))),
+      ...(await this.#findCopies(ids, await this.#findUnacquiredRanges('waiting'))),
     ]
   }
 
-  async #isStillWaiting(id: string, copies: readonly StoredJob[]): Promise<boolean> {
-    const hasCopy = ({ partitionLabel, from }: Backlog): boolean =>
-      copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
+  /** The ids of those copies whose jobs have not started. */
+  async #findStillWaiting(copies: readonly StoredJob[]): Promise<Set<string>> {
+    const idsIn = (ranges: readonly Backlog[]): Set<string> => {
+      const froms = new Map(ranges.map((it) => [it.partitionLabel, it.from]))
+      return idsOf(copies.filter((it) => it.offset >= (froms.get(it.partitionLabel) ?? Infinity)))
+    }
     const [delayed, waiting] = [
       await this.#findUnacquiredRanges('delayed'),
       await this.#findUnacquiredRanges('waiting'),
     ]
-    if (waiting.some(hasCopy)) return true
+    const found = idsIn(waiting)
     // A delayed copy remains unconsumed until its promotion is complete, and a worker may already
     // have received the promoted copy. So search the delivered ranges for the job too.
     const deliveredRanges = waiting.map((it) => ({
@@ -146,41 +172,73 @@ export class Canceller {
       from: it.start,
       to: Math.min(it.from, it.to),
     }))
-    if (delayed.some(hasCopy) && (await this.#findCopies(id, deliveredRanges)).length === 0)
-      return true
+    const delayedIds = new Set([...idsIn(delayed)].filter((id) => !found.has(id)))
+    const deliveredIds = idsOf(await this.#findCopies(delayedIds, deliveredRanges))
+    for (const id of delayedIds) if (!deliveredIds.has(id)) found.add(id)
+    const doubtful = copies.filter(({ job }) => !found.has(job.id))
+    if (doubtful.length === 0) return found
     await this.#client.sleep(PROMOTION_COMMIT_DELAY_MS)
-    // `claim` holds a job's deduplication key and a random token. The token is the same in all
+    // That key has a job's id and the random token of its claim. The token is the same in all
     // copies of one job, but differs in a duplicate that was added separately.
-    const dedupTokens = copies.map(({ job }) => job.claim?.token)
-    return (await this.#findUnstartedCopies(id)).some(({ job }) =>
-      dedupTokens.includes(job.claim?.token),
-    )
+    const keys = new Set(doubtful.map(({ job }) => discardKey(job)))
+    for (const { job } of await this.#findUnstartedCopies(idsOf(doubtful)))
+      if (keys.has(discardKey(job))) found.add(job.id)
+    return found
   }
 
-  async #findCopies(id: string, backlogs: readonly Backlog[]): Promise<StoredJob[]> {
-    const allCopies: StoredJob[] = []
+  /** Without their contents. */
+  async #findCopies(ids: Ids, backlogs: readonly Backlog[]): Promise<StoredJob[]> {
+    const copies: StoredJob[] = []
+    if (ids.size === 0) return copies
     for await (const page of readJobs(this.#client, backlogs)) {
-      allCopies.push(...page.filter(({ job }) => job.id === id))
+      for (const it of page.filter(({ job }) => ids.has(job.id)))
+        copies.push({ ...it, job: { ...it.job, key: null, value: null, headers: [] } })
     }
-    return allCopies
+    return copies
   }
 }
 
+function byId(copies: readonly StoredJob[]): Map<string, StoredJob[]> {
+  return Map.groupBy(copies, ({ job }) => job.id)
+}
+
+function idsOf(copies: readonly StoredJob[]): Set<string> {
+  return new Set(copies.map(({ job }) => job.id))
+}
+
+function refsOf(copies: readonly StoredJob[]): JobRef[] {
+  return copies.map(({ job }) => toJobRef(job))
+}
+
+/** Returns the ids for which `commit` has resolved with true. Each needs its own answer. */
+async function commitEach<Item extends { readonly id: string }>(
+  items: readonly Item[],
+  commit: (item: Item) => Promise<boolean>,
+): Promise<string[]> {
+  const ids: string[] = []
+  for (const some of slices(items, COMMITS_AT_ONCE)) {
+    const answers = await Promise.all(some.map(commit))
+    ids.push(...some.filter((_, at) => answers[at]).map(({ id }) => id))
+  }
+  return ids
+}
+
 /**
- * The unconsumed offset range of each partition, without the jobs that workers have acquired.
- * `takenEnds` has, for each partition, the offset after the last acquired job.
+ * The unconsumed offset range of each partition, without the jobs that workers have acquired,
+ * or `cancelAll` has marked. `takenEnds` has, for each partition, the offset after the last acquired job.
  */
 export async function findUnacquiredRanges(
   client: ClusterClient,
-  shared: Pick<SharedState, 'layout' | 'current'>,
+  shared: Pick<SharedState, 'layout' | 'current'> & { readonly marks?: readonly Mark[] },
   jobState: JobState,
   isExact = true,
 ): Promise<Backlog[]> {
-  const backlogs = await findBacklogs(client, shared.layout, jobState, isExact)
+  const all = await findBacklogs(client, shared.layout, jobState, isExact)
+  const backlogs = await withMarkedEnds(client, shared.marks ?? lastMarksOf(shared.current), all)
   const state = shared.current
   return backlogs.map((it) => ({
     ...it,
-    from: Math.max(it.from, state?.takenEnds.get(it.partitionLabel) ?? 0),
+    from: Math.max(it.from, it.markedEnd, state?.takenEnds.get(it.partitionLabel) ?? 0),
   }))
 }
 

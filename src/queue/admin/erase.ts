@@ -12,6 +12,7 @@ import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index
 import { within } from '../../io/index.ts'
 import type { EraseOptions } from '../api.ts'
 import { QueueError } from '../errors.ts'
+import { isEmptied, lastMarksOf } from '../state/emptying.ts'
 import { isErasable } from '../state/erasure.ts'
 import { discardKey } from '../state/machine.ts'
 import type { SharedState } from '../state/shared-state.ts'
@@ -23,6 +24,7 @@ import type { JobStore } from '../storage/job-store.ts'
 import { CopiedRanges } from '../worker/copied-ranges.ts'
 import { Worker } from '../worker/worker.ts'
 import type { WorkerOptions } from '../worker/worker.ts'
+import { countUnsettled, deleteMarkedRecords, settleMarkedJobs } from './clear-marked.ts'
 
 const WAIT_MS = 30_000
 const POLL_MS = 500
@@ -72,6 +74,12 @@ class QueueErasure {
       [...new Set(topics), ...stateTopics],
       ['DELETE'],
     )
+    if (lastMarksOf(shared.current).length > 0) {
+      await withRetries(client, async () => {
+        if (countUnsettled(shared.current) > 0) await settleMarkedJobs(client, shared)
+        await deleteMarkedRecords(client, shared)
+      })
+    }
     const cuts = [...(await this.#clearTopics(hasState)), ...history]
     await withRetries(client, async () => {
       for (const { errorCode, topic } of await trim(client, cuts))
@@ -132,7 +140,7 @@ class QueueErasure {
     ])) {
       for (const stored of page) {
         const { job, offset } = stored
-        if (hasState && isErasable(shared.loaded, job)) {
+        if (hasState && (isErasable(shared.loaded, job) || isEmptied(shared.loaded, job))) {
           if (isFirstSearch) this.#sought.add(discardKey(job))
           if (this.#sought.has(discardKey(job))) found.erasableEnd = offset + 1
         } else if (offset >= backlog.from && !store.canRequeue(job)) found.tooLarge ??= stored

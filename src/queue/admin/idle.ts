@@ -32,7 +32,9 @@ export async function isIdle(
     return [...offsets.values()].reduce((sum, { end }) => sum + end, 0)
   }
   const writtenCount = await countWritten()
-  if (unreadRecords(await backlogLag(client, layout, 'waiting', topic)) > 0) return false
+  // A lag includes the records that were deleted unread.
+  const lags = await backlogLag(client, layout, 'waiting', topic)
+  if (unreadRecords(lags.filter(({ start, end }) => start !== end)) > 0) return false
   for await (const { job } of admin.jobs('delayed')) if (job.dueMs <= dueMs) return false
   // The listing has refreshed the state, so a run that has just ended blocks its schedule no more.
   const state = shared.current

@@ -7,6 +7,7 @@ import { partitionName } from '../../base/index.ts'
 import { withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
+import { UNCOUNTED } from '../state/emptying.ts'
 import type { RowTable } from '../state/row-table.ts'
 import { isOver, rowOfJob } from '../state/rows.ts'
 import type { RowState } from '../state/rows.ts'
@@ -43,7 +44,8 @@ export async function hasRowForEachRecord(
   await withRetries(client, () => shared.refresh())
   const { rows, discards } = shared.loaded
   let knownCount = rows.count((it) => !isOver(it))
-  for (const { status } of discards.values()) if (status === 'waiting') knownCount += 1
+  for (const { status, dueMs } of discards.values())
+    if (status === 'waiting' && dueMs !== UNCOUNTED) knownCount += 1
   const offsets = await listStartAndEndOffsets(client, backlogs)
   const sizes = backlogs.map(
     (it) => (offsets.get(partitionName(it))?.end ?? Infinity) - it.unfinishedFrom,
@@ -101,7 +103,7 @@ function checkedEndKey({ topicUuid, partition }: Backlog): string {
 export async function findCopiesWithoutRow(
   client: ClusterClient,
   state: RowState,
-  id: string,
+  ids: ReadonlySet<string>,
   backlog: Backlog,
 ): Promise<StoredJob[]> {
   const scans = scansByTable.get(state.rows) ?? new Map<string, Scan>()
@@ -113,11 +115,11 @@ export async function findCopiesWithoutRow(
   const lacksRow = ({ job }: StoredJob): boolean =>
     job.claim === null ? !isGeneratedId(job.id) : rowOfJob(state, job) === null
   const unstarted = known.jobs.filter(({ offset }) => offset >= from)
-  const copies = unstarted.filter(({ job }) => job.id === id)
+  const copies = unstarted.filter(({ job }) => ids.has(job.id))
   const jobs = unstarted.filter(lacksRow)
   let end = to
   for await (const page of readJobs(client, [{ ...backlog, from: Math.max(from, known.end) }])) {
-    copies.push(...page.filter(({ job }) => job.id === id))
+    copies.push(...page.filter(({ job }) => ids.has(job.id)))
     for (const it of page.filter(lacksRow)) {
       if (jobs.length >= REMEMBERED_JOBS_MAX) end = Math.min(end, it.offset)
       else jobs.push({ ...it, job: { ...it.job, key: null, value: null, headers: [] } })

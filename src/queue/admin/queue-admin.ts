@@ -18,6 +18,8 @@ import {
 } from '../arguments.ts'
 import { QueueError } from '../errors.ts'
 import { upgradeQueue } from '../old-format/upgrade.ts'
+import { SerialBatcher } from '../state/batcher.ts'
+import { isEmptied } from '../state/emptying.ts'
 import { formatOf } from '../state/format.ts'
 import { SCHEDULES_MAX } from '../state/machine.ts'
 import type { JobRef, Timing } from '../state/machine.ts'
@@ -34,7 +36,8 @@ import { JobStore } from '../storage/job-store.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { awaitWorkerRegistration, Canceller, findUnacquiredRanges } from './cancel.ts'
-import { countJobs } from './counts.ts'
+import { cancelAll, checkMayCancelAll, countUnstarted } from './cancel-all.ts'
+import { countJobs, withoutMarked } from './counts.ts'
 import { checkQueueExists } from './queues.ts'
 
 /** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
@@ -68,6 +71,8 @@ export class QueueAdmin {
   readonly #sharedState: SharedState
   readonly #history: JobHistory
   readonly #savesMemory: boolean
+  readonly #cancellations: SerialBatcher<string, Set<string>>
+  readonly #emptyings: SerialBatcher<null, number>
 
   /**
    * Sends no request. Once a method has loaded the shared state, that state is kept up to date
@@ -86,6 +91,12 @@ export class QueueAdmin {
     this.#layout = layout
     this.#sharedState = sharedState
     this.#history = new JobHistory(client, layout)
+    this.#cancellations = new SerialBatcher(client.io.clock, (ids) => this.#cancel(new Set(ids)))
+    this.#emptyings = new SerialBatcher(client.io.clock, async () => {
+      await checkQueueExists(client, layout)
+      await this.readSharedState()
+      return cancelAll(client, sharedState)
+    })
   }
 
   /**
@@ -106,8 +117,12 @@ export class QueueAdmin {
       nullOnError(countDeadLetters(client, layout), onError),
       orNull(() => this.#sharedState.summary()),
     ])
-    const counts = await orNull(() =>
-      countJobs(client, this.#sharedState, summary, { waiting, delayed }),
+    const shared = this.#sharedState
+    const counts = await orNull(async () =>
+      countJobs(client, shared, summary, {
+        waiting: await withoutMarked(client, shared, summary, 'waiting', waiting),
+        delayed: await withoutMarked(client, shared, summary, 'delayed', delayed),
+      }),
     )
     return {
       ...(counts ?? { waiting: null, delayed: null }),
@@ -131,7 +146,9 @@ export class QueueAdmin {
     )
     for await (const page of readJobs(this.#client, ranges)) {
       state = this.#sharedState.current ?? state
-      yield* page.filter(({ job }) => state === null || !isDiscarded(state, job))
+      yield* page.filter(
+        ({ job }) => state === null || !(isDiscarded(state, job) || isEmptied(state, job)),
+      )
     }
   }
 
@@ -188,14 +205,34 @@ export class QueueAdmin {
 
   /** Resolves with true if the job was waiting or delayed, and will not start. */
   async cancel(id: string): Promise<boolean> {
+    // Of several calls with one id, only the first has cancelled the job.
+    return (await this.#cancellations.add(id)).delete(id)
+  }
+
+  async #cancel(ids: ReadonlySet<string>): Promise<Set<string>> {
     await this.readSharedState()
-    if (!(await new Canceller(this.#client, this.#sharedState).cancel(id))) return false
+    const cancelled = await new Canceller(this.#client, this.#sharedState).cancel(ids)
     const addToHistory = async (): Promise<void> => {
-      if (await this.#history.exists()) await this.#history.write(id, { outcome: 'cancelled' })
+      if (cancelled.size === 0 || !(await this.#history.exists())) return
+      await Promise.all(
+        Array.from(cancelled, (id) => this.#history.write(id, { outcome: 'cancelled' })),
+      )
     }
-    // The job is cancelled, also if this caller may not write the history.
+    // The jobs are cancelled, also if this caller may not write the history.
     await nullOnError(addToHistory(), () => {})
-    return true
+    return cancelled
+  }
+
+  /** Cancels all waiting and delayed jobs, and resolves with their number. */
+  cancelAll(): Promise<number> {
+    return this.#emptyings.add(null)
+  }
+
+  /** Makes the checks of {@link cancelAll}, and counts what it would cancel. */
+  async previewCancelAll(): Promise<number> {
+    await this.readSharedState()
+    await checkMayCancelAll(this.#client, this.#sharedState)
+    return withRetries(this.#client, () => countUnstarted(this.#client, this.#sharedState))
   }
 
   upgrade(): Promise<void> {

@@ -1,5 +1,6 @@
 /** What a queue does while its shared state is at version 1, which has no rows. */
 import { QueueError } from '../errors.ts'
+import { UNCOUNTED } from '../state/emptying.ts'
 import type { QueueFormat } from '../state/format.ts'
 
 export const OLD_FORMAT: QueueFormat = {
@@ -20,7 +21,7 @@ export const OLD_FORMAT: QueueFormat = {
   countDiscards({ discards }, nowMs) {
     let [waiting, delayed, untilMs] = [0, 0, Infinity]
     for (const { status, dueMs } of discards.values()) {
-      if (status !== 'waiting') continue
+      if (status !== 'waiting' || dueMs === UNCOUNTED) continue
       if (dueMs <= nowMs) waiting += 1
       else [delayed, untilMs] = [delayed + 1, Math.min(untilMs, dueMs)]
     }

@@ -32,3 +32,35 @@ export class Batcher<Item, Outcome> {
     return { index: this.#currentBatch.items.push(item) - 1, outcome: this.#currentBatch.outcome }
   }
 }
+
+/** As {@link Batcher}, but without a size limit, and a batch grows until the one before it has ended. */
+export class SerialBatcher<Item, Outcome> {
+  readonly #clock: Clock
+  readonly #send: (items: readonly Item[]) => Promise<Outcome>
+  #currentBatch: { readonly items: Item[]; readonly outcome: Promise<Outcome> } | null = null
+  #lastEnd: Promise<unknown> = Promise.resolve()
+
+  constructor(clock: Clock, send: (items: readonly Item[]) => Promise<Outcome>) {
+    this.#clock = clock
+    this.#send = send
+  }
+
+  /** Resolves with the outcome of the whole batch. */
+  add(item: Item): Promise<Outcome> {
+    if (this.#currentBatch === null) {
+      const items: Item[] = []
+      const outcome = this.#lastEnd.then(async () => {
+        await nextTurn(this.#clock)
+        this.#currentBatch = null
+        return this.#send(items)
+      })
+      this.#currentBatch = { items, outcome }
+      this.#lastEnd = outcome.then(
+        () => {},
+        () => {},
+      )
+    }
+    this.#currentBatch.items.push(item)
+    return this.#currentBatch.outcome
+  }
+}

@@ -5,6 +5,7 @@
 import type { JobState } from '../storage/backlog.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import type { SetupOptions } from '../storage/setup.ts'
+import { UNCOUNTED } from './emptying.ts'
 import type { JobRef } from './machine.ts'
 import { discardKey } from './machine.ts'
 import { isGeneratedId } from '../storage/job-record.ts'
@@ -66,7 +67,8 @@ export const ROW_FORMAT: QueueFormat = {
     const countIn = (list: JobState) => rows.count((it) => mustNotRun(it) && it.place === list)
     const counts = { waiting: countIn('waiting'), delayed: countIn('delayed'), untilMs: null }
     for (const { status, dueMs } of discards.values())
-      if (status === 'waiting') counts[dueMs > 0 ? 'delayed' : 'waiting'] += 1
+      if (status === 'waiting' && dueMs !== UNCOUNTED)
+        counts[dueMs > 0 ? 'delayed' : 'waiting'] += 1
     return counts
   },
 

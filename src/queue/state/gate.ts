@@ -16,16 +16,18 @@ import { crc32c, partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
 import { isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
+import { settle } from '../admin/clear-marked.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
+import { isEmptied, wasRunning } from './emptying.ts'
 import { formatOf } from './format.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
 import type { JobEvent, TakenJob } from './row-machine.ts'
-import { isDiscarded } from './rows.ts'
+import { isDiscarded, rowOfJob } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -64,6 +66,7 @@ export class AdmissionGate {
   readonly #wakeup: Wakeup
   readonly #admissionBatcher: Batcher<TakenJob, Verdict[] | null>
   readonly #acquisitionBatcher: Batcher<null, unknown>
+  readonly #settlementBatcher: Batcher<JobRecord, void>
   /** The worker's current share group member for each topic. */
   readonly #members = new Map<string, Membership>()
   /**
@@ -96,6 +99,7 @@ export class AdmissionGate {
     this.#retries = new RetryTracker(context, `read the shared state of queue '${layout.name}'`)
     this.#wakeup = new Wakeup(client.io.clock)
     this.#acquisitionBatcher = new Batcher(client.io.clock, () => this.#enrol([]))
+    this.#settlementBatcher = new Batcher(client.io.clock, (jobs) => settle(sharedState, jobs))
     this.#admissionBatcher = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
       // The `take` command requests permission to start the jobs, and returns a verdict for each.
@@ -152,7 +156,8 @@ export class AdmissionGate {
    * synchronously if the job needs no check.
    */
   admit(job: JobRecord, position: DeliveryPosition): Verdict | Promise<Verdict> {
-    this.#recordDelivery(position)
+    // Records below `takenEnds` may be running, and so cannot be deleted.
+    if (!isEmptied(this.#sharedState.current, job)) this.#recordDelivery(position)
     this.#renewMembership(position)
     const needsCheck =
       job.claim !== null || this.#sharedState.current?.asksForAll || this.#mustRefresh(position)
@@ -167,6 +172,17 @@ export class AdmissionGate {
     this.#recordDelivery(position)
     if (this.#mustRefresh(position)) await this.#refreshFromAllBrokers()
     if (this.#sharedState.current?.asksForAll) await this.#acquisitionBatcher.add(null).outcome
+  }
+
+  /** For a job that `cancelAll` has marked, before it is dropped. Throws QueueError. */
+  settle(job: JobRecord): Promise<void> {
+    return this.#settlementBatcher.add(job).outcome
+  }
+
+  /** For a job that is redelivered: true if no `cancelAll` so far applies to it. Never rejects. */
+  async wasRunning(job: JobRecord): Promise<boolean> {
+    if (!this.#isFresh()) await this.#refreshFromAllBrokers().catch(() => {})
+    return wasRunning(this.#sharedState.current, job)
   }
 
   /** Updates the job's row, if it has one. Throws QueueError and the client's errors. */
@@ -228,6 +244,7 @@ export class AdmissionGate {
       this.#reportSkippedDeduplication(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
+    if (isEmptied(state, job)) return this.settle(job).then(() => 'drop')
     const { index, outcome } = this.#admissionBatcher.add({
       ...toJobRef(job),
       attempts: job.attempts,
@@ -237,7 +254,10 @@ export class AdmissionGate {
     // After a crash a job may have two copies. While this answer was on its way, `cancel` may have
     // found the other one waiting.
     const { current } = this.#sharedState
-    const isCancelled = job.claim === null && current !== null && isDiscarded(current, job)
+    const isCancelled =
+      current !== null &&
+      ((job.claim === null && isDiscarded(current, job)) ||
+        (isEmptied(current, job) && rowOfJob(current, job) === null))
     return verdict === 'run' && isCancelled ? null : verdict
   }
 

@@ -6,8 +6,14 @@ import type { QueueLayout } from '../storage/layout.ts'
 
 /** Begins the member id of a worker that knows version 2. */
 export const MEMBER_ID_PREFIX = 'hwq2-'
+/** That of a worker that also obeys the marks of `cancelAll`. */
+export const OWN_MEMBER_ID_PREFIX = `${MEMBER_ID_PREFIX}all-`
 
 type Members = GroupDescription['members']
+
+export function knowsMarks({ memberId }: Members[number]): boolean {
+  return memberId.startsWith(OWN_MEMBER_ID_PREFIX)
+}
 
 /** Throws the client's errors. */
 export async function findWorkers(

@@ -97,6 +97,8 @@ export class SharedState {
   #isKnownSmall = false
   #part: { readonly copy: PartialState | null; readonly expiresMs: number } | null = null
   #lastPartRead: Promise<unknown> = Promise.resolve()
+  /** Shared by all calls of `add` that wait for the log to open. */
+  #preparing: Promise<void> | null = null
   #lastFormat: QueueFormat | null = null
   #isClosed = false
 
@@ -379,8 +381,11 @@ export class SharedState {
   /**
    * Creates the topics that {@link recordDedupKey} needs, and checks the ACLs. Throws QueueError.
    */
-  async prepareDeduplication(): Promise<void> {
-    if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
+  prepareDeduplication(): Promise<void> | null {
+    if (this.#log.value !== null) return null
+    return (this.#preparing ??= this.#use(this.#log, () => Promise.resolve()).finally(
+      () => (this.#preparing = null),
+    ))
   }
 
   /**

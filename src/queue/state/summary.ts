@@ -6,6 +6,8 @@
 import type { Clock } from '../../io/index.ts'
 import type { LogRecord, ReplicatedLog } from '../../replicated/client/index.ts'
 import { OLD_FORMAT } from '../old-format/format.ts'
+import { lastMarksOf } from './emptying.ts'
+import type { Mark } from './emptying.ts'
 import { formatOf, ROW_FORMAT } from './format.ts'
 import type { DiscardCounts, QueueFormat } from './format.ts'
 import { loadReplicatedLog } from './replicated-log.ts'
@@ -15,6 +17,8 @@ interface Figures extends DiscardCounts {
   readonly isPaused: boolean
   readonly scheduleCount: number
   readonly entryCount: number
+  /** The last ones of `cancelAll`. Earlier releases write none. */
+  readonly marks?: readonly Mark[]
 }
 
 export interface Summary extends Figures {
@@ -30,19 +34,29 @@ export const SUMMARY_OFFSET_MIN = 64
 const WAIT_MS = 3_000
 
 export function summarize(state: Readonly<RowState>, nowMs: number): Summary {
-  const format = formatOf(state)
+  const [format, marks] = [formatOf(state), lastMarksOf(state)]
   return {
     ...format.countDiscards(state, nowMs),
     isPaused: state.isPaused,
     scheduleCount: state.schedules.size,
     entryCount: state.rows.size + state.winners.size + state.discards.size,
+    ...(marks.length > 0 && { marks }),
     format,
   }
 }
 
 export function toStoredSummary(summary: Summary, at: number): StoredSummary {
-  const { waiting, delayed, untilMs, isPaused, scheduleCount, entryCount } = summary
-  return { at, waiting, delayed, untilMs, isPaused, scheduleCount, entryCount }
+  const { waiting, delayed, untilMs, isPaused, scheduleCount, entryCount, marks } = summary
+  return {
+    at,
+    waiting,
+    delayed,
+    untilMs,
+    isPaused,
+    scheduleCount,
+    entryCount,
+    ...(marks && { marks }),
+  }
 }
 
 /** One that includes all changes before the call. Null if none comes. Rejects with LogError. */

@@ -2,10 +2,12 @@
 import { isRetriable } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { findUnacquiredRanges } from '../admin/cancel.ts'
+import { countUnsettled, deleteMarkedRecords, settleMarkedJobs } from '../admin/clear-marked.ts'
 import { giveRowsToBacklog, SHORT_SCAN_RECORDS } from '../admin/jobs-without-rows.ts'
 import { countBacklog, findBacklogs, readJobs } from '../storage/backlog.ts'
 import { newJob } from '../storage/job-record.ts'
 import type { WorkerContext } from '../worker/retries.ts'
+import { lastMarksOf } from './emptying.ts'
 import { formatOf } from './format.ts'
 import { originalOf, unfinishedHolderOf } from './lost-jobs.ts'
 import type { LostJobs } from './lost-jobs.ts'
@@ -19,6 +21,10 @@ const OVERDUE_CHECK_MS = 600_000
 /** Workers start anew after a restore, so their first check comes early. */
 const FIRST_CHECK_MS = 60_000
 const BACKLOG_CHECK_MS = 10_000
+/** While marked records are left, the pause between two looks doubles within these bounds. */
+const MARK_CHECK_MS = { min: 100, max: 5_000 }
+/** A worker settles marked jobs itself if nobody else has for up to twice this time. */
+const SETTLING_TAKEOVER_MS = 5_000
 
 /** Writes summaries until the queue closes, or throws. */
 export async function keepUp({ stopping }: WorkerContext, shared: SharedState): Promise<void> {
@@ -73,6 +79,42 @@ export async function checkRows(
     }
   } finally {
     listeners.delete(wakeup.wake)
+    stopping.removeEventListener('abort', wakeup.wake)
+  }
+}
+
+/** Finishes each `cancelAll` until the queue closes, or throws. In between it sets no timer. */
+export async function clearMarked({ stopping }: WorkerContext, shared: SharedState): Promise<void> {
+  const { client, listeners } = shared
+  const wakeup = new Wakeup(client.io.clock)
+  let seen = { state: shared.current, size: 0, unsettledCount: 0 }
+  // Most changes are of rows. Those that add an entry are rare, and only then are the marks read.
+  const onChange = (): void => {
+    const state = shared.current
+    const hasGrown = state !== seen.state || (state?.takenEnds.size ?? 0) !== seen.size
+    if (hasGrown || (seen.unsettledCount > 0 && countUnsettled(state) === 0)) wakeup.wake()
+  }
+  listeners.add(onChange)
+  stopping.addEventListener('abort', wakeup.wake)
+  try {
+    for (let [pauseMs, takeoverMs] = [Infinity, Infinity]; !stopping.aborted;) {
+      const state = shared.current
+      const unsettledCount = countUnsettled(state)
+      if (unsettledCount !== seen.unsettledCount) {
+        takeoverMs = client.nowMs() + SETTLING_TAKEOVER_MS * (1 + client.io.entropy.random())
+        pauseMs = Infinity
+      }
+      seen = { state, size: state?.takenEnds.size ?? 0, unsettledCount }
+      if (unsettledCount > 0 && client.nowMs() >= takeoverMs)
+        await settleMarkedJobs(client, shared, stopping)
+      const isClear = lastMarksOf(state).length === 0 || (await deleteMarkedRecords(client, shared))
+      if (isClear) pauseMs = Infinity
+      else if (pauseMs === Infinity) pauseMs = MARK_CHECK_MS.min
+      else pauseMs = Math.min(2 * pauseMs, MARK_CHECK_MS.max)
+      await wakeup.sleep(pauseMs)
+    }
+  } finally {
+    listeners.delete(onChange)
     stopping.removeEventListener('abort', wakeup.wake)
   }
 }

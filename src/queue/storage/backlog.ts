@@ -8,8 +8,9 @@ import type { CommittedPartitionOffset, GroupRef, PartitionLag } from '../../cli
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
+import type { Isolation } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isClockProbe, decodeJob } from './job-record.ts'
+import { isClockProbe, decodeJob, withPlace } from './job-record.ts'
 import type { JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
@@ -133,13 +134,16 @@ export async function findBacklogs(
 export async function* readJobs(
   client: ClusterClient,
   backlogs: readonly Backlog[],
+  isolation: Isolation = 'read_committed',
 ): AsyncGenerator<StoredJob[]> {
   for (const backlog of backlogs) {
     const { partitionLabel } = backlog
-    for await (const page of fetchRecordPages(client, backlog, 'read_committed')) {
+    const partition = partitionName(backlog.topicUuid, backlog.partition)
+    for await (const page of fetchRecordPages(client, backlog, isolation)) {
       const stored = page.map((record) => {
-        const { timestampMs, offset } = record
-        return { job: decodeJob(record, partitionLabel), timestampMs, partitionLabel, offset }
+        const { timestampMs, offset, leaderEpoch } = record
+        const job = withPlace(decodeJob(record, partitionLabel), { partition, leaderEpoch, offset })
+        return { job, timestampMs, partitionLabel, offset }
       })
       yield stored.filter(({ job }) => !isClockProbe(job))
     }

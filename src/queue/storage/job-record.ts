@@ -30,6 +30,17 @@ export interface JobRecord {
   readonly claim: DedupClaim | null
   /** Only in a retried dead letter, which has a new claim: see {@link addedMsOf}. */
   readonly addedMs?: number
+  /** Where this record lies in the queue's own topics. */
+  readonly place?: Place | undefined
+  /** Where the job has first waited since it was added or last started. Its copies keep that. */
+  readonly firstPlace?: Place | undefined
+}
+
+export interface Place {
+  /** The topic's id and the index. */
+  readonly partition: string
+  readonly leaderEpoch: number
+  readonly offset: number
 }
 
 /**
@@ -82,9 +93,19 @@ type JobHeaderName =
   | 'claim'
   | 'added'
   | 'origin'
+  | 'first'
 
 export function newJob(id: string, value: Buffer | null, dueMs = 0): JobRecord {
   return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs, claim: null }
+}
+
+export function withPlace(job: JobRecord, place: Place): JobRecord {
+  return { ...job, place, firstPlace: job.firstPlace ?? place }
+}
+
+/** The next copy of such a job is not cancelled by a `cancelAll` that came before it. */
+export function withoutPlaces(job: JobRecord): JobRecord {
+  return { ...job, place: undefined, firstPlace: undefined }
 }
 
 export function isReservedHeader(key: string): boolean {
@@ -161,6 +182,8 @@ export function encodeJob(job: JobRecord, failure?: JobFailure): ProducedRecord 
   addHeader('due', job.dueMs)
   addHeader('claim', job.claim && formatClaim(job.claim, job.id))
   addHeader('added', job.addedMs)
+  const first = failure === undefined ? job.firstPlace : undefined
+  addHeader('first', first && `${first.partition} ${first.leaderEpoch} ${first.offset}`)
   addHeader('origin', failure?.origin)
   addHeader('error', failure?.error)
   addHeader('stack', failure?.stack)
@@ -198,8 +221,8 @@ export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
 }
 
 export interface FetchedRecord extends ConsumedRecord {
-  /** The leader epoch of its batch, if it was written after the restore of a whole cluster. */
-  readonly restoreEpoch?: number
+  /** That of its batch. */
+  readonly leaderEpoch: number
 }
 
 /**
@@ -208,8 +231,11 @@ export interface FetchedRecord extends ConsumedRecord {
  */
 const RESTORE_EPOCH_MIN = 100_000_000
 
-export function withRestoreEpoch(record: ConsumedRecord, leaderEpoch: number): FetchedRecord {
-  return leaderEpoch < RESTORE_EPOCH_MIN ? record : { ...record, restoreEpoch: leaderEpoch }
+type DecodedRecord = ConsumedRecord & Partial<FetchedRecord>
+
+export function withLeaderEpoch(record: ConsumedRecord, leaderEpoch: number): FetchedRecord {
+  const { offset, timestampMs, key, value, headers } = record
+  return { offset, timestampMs, key, value, headers, leaderEpoch }
 }
 
 /**
@@ -217,10 +243,13 @@ export function withRestoreEpoch(record: ConsumedRecord, leaderEpoch: number): F
  * tells those records apart. So does the timestamp where two restores get the same epoch, because
  * that of their point is ahead of the clock. Both forms pass {@link isGeneratedId} in older versions.
  */
-function generatedId({ offset, timestampMs, restoreEpoch }: FetchedRecord, label: string): string {
-  return restoreEpoch === undefined
+function generatedId(
+  { offset, timestampMs, leaderEpoch = 0 }: DecodedRecord,
+  label: string,
+): string {
+  return leaderEpoch < RESTORE_EPOCH_MIN
     ? `${label}@${offset}`
-    : `${label}-${restoreEpoch}-${timestampMs}@${offset}`
+    : `${label}-${leaderEpoch}-${timestampMs}@${offset}`
 }
 
 /**
@@ -229,7 +258,7 @@ function generatedId({ offset, timestampMs, restoreEpoch }: FetchedRecord, label
  * @param partitionLabel identifies the record's partition. A job without an id header gets its
  * id from that: see {@link generatedId}.
  */
-export function decodeJob(record: FetchedRecord, partitionLabel: string): JobRecord {
+export function decodeJob(record: DecodedRecord, partitionLabel: string): JobRecord {
   const readNumber = (name: JobHeaderName): number => {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0
@@ -248,7 +277,9 @@ export function decodeJob(record: FetchedRecord, partitionLabel: string): JobRec
     claim: parseClaim(headerText(record, `${PREFIX}claim`), id),
   }
   const addedMs = job.claim === null || job.claim.key === id ? 0 : readNumber('added')
-  return addedMs === 0 ? job : { ...job, addedMs }
+  const firstPlace = parsePlace(headerText(record, `${PREFIX}first`))
+  if (addedMs === 0 && firstPlace === null) return job
+  return { ...job, ...(addedMs > 0 && { addedMs }), ...(firstPlace && { firstPlace }) }
 }
 
 /** The failure in a dead letter, which a worker or a broker may have written. */
@@ -280,6 +311,13 @@ function parseClaim(text: string | null, id: string): DedupClaim | null {
   if (match === null) return null
   const [, token, fromMs, untilMs, key = id] = match
   return { key, token: Number(token), fromMs: Number(fromMs), untilMs: Number(untilMs) }
+}
+
+function parsePlace(text: string | null): Place | null {
+  const match = text === null ? null : /^(\S{1,40}) (\d{1,10}) (\d{1,15})$/.exec(text)
+  if (match === null) return null
+  const [, partition = '', leaderEpoch, offset] = match
+  return { partition, leaderEpoch: Number(leaderEpoch), offset: Number(offset) }
 }
 
 function headerText({ headers }: ConsumedRecord, name: string): string | null {

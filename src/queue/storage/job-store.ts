@@ -6,7 +6,7 @@ import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import type { SourceLog } from '../state/source-log.ts'
 import { delayLevelFor } from './delay-levels.ts'
-import { newJob, encodeJob, withWaitHeader } from './job-record.ts'
+import { newJob, encodeJob, withoutPlaces, withWaitHeader } from './job-record.ts'
 import type { JobFailure, JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import type { QueueLimits } from './setup.ts'
@@ -54,14 +54,14 @@ export class JobStore {
 
   /** Whether {@link requeue} can write the job. That of another producer may be too large. */
   canRequeue(job: JobRecord): boolean {
-    const { writer, record } = this.#place(job)
+    const { writer, record } = this.#place(withoutPlaces(job))
     return writer.fitsCopy(record)
   }
 
   /** As {@link canRequeue}, with the headers of any backoff. */
   isSmallEnoughToRetry(job: JobRecord): boolean {
     const longestMs = Number.MAX_SAFE_INTEGER
-    const record = withWaitHeader(encodeJob({ ...job, dueMs: longestMs }), longestMs)
+    const record = withWaitHeader(encodeJob({ ...withoutPlaces(job), dueMs: longestMs }), longestMs)
     return this.#delayedWriter.fitsCopy(record)
   }
 
@@ -83,6 +83,8 @@ export class JobStore {
       return null
     } catch (error) {
       if (!isTooLarge(error)) throw error
+      // Another producer's job may have no room for that header.
+      if (job.firstPlace !== undefined) return this.requeue(withoutPlaces(job))
       const failure = { error: `${error.message}. ${this.sizeAdvice}`, stack: null }
       await this.writeDeadLetter(job, failure)
       return failure

@@ -4,7 +4,7 @@ import { FetchLoop } from '../../client/consumer/index.ts'
 import type { FetchedBatch } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Isolation } from '../../client/offsets/index.ts'
-import { withRestoreEpoch } from './job-record.ts'
+import { withLeaderEpoch } from './job-record.ts'
 import type { FetchedRecord } from './job-record.ts'
 
 export interface PartitionOffsetRange extends TopicPartition {
@@ -32,7 +32,7 @@ export async function* fetchRecordPages(
     // stop, or with null to continue.
     const addToPage = ({ source, records, offsetEnd }: FetchedBatch): Promise<number | null> => {
       for (const record of records) {
-        page.push(withRestoreEpoch(record, source.leaderEpoch))
+        page.push(withLeaderEpoch(record, source.leaderEpoch))
         sizeBytes += record.value?.length ?? 0
       }
       const isFull = page.length >= PAGE_RECORDS || sizeBytes >= PAGE_BYTES

@@ -33,10 +33,12 @@ import { listStartAndEndOffsets } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { settle } from '../admin/clear-marked.ts'
+import { isEmptied } from '../state/emptying.ts'
 import { nextCopyOf } from '../state/erasure.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { levelExitTimeMs, DELAY_LEVEL_COUNT, DELAY_PRECISION_MS } from '../storage/delay-levels.ts'
-import { isClockProbe, decodeJob, waitMsOf } from '../storage/job-record.ts'
+import { isClockProbe, decodeJob, waitMsOf, withPlace } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
 import { reportDeadLetter, RetryTracker } from './retries.ts'
@@ -286,13 +288,14 @@ class DelayMover {
   }
 
   async #move(levels: readonly DelayLevel[]): Promise<void> {
-    const { store } = this.#context
+    const { store, shared } = this.#context
     const { client, layout } = store
     const nowMs = client.io.clock.wallMs()
     const moving = levels.filter((level) => this.#exitTimeMs(level) <= nowMs)
     if (moving.length === 0) return
     const commits: Commit[] = []
     const due: JobRecord[] = []
+    const emptied: JobRecord[] = []
     const writes = moving.flatMap((level) => {
       const firstStayingIndex = level.bufferedJobs.findIndex(
         (it) => this.#exitTimeMs(level, it) > nowMs,
@@ -305,13 +308,15 @@ class DelayMover {
       return leaving
         .filter(({ job }) => !isClockProbe(job))
         .map(async ({ job }) => {
+          if (isEmptied(shared.current, job)) return void emptied.push(job)
           if (job.dueMs <= client.io.clock.wallMs()) due.push({ ...job, dueMs: 0 })
-          const failure = await store.requeue(nextCopyOf(this.#context.shared.current, job))
+          const failure = await store.requeue(nextCopyOf(shared.current, job))
           if (failure !== null) reportDeadLetter(this.#context, job, failure)
         })
     })
     await Promise.all(writes)
     if (due.length > 0) this.#context.onDue(due)
+    await settle(shared, emptied)
     // `lost` is aborted when the coordinator has removed this member from the group.
     await commitAsMember(client, this.#member, layout.delayed, commits, this.#assignment.lost)
   }
@@ -361,7 +366,7 @@ class DelayMover {
     const skewMs = needsClock ? ((await this.#clocks?.measureSkewMs(level.leaderId)) ?? null) : null
     const nowMs = this.#context.store.client.io.clock.wallMs()
     level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
-    level.bufferedJobs = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, skewMs))
+    level.bufferedJobs = batches.flatMap((batch) => delayedJobsOf(level, batch, nowMs, skewMs))
   }
 }
 
@@ -372,12 +377,14 @@ class DelayMover {
  * times
  */
 function delayedJobsOf(
+  { topicId }: DelayLevel,
   { records, source }: FetchedBatch,
   nowMs: number,
   skewMs: number | null,
 ): DelayedJob[] {
   const { partition: level, leaderEpoch, timestampType } = source
   const usesLeaderClock = skewMs !== null && timestampType === 'logappend'
+  const partition = partitionName(topicId, level)
   return records.map((record) => {
     const { offset, timestampMs } = record
     const job = decodeJob(record, partitionName(source))
@@ -389,7 +396,7 @@ function delayedJobsOf(
     const enteredMs = Math.min(usesLeaderClock ? timestampMs - skewMs : writtenMs, nowMs)
     const dueMs = usesLeaderClock && waitMs !== null ? enteredMs + waitMs : job.dueMs
     return {
-      job: { ...job, dueMs },
+      job: withPlace({ ...job, dueMs }, { partition, leaderEpoch, offset }),
       offset,
       leaderEpoch,
       exitTimeMs: levelExitTimeMs(level, enteredMs, dueMs),

@@ -5,11 +5,31 @@
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { groupOffsets } from '../../client/admin/index.ts'
+import type { AssignedPartition } from '../../client/consumer/index.ts'
+import { withRetries } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
 import { QueueError } from '../errors.ts'
+import { lastMarksOf } from '../state/emptying.ts'
+import type { SharedState } from '../state/shared-state.ts'
 import type { WorkerContext } from './retries.ts'
 
-export function reportDeletedRecords(
+/** Says nothing of jobs that `cancelAll` has cancelled. Never rejects. */
+export async function reportUnlessCancelled(
+  context: WorkerContext,
+  shared: SharedState,
+  partition: AssignedPartition,
+  details: string,
+): Promise<void> {
+  if (partition.topic === shared.layout.name) {
+    await withRetries(shared.client, () => shared.refresh()).catch(() => {})
+    const name = partitionName(partition.topicId, partition.partition)
+    const mark = lastMarksOf(shared.current).find((it) => it.partition === name)
+    if (Number(/^Offsets \d+ to (\d+) /.exec(details)?.[1]) < (mark?.end ?? 0)) return
+  }
+  reportDeletedRecords(context, partition, details)
+}
+
+function reportDeletedRecords(
   { store, report }: WorkerContext,
   partition: TopicPartition,
   details: string,

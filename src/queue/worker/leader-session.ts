@@ -24,7 +24,7 @@ import { nextTurn, sleep, Wakeup } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { withRestoreEpoch } from '../storage/job-record.ts'
+import { withLeaderEpoch } from '../storage/job-record.ts'
 import type { FetchedRecord } from '../storage/job-record.ts'
 import type { JobFetcher, SlotReservation, ConcurrencySlots } from './slots.ts'
 
@@ -400,7 +400,7 @@ export class WorkerShareSession implements JobFetcher {
         locks.done.set(offset, 'gap')
         continue
       }
-      const record = withRestoreEpoch(acquired.record ?? { ...NO_RECORD, offset }, leaderEpoch)
+      const record = withLeaderEpoch(acquired.record ?? { ...NO_RECORD, offset }, leaderEpoch)
       const accept = (): Promise<boolean> => {
         if (delivery.isLockLost) return Promise.resolve(false)
         locks.running.delete(offset)

@@ -10,9 +10,8 @@ import { findLeaderships, KafkaError } from '../../client/index.ts'
 import { sleepUnlessAborted, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { MEMBER_ID_PREFIX } from '../state/members.ts'
+import { OWN_MEMBER_ID_PREFIX } from '../state/members.ts'
 import type { CopiedRanges } from './copied-ranges.ts'
-import { reportDeletedRecords } from './deleted-records.ts'
 import { WorkerShareSession } from './leader-session.ts'
 import type { WorkerShareSessionOptions } from './leader-session.ts'
 import { RetryTracker } from './retries.ts'
@@ -23,7 +22,7 @@ const UNASSIGNED_MS = 30_000
 
 interface SubscriptionCallbacks extends Pick<
   WorkerShareSessionOptions,
-  'slots' | 'receive' | 'onBlockedByLongJob'
+  'slots' | 'receive' | 'onBlockedByLongJob' | 'onRecordsDeleted'
 > {
   /**
    * Called when the member has no partitions or a session has failed. Either may mean that the
@@ -67,7 +66,7 @@ export class Subscription {
     const options = {
       groupId: layout.name,
       topics: [topic],
-      memberIdPrefix: MEMBER_ID_PREFIX,
+      memberIdPrefix: OWN_MEMBER_ID_PREFIX,
       heartbeatIntervalMsMin,
       warn: () => {},
     }
@@ -156,8 +155,6 @@ export class Subscription {
       groupId: layout.name,
       memberId: this.#member.memberId,
       leaderId,
-      onRecordsDeleted: (partition, details) =>
-        reportDeletedRecords(this.#context, partition, details),
       onPartitionFailed: this.#recordFailure,
     })
     const ended = session

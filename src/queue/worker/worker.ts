@@ -11,10 +11,12 @@
  */
 import { setMaxListeners } from 'node:events'
 import { assert, crc32c, partitionName, retryDelayMs } from '../../base/index.ts'
+import type { AssignedPartition } from '../../client/consumer/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { observeAttempt } from '../instruments.ts'
+import { isEmptied } from '../state/emptying.ts'
 import { nextCopyOf } from '../state/erasure.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import { LostJobs, originalOf } from '../state/lost-jobs.ts'
@@ -22,9 +24,9 @@ import type { JobEvent } from '../state/row-machine.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import type { SourceLog } from '../state/source-log.ts'
-import { checkRows, keepUp } from '../state/upkeep.ts'
+import { checkRows, clearMarked, keepUp } from '../state/upkeep.ts'
 import type { JobHistory, NewEntry } from '../storage/history.ts'
-import { decodeJob } from '../storage/job-record.ts'
+import { decodeJob, withoutPlaces, withPlace } from '../storage/job-record.ts'
 import type { JobFailure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 import { checkMayWork } from '../storage/setup.ts'
@@ -34,7 +36,7 @@ import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
 import type { CopiedRanges } from './copied-ranges.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
-import { findDeletedRecords } from './deleted-records.ts'
+import { findDeletedRecords, reportUnlessCancelled } from './deleted-records.ts'
 import { requestedRetryDelayMs, describeFailure, isFinalError } from './failure.ts'
 import { FinishedJobs } from './finished-jobs.ts'
 import type { DeliveredJob } from './finished-jobs.ts'
@@ -113,7 +115,7 @@ export class Worker<T> {
   readonly #startedDeliveries = new WeakSet<Delivery>()
   /** The long jobs that were already reported for head-of-line blocking (error code HELD_UP). */
   readonly #reportedAsBlocking = new WeakSet<Delivery>()
-  /** Resolves when all calls of `#publishCompletion` and `#onDue` so far have finished. */
+  /** Resolves when all calls of `#publishCompletion`, `#onDue` and `onRecordsDeleted` so far have finished. */
   #completionsPublished: Promise<void> = Promise.resolve()
   #unrecordedMoveCount = 0
   /** Tasks that wait for {@link AdmissionGate.admit}. */
@@ -160,6 +162,10 @@ export class Worker<T> {
       slots: this.#slots,
       receive: this.#receive,
       onBlockedByLongJob: this.#onBlockedByLongJob,
+      onRecordsDeleted: (partition: AssignedPartition, details: string) => {
+        const reported = reportUnlessCancelled(context, shared, partition, details)
+        this.#completionsPublished = this.#completionsPublished.then(() => reported)
+      },
       onFailure: this.#writeCheck.recheck,
       onMemberCreated: this.#gate.addMember,
       copies: options.copies,
@@ -189,6 +195,9 @@ export class Worker<T> {
       ),
       runWithRestarts(context, `check the ids of queue '${layout.name}'`, () =>
         checkRows(context, shared, this.#lostJobs),
+      ),
+      runWithRestarts(context, `delete the cancelled jobs of queue '${layout.name}'`, () =>
+        clearMarked(context, shared),
       ),
     ])
   }
@@ -288,11 +297,17 @@ export class Worker<T> {
   #jobOf({ record, partition: { topic, topicId, partition } }: Delivery): JobRecord {
     // A default job id contains the topic id, not the name, because a recreated topic reuses
     // offsets.
-    const job = decodeJob(record, partitionName(topicId, partition))
-    const isQueueTopic = topic === this.#context.store.layout.name
+    const name = partitionName(topicId, partition)
+    const job = decodeJob(record, name)
+    if (topic === this.#context.store.layout.name)
+      return withPlace(job, {
+        partition: name,
+        leaderEpoch: record.leaderEpoch,
+        offset: record.offset,
+      })
     // A record of an external topic is a new job, whatever its headers say: it has no earlier
     // attempts, no delay and no deduplication key (`claim`).
-    return isQueueTopic ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
+    return { ...withoutPlaces(job), attempts: 0, interruptions: 0, dueMs: 0, claim: null }
   }
 
   #dispatch(): void {
@@ -365,8 +380,10 @@ export class Worker<T> {
     }
     if (delivery.isLockLost) return
     if (verdict === 'drop') return this.#drop(task)
-    if (verdict === 'requeue' || this.#context.stopping.aborted) {
-      return void (await this.#requeue(task, job))
+    if (verdict === 'requeue') return void (await this.#requeue(task, job))
+    if (this.#context.stopping.aborted) {
+      // Its row says that it runs, so a `cancelAll` may have passed it over.
+      return void (await this.#requeue(task, job.claim === null ? job : withoutPlaces(job)))
     }
     assert(delivery.deliveryCount <= 1, 'A job runs only at the first delivery of its record')
     const { history, clock } = this.#options
@@ -395,7 +412,7 @@ export class Worker<T> {
       }
       if (job.claim !== null) await this.#handover.end(task, () => this.#record(task, 'done'))
     }
-    if (outcome.kind === 'shutdownTimeout') await this.#requeue(task, job)
+    if (outcome.kind === 'shutdownTimeout') await this.#requeue(task, withoutPlaces(job))
     // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLockLost) return
     if (await this.#retry(task, outcome.cause, startedMs)) this.#finished.add(task, false)
@@ -404,6 +421,7 @@ export class Worker<T> {
   /** A duplicate may be all that is left of its job (state/lost-jobs.ts). */
   async #drop(task: DeliveredJob): Promise<void> {
     const { job } = task
+    if (isEmptied(this.#shared.current, job)) return
     try {
       const original = job.claim && originalOf(this.#shared.loaded, job)
       if (original === null || job.value === null) return
@@ -425,7 +443,8 @@ export class Worker<T> {
     const { job, delivery } = task
     copies.reach(delivery.partition.partition, delivery.record.offset + 1)
     await this.#writeCheck.write(delivery, () => this.#gate.recordAcquired(delivery))
-    await this.#requeue(task, job)
+    if (!isEmptied(this.#shared.current, job)) await this.#requeue(task, job)
+    else await this.#writeCheck.write(delivery, () => this.#gate.settle(job))
   }
 
   #useRateLimitPermit(delivery: Delivery): void {
@@ -447,7 +466,7 @@ export class Worker<T> {
   async #retry(task: DeliveredJob, cause: unknown, startedMs: number | null): Promise<boolean> {
     const { store, report } = this.#context
     const { attempts: attemptsMax, clock } = this.#options
-    const job = { ...task.job, attempts: task.job.attempts + 1 }
+    const job = { ...withoutPlaces(task.job), attempts: task.job.attempts + 1 }
     const failure = describeFailure(cause)
     const next = this.#afterFailure(task.job, cause)
     if (next === 'dead') {
@@ -494,7 +513,7 @@ export class Worker<T> {
     if (isPoisonSuspect(task) && (await this.#gate.isCompletionPublished(task.job)))
       return this.#record(task, 'done')
     const job = {
-      ...task.job,
+      ...((await this.#gate.wasRunning(task.job)) ? withoutPlaces(task.job) : task.job),
       interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
     }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)

@@ -98,6 +98,7 @@ const CALLS = [
     retryLetters: 'runs one dead letter of a job queue again, or all',
     deleteLetters: 'deletes one dead letter of a job queue, or all',
     cancelJob: 'cancels a waiting or delayed job',
+    cancelAllJobs: 'cancels all waiting and delayed jobs of a job queue',
     pauseQueue: 'keeps the workers of a job queue from starting jobs',
     resumeQueue: 'lets them start jobs again',
     runSchedule: "adds a schedule's job now",

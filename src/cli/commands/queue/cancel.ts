@@ -6,21 +6,52 @@ import { examples, failPartly, note, printJson, printText, withCommon } from '..
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { runOnQueue, withQueue } from './arguments.ts'
 
-type CancelOptions = CommonOptions & ConfirmOptions
+type CancelOptions = CommonOptions & ConfirmOptions & { readonly all?: true }
 
 export function register(queue: Command): void {
   const command = queue
     .command('cancel')
     .description('Cancel jobs that are waiting or delayed, so that they never start')
   withConfirmation(withCommon(withQueue(command)))
-    .argument('<id...>', "the jobs' ids, as 'highwater queue jobs' lists them")
-    .addHelpText('after', examples('highwater queue cancel mails order-42'))
-    .action((layout: QueueLayout, ids: string[], options: CancelOptions) =>
-      runOnQueue(options, layout, (admin) => cancel(admin, layout, new Set(ids), options)),
+    .argument('[id...]', "the jobs' ids, as 'highwater queue jobs' lists them")
+    .option('--all', 'empty the queue; running jobs, dead letters and schedules stay')
+    .addHelpText(
+      'after',
+      examples(
+        'highwater queue cancel mails order-42',
+        'highwater queue cancel mails --all --dry-run',
+      ),
     )
+    .action((layout: QueueLayout, ids: string[], options: CancelOptions) => {
+      // No ids never mean all, because a script's list may be empty.
+      if (ids.length > 0 === (options.all ?? false))
+        throw new UsageError('Cannot choose jobs: give either their ids or --all')
+      return runOnQueue(options, layout, (admin) =>
+        options.all
+          ? cancelAll(admin, layout, options)
+          : cancel(admin, layout, new Set(ids), options),
+      )
+    })
+}
+
+async function cancelAll(
+  admin: QueueAdmin,
+  { name }: QueueLayout,
+  options: CancelOptions,
+): Promise<void> {
+  const findLoss = async (): Promise<Loss> => {
+    const jobs = counted(await admin.previewCancelAll(), 'job')
+    const line = `Would cancel ${jobs} of queue '${name}', and any that are added until then`
+    return { question: 'Cancel all?', lines: [line] }
+  }
+  if (!(await confirmed(options, findLoss))) return
+  const cancelled = await admin.cancelAll()
+  if (options.format === 'json') printJson({ queue: name, cancelled, notFound: [] })
+  else printText(`Cancelled ${counted(cancelled, 'job')} of queue '${name}'`)
 }
 
 async function cancel(
@@ -43,8 +74,10 @@ async function cancel(
       name,
       [...ids].filter((id) => !planned.has(id)),
     )
-  const notFound: string[] = []
-  for (const id of ids) if (!planned.has(id) || !(await admin.cancel(id))) notFound.push(id)
+  const answers = await Promise.all(
+    Array.from(ids, async (id) => planned.has(id) && admin.cancel(id)),
+  )
+  const notFound = [...ids].filter((_, at) => !answers[at])
   const cancelled = ids.size - notFound.length
   if (options.format === 'json') printJson({ queue: name, cancelled, notFound })
   else printText(`Cancelled ${counted(cancelled, 'job')} of queue '${name}'`)

@@ -1,0 +1,94 @@
+/**
+ * Cancels all waiting and delayed jobs. One commit decides that, with a mark for each partition
+ * (state/emptying.ts). What remains to be done is in clear-marked.ts, and workers finish it.
+ */
+import { partitionName, present } from '../../base/index.ts'
+import { checkTopicRights } from '../../client/admin/index.ts'
+import { KafkaError, withRetries } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { QueueError } from '../errors.ts'
+import { entryOf, lastMarksOf } from '../state/emptying.ts'
+import type { Mark } from '../state/emptying.ts'
+import { findWorkers, knowsMarks } from '../state/members.ts'
+import type { SharedState } from '../state/shared-state.ts'
+import { findBacklogs } from '../storage/backlog.ts'
+import type { JobState, RecordCount } from '../storage/backlog.ts'
+import { readEnds } from '../storage/marked-ends.ts'
+import { awaitWorkerRegistration, findUnacquiredRanges } from './cancel.ts'
+import { deleteMarkedRecords, settleMarkedJobs } from './clear-marked.ts'
+import { countJobs } from './counts.ts'
+import { sizeOf } from './jobs-without-rows.ts'
+
+/** Returns how many jobs it has found. Throws QueueError and the client's errors. */
+export async function cancelAll(client: ClusterClient, shared: SharedState): Promise<number> {
+  const { name, delayed } = shared.layout
+  await checkMayCancelAll(client, shared)
+  if (!shared.current?.asksForAll) await shared.commit('askForAll', undefined)
+  await awaitWorkerRegistration(client, shared, actionOn(name))
+  await refuseOldWorkers(client, shared)
+  const count = await withRetries(client, () => countUnstarted(client, shared))
+  const ends = (await withRetries(client, () => planMarks(client, shared))).map(entryOf)
+  await shared.commit('enrol', { members: [], asksForAll: true, ends })
+  await withRetries(client, () => settleMarkedJobs(client, shared))
+  try {
+    await checkTopicRights(client, 'delete its records', [name, delayed], ['DELETE'])
+    await deleteMarkedRecords(client, shared)
+  } catch (error) {
+    // The jobs are cancelled, and a worker deletes their records.
+    if (!(error instanceof KafkaError)) throw error
+  }
+  return count
+}
+
+/** The checks that come before any change. Throws QueueError and the client's errors. */
+export async function checkMayCancelAll(client: ClusterClient, shared: SharedState): Promise<void> {
+  const { name, delayed } = shared.layout
+  await checkTopicRights(client, actionOn(name), [name, delayed], ['READ'])
+  await refuseOldWorkers(client, shared)
+}
+
+/** Without the running jobs. Refresh the state first. Throws QueueError and the client's errors. */
+export async function countUnstarted(client: ClusterClient, shared: SharedState): Promise<number> {
+  const countRecords = async (list: JobState): Promise<RecordCount> => {
+    const ranges = await findUnacquiredRanges(client, shared, list, false)
+    return { count: sizeOf(ranges), ends: new Map(ranges.map((it) => [it.partition, it.to])) }
+  }
+  const records = { delayed: await countRecords('delayed'), waiting: await countRecords('waiting') }
+  const { waiting, delayed } = await countJobs(client, shared, await shared.summary(), records)
+  return (waiting ?? 0) + (delayed ?? 0)
+}
+
+async function refuseOldWorkers(client: ClusterClient, { layout }: SharedState): Promise<void> {
+  const { current, older } = await findWorkers(client, layout)
+  const hosts = new Set([...current, ...older].flatMap((it) => (knowsMarks(it) ? [] : it.host)))
+  if (hosts.size === 0) return
+  const message = `Cannot ${actionOn(layout.name)}: it has workers of Highwater 0.6 or earlier, or of another client, at ${[...hosts].join(', ')}. They would run the jobs, so replace or stop them first. A killed worker stays a group member for up to 45 s`
+  throw new QueueError('REFUSED', message)
+}
+
+async function planMarks(client: ClusterClient, shared: SharedState): Promise<Mark[]> {
+  const backlogs = [
+    ...(await findBacklogs(client, shared.layout, 'delayed')),
+    ...(await findBacklogs(client, shared.layout, 'waiting')),
+  ]
+  const ends = await readEnds(client, backlogs)
+  await shared.refresh()
+  const state = shared.loaded
+  const earlier = lastMarksOf(state)
+  const number = Math.max(0, ...earlier.map((it) => it.number)) + 1
+  return backlogs.flatMap((backlog) => {
+    const partition = partitionName(backlog.topicUuid, backlog.partition)
+    const { offset: end, leaderEpoch } = present(
+      ends.get(partitionName(backlog)),
+      'Each partition has an answer',
+    )
+    const last = earlier.find((it) => it.partition === partition)
+    if (end === 0 || (last?.leaderEpoch === leaderEpoch && last.end >= end)) return []
+    const from = Math.min(state.takenEnds.get(partition) ?? 0, end)
+    return { number, partition, leaderEpoch, from, end }
+  })
+}
+
+function actionOn(name: string): string {
+  return `cancel all jobs of queue '${name}'`
+}

@@ -1,0 +1,251 @@
+/** The simulator's profile `queue` also calls `cancelAll` under faults. */
+import { afterEach, expect, test, vi } from 'vitest'
+import { ask, grant } from '../../test/harness/rights/requests.ts'
+import { filesWith, MARK } from '../../test/harness/traces.ts'
+import { createTopic } from '../client/admin/index.ts'
+import { Membership } from '../client/consumer/index.ts'
+import { patternTypes } from '../metadata/index.ts'
+import { NodeConnection } from '../rpc/index.ts'
+import type { Queue } from './api.ts'
+import { CANCEL_ALL_TESTS } from './cancel-all-suite.fixture.ts'
+import { failureOf, inWorld } from './queue-world.fixture.ts'
+import type { QueueWorld } from './queue-world.fixture.ts'
+import { expectCounts } from './rows-suite.fixture.ts'
+import { entryOf } from './state/emptying.ts'
+import { MEMBER_ID_PREFIX } from './state/members.ts'
+import { SharedState } from './state/shared-state.ts'
+import { findBacklogs } from './storage/backlog.ts'
+import { JobStore } from './storage/job-store.ts'
+import { layoutOf } from './storage/layout.ts'
+
+const CI = { tags: 'ci' }
+
+afterEach(() => void vi.restoreAllMocks())
+
+for (const [title, run] of Object.entries(CANCEL_ALL_TESTS)) {
+  test(
+    title,
+    inWorld(async (world) => {
+      await run({
+        client: world.client(),
+        open: (options) => world.open('q', options),
+        sleep: (ms) => world.sleep(ms),
+      })
+      expect(world.reports.filter(({ code }) => !code.startsWith('JOB_'))).toEqual([])
+    }),
+  )
+}
+
+/** Adds four jobs for each count: waiting and delayed, with and without an id. */
+async function fill(queue: Queue<string>, count = 1, value = 'old'): Promise<string[]> {
+  return Promise.all(
+    Array.from({ length: 4 * count }, (_, at) =>
+      queue.add(value, { delayMs: at % 2 ? 60_000 : 0, id: at % 4 < 2 ? `id ${at}` : undefined }),
+    ),
+  )
+}
+
+/** For a user who may not delete the records of the jobs. */
+async function openAsManager(world: QueueWorld): Promise<Queue<string>> {
+  const prefixed = (resourceName: string) => ({
+    resourceName,
+    resourcePatternType: patternTypes.PREFIXED,
+  })
+  const creations = [
+    ...['READ TOPIC', 'DESCRIBE_CONFIGS TOPIC', 'DESCRIBE GROUP', 'DESCRIBE_CONFIGS GROUP'].flatMap(
+      (it) => ['q', 'dlq.q'].map((name) => grant('alice', it, prefixed(name))),
+    ),
+    grant('alice', 'ALL TOPIC', prefixed('q.queue-state')),
+  ]
+  await ask(await world.admin(), 'CreateAcls', { creations })
+  await world.sleep(1_000)
+  return world.open('q', {}, world.client('alice'))
+}
+
+function workOn(queue: Queue<string>): string[] {
+  const ran: string[] = []
+  queue.work(({ value }) => void ran.push(value))
+  return ran
+}
+
+test.for(['new', 'old'])(
+  'in the %s format, a later worker deletes the records that the caller may not, and takes few of them',
+  CI,
+  (format) =>
+    inWorld(async (world) => {
+      const delayed = { name: 'q.delayed', partitions: 20, configs: { 'retention.ms': '-1' } }
+      if (format === 'old') await createTopic(world.client(), delayed)
+      const queue = await world.open<string>('q', { partitions: 2 })
+      const ids = await fill(queue, 600)
+      for (const id of ids.slice(0, 4)) await queue.cancel(id)
+      await queue.pause()
+      expect(await (await openAsManager(world)).cancelAll()).toBe(2_396)
+      expect(await world.countRecords('q', 'q.delayed')).toBe(2_400)
+      await expectCounts(queue, { waiting: 0, delayed: 0 })
+      await fill(queue, 600, 'new')
+      await expectCounts(await world.open('q'), { waiting: 1_200, delayed: 1_200 })
+
+      const ran = workOn(queue)
+      await world.sleep(3_000)
+      expect(await world.countRecords('q', 'q.delayed')).toBeLessThan(2_410)
+      await expectCounts(queue, { waiting: 1_200, delayed: 1_200 })
+      await queue.resume()
+      await world.until(() => ran.length >= 10)
+      expect([new Set(ran), world.reports]).toEqual([new Set(['new']), []])
+    })(),
+)
+
+test(
+  'if the caller dies right after its decision, the workers cancel all jobs',
+  CI,
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q', { keepHistoryMs: 1e6 })
+    await fill(queue, 5)
+    await queue.pause()
+    const ran = workOn(queue)
+    const { client, kill } = world.program()
+    const caller = await world.open('q', {}, client)
+    const { commit } = SharedState.prototype
+    vi.spyOn(SharedState.prototype, 'commit').mockImplementation(async function (
+      this: SharedState,
+      ...given
+    ) {
+      const result = await commit.apply(this, given)
+      return given[0] === 'enrol' ? new Promise(kill) : result
+    })
+    void caller.cancelAll()
+    expect((await failureOf(queue.result('id 1')))?.code).toBe('JOB_CANCELLED')
+    await world.sleep(8_000)
+    await expectCounts(queue, { waiting: 0, delayed: 0 })
+    expect(await world.countRecords('q', 'q.delayed')).toBe(0)
+    await queue.resume()
+    await world.sleep(70_000)
+    expect(ran).toEqual([])
+  }),
+)
+
+test(
+  'a job that a worker is moving during cancelAll does not run',
+  CI,
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    const gate = Promise.withResolvers<void>()
+    const { requeue } = JobStore.prototype
+    const moves = vi.spyOn(JobStore.prototype, 'requeue')
+    moves.mockImplementation(async function (this: JobStore, job) {
+      await gate.promise
+      return requeue.call(this, job)
+    })
+    const ran = workOn(queue)
+    await Promise.all([queue.add('old', { delayMs: 500 }), queue.add('old', { delayMs: 500 })])
+    await world.until(() => moves.mock.calls.length === 2)
+    expect(await queue.cancelAll()).toBe(2)
+    gate.resolve()
+    await queue.add('new', { delayMs: 2_000 })
+    await world.sleep(5_000)
+    expect(ran).toEqual(['new'])
+  }),
+)
+
+test(
+  'a job that runs during cancelAll runs again if its worker dies',
+  CI,
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    await queue.add('plain', { delayMs: 200 })
+    await queue.add('row', { id: 'row', delayMs: 200 })
+    const { client, kill } = world.program()
+    let startedCount = 0
+    const dying = await world.open('q', {}, client)
+    dying.work(() => new Promise(() => (startedCount += 1)), { concurrency: 2 })
+    await world.until(() => startedCount === 2)
+    await fill(queue)
+    expect(await queue.cancelAll()).toBe(4)
+    kill()
+    const ran = workOn(await world.open('q'))
+    await world.sleep(100_000)
+    expect(ran.sort()).toEqual(['plain', 'row'])
+  }),
+)
+
+test(
+  'a mark beyond the end that a log has kept cancels no job of a later epoch',
+  CI,
+  inWorld(async (world) => {
+    const [queue, client, layout] = [await world.open<string>('q'), world.client(), layoutOf('q')]
+    await queue.add('old')
+    await queue.pause()
+    const partition = `${(await findBacklogs(client, layout, 'waiting'))[0]?.topicUuid}-0`
+    const ends = [entryOf({ number: 1, partition, leaderEpoch: 0, from: 0, end: 50 })]
+    await new SharedState(client, layout).commit('enrol', { members: [], asksForAll: true, ends })
+    world.node(1).process.kill()
+    await world.start(1)
+    await queue.add('new')
+    const ran = workOn(queue)
+    await world.sleep(30_000)
+    await expectCounts(queue, { waiting: 1, delayed: 0 })
+    await queue.resume()
+    await queue.idle()
+    expect(ran).toEqual(['new'])
+  }),
+)
+
+test(
+  'concurrent calls of cancelAll leave the records of an existing topic, and erase leaves no trace',
+  CI,
+  inWorld(async (world) => {
+    const topic = { name: 'orders', partitions: 1, configs: { 'retention.ms': '-1' } }
+    await createTopic(world.client(), topic)
+    const queue = await world.open<string>('q', { topic: 'orders' })
+    await world.produce('orders', '"record"')
+    await fill(queue, 2, MARK)
+    const callers = [await openAsManager(world), await openAsManager(world)]
+    expect(await Promise.all(callers.map((it) => it.cancelAll()))).toContain(8)
+    await queue.add('new')
+    await queue.erase()
+    expect(filesWith(world.node(1).io.disk, '/data')).toEqual([])
+    const ran = workOn(queue)
+    await world.sleep(70_000)
+    expect([ran.sort(), await world.countRecords('orders')]).toEqual([['new', 'record'], 1])
+  }),
+)
+
+test(
+  'cancelAll changes nothing beside a worker of 0.6, or if it is given an argument',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    await fill(queue)
+    const withState = Reflect.apply(queue.cancelAll, queue, ['delayed'])
+    expect((await failureOf(withState))?.code).toBe('INVALID_ARGUMENT')
+    const options = { groupId: 'q', topics: ['q'], memberIdPrefix: MEMBER_ID_PREFIX, warn() {} }
+    const member = new Membership(world.client(), 'share', options)
+    await world.sleep(2_000)
+    await expect(queue.cancelAll()).rejects.toThrow('workers of Highwater 0.6 or earlier')
+    await member.leave()
+    expect(await queue.cancelAll()).toBe(4)
+  }),
+)
+
+test(
+  'hundreds of calls of cancel share their requests, and each job is cancelled by one',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    const ids = await fill(queue, 50)
+    const sent = vi.spyOn(NodeConnection.prototype, 'send')
+    const answers = await Promise.all([...ids, ...ids, 'other'].map((id) => queue.cancel(id)))
+    expect(sent.mock.calls.length).toBeLessThan(150)
+    expect(answers).toEqual([...ids.map(() => true), ...ids.map(() => false), false])
+    await expectCounts(queue, { waiting: 0, delayed: 0 })
+  }),
+)
+
+test(
+  'calls of add with an id that wait for the shared state to open share one timer',
+  inWorld(async (world) => {
+    const { client } = world.program()
+    const queue = await world.open<string>('q', {}, client)
+    const timers = vi.spyOn(client.io.clock, 'after')
+    await fill(queue, 500)
+    expect(timers.mock.calls.length).toBeLessThan(500)
+  }),
+)
