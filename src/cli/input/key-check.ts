@@ -9,8 +9,9 @@ const USUAL = [
   { byte: 0x3b, name: 'a semicolon', argument: "';'" },
   { byte: 0x2c, name: 'a comma', argument: "','" },
   { byte: 0x7c, name: "a '|'", argument: "'|'" },
-  { byte: 0x3a, name: 'a colon', argument: "':'" },
-  { byte: 0x3d, name: "a '='", argument: "'='" },
+  { byte: 0x3a, name: 'a colon', argument: "':'", isInProse: true },
+  { byte: 0x3d, name: "a '='", argument: "'='", isInProse: true },
+  { byte: 0x20, name: 'a space', argument: "' '", isInProse: true },
 ]
 /** Keys such as `user:7` often have the others. */
 const COLUMN_SEPARATORS = USUAL.slice(0, 2)
@@ -94,11 +95,13 @@ export class KeyCheck {
    */
   #likelyDelimiter(): (typeof USUAL)[number] | undefined {
     const keyCount = this.#count - this.#lacking.count
-    return USUAL.find(
-      (_, index) =>
-        (this.#instead[index] ?? 0) > this.#lacking.count / 2 ||
-        (keyCount > 0 && this.#inKey[index] === keyCount),
-    )
+    // A few lines without a key are likely a title or a comment.
+    const mayBeProse = keyCount > this.#lacking.count
+    return USUAL.find(({ isInProse }, index) => {
+      if (isInProse === true && mayBeProse) return false
+      const isInAllKeys = keyCount > 0 && this.#inKey[index] === keyCount
+      return isInAllKeys || (this.#instead[index] ?? 0) > this.#lacking.count / 2
+    })
   }
 }
 

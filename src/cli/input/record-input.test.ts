@@ -48,7 +48,8 @@ describe('a key delimiter that does not fit the file', () => {
     ],
     ['a\t12:00\nb\t13:00\n', /2 of 2 lines.*\n.*a tab.*-K '\\t'$/],
     ['a;1,50\nb;2,75\n', /^the lines of in seem to be cut by a semicolon/],
-    ['a,1\nTotal\nb,2\n', /^no key delimiter ',' in 1 of 3 lines of in \(first: line 2\)[^\n]*$/],
+    ['a,1\nPage: 2\nb,2\n', /^no key delimiter ',' in 1 of 3 lines of in \(first: line 2\)[^\n]*$/],
+    ['a 1\nb 2\n\n', /3 of 3 lines.*\n.*a space/],
     ['\uFEFF"a","1"\n"b",2\nc,3\n', /^the quotes became part of the key in 2 of 3 lines/],
     ['a,1\n"Doe, Jo",2\n', /^the key was cut at a delimiter within quotes in 1 of 2 lines.*line 2/],
   ])('gets a warning: %j', async (text, warning) => {
@@ -56,7 +57,7 @@ describe('a key delimiter that does not fit the file', () => {
   })
 
   it('gets none where all is as it should be', async () => {
-    expect(await warningsOf('user:1,a;b\n\nuser:2,"c"\n,d\n')).toBe('')
+    expect(await warningsOf('user:1,a;b\nuser:2,"c"\n,d\n')).toBe('')
     expect(await warningsOf('a;1\n"b"\n', { keyDelimiter: null })).toBe('')
     const encoders = { key: (text: string) => Buffer.from(text), value: null }
     expect(await warningsOf('"a",1\n', { encoders })).toBe('')

@@ -112,7 +112,7 @@ async function* arrivals(
     yield (records) => {
       for (const piece of pieces) {
         place.number += 1
-        if (piece.length > 0) keys?.add(piece, place.number)
+        if (keys !== null && !isSkipped(piece, options)) keys.add(piece, place.number)
         const record = toRecord(piece, options)
         if (record !== null) records.push(record)
       }
@@ -153,6 +153,10 @@ function skipsBlanks({ encoders, emptyIsNull, isWhole }: InputOptions): boolean 
   return encoders.value !== null && !emptyIsNull && !isWhole
 }
 
+function isSkipped(piece: Buffer, options: InputOptions): boolean {
+  return skipsBlanks(options) && piece.every((byte) => byte <= 0x20)
+}
+
 /** Returns null for a blank piece of input that is JSON or gets encoded. Throws InputError. */
 export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord | null {
   if (options.form !== 'text') {
@@ -160,7 +164,7 @@ export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord |
     if (text.trim() === '') return null
     return recordOfItem({ bytes: piece, value: parseJson(text) }, options)
   }
-  if (skipsBlanks(options) && piece.every((byte) => byte <= 0x20)) return null
+  if (isSkipped(piece, options)) return null
   const { keyDelimiter, emptyIsNull } = options
   const at = keyDelimiter === null ? -1 : piece.indexOf(keyDelimiter)
   const key = at < 0 ? null : piece.subarray(0, at)
