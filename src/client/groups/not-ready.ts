@@ -23,6 +23,6 @@ export function notReady({ watch, patienceMs }: Case): Finding[] {
     return [{ ...finding, reason, advice }]
   }
   const advice =
-    "The application's log names the topic. Topics that are joined need equal numbers of partitions. If a source topic has grown, reset the application, which deletes its internal topics."
+    "The application's log names the topic. Topics that are joined need equal numbers of partitions. If a source topic has grown, reset the application, which deletes its internal topics. A topic that is being restored holds it up too."
   return [{ ...finding, reason: 'its topics do not fit its topology', advice }]
 }

@@ -13,6 +13,7 @@ import type { Roles } from './roles.ts'
 import type { Configured } from './stored-topology.ts'
 import { StreamsGroups } from './stored.ts'
 import { nextTargetInMs } from './target.ts'
+import { MISSING_INTERNAL_TOPICS } from './topology.ts'
 import type { Heartbeat } from './validation.ts'
 
 type Response = Draft<typeof StreamsGroupHeartbeatResponse>
@@ -24,7 +25,6 @@ export type HeartbeatAnswer = Response & { readonly missingTopics?: Configured['
 // The codes of the statuses. `topology.ts` has 1 to 3.
 const STALE_TOPOLOGY = 0
 const MISSING_SOURCE_TOPICS = 1
-const MISSING_INTERNAL_TOPICS = 3
 const SHUTDOWN_APPLICATION = 4
 const ASSIGNMENT_DELAYED = 5
 const MISSING_CLIENT_TAGS = 6

@@ -1,9 +1,11 @@
 /** A group's topology, and what it comes to with the cluster's present topics. */
+import { someOf } from '../../../base/index.ts'
+import { isRestoring } from '../../../metadata/index.ts'
 import type { MetadataImage } from '../../../metadata/index.ts'
 import { valueOf } from '../epochs/records.ts'
 import { SubscribedTopics } from '../epochs/target.ts'
 import { TopologyValue } from './records.ts'
-import { configureTopology, topicsOfTopology } from './topology.ts'
+import { configureTopology, MISSING_INTERNAL_TOPICS, topicsOfTopology } from './topology.ts'
 import type { ConfiguredTopology, Topology } from './topology.ts'
 
 export interface Configured extends ConfiguredTopology {
@@ -17,6 +19,7 @@ export class StoredTopology {
   readonly readers = new Map<string, string>()
   readonly #topics = new SubscribedTopics()
   #configured: Configured | null = null
+  #restoring: { readonly configs: MetadataImage['configs']; readonly names: string[] } | null = null
 
   constructor(value: Topology) {
     this.value = value
@@ -34,7 +37,21 @@ export class StoredTopology {
       const partitionCountOf = (name: string) => image.topics.byName(name)?.partitions.length
       this.#configured = { ...configureTopology(this.value, partitionCountOf), hash }
     }
-    return this.#configured
+    const restoring = this.#restoringTopics(image)
+    if (restoring.length === 0 || this.#configured.subtopologies === null) return this.#configured
+    // A task would begin before its offsets are back, and process the records again. Kafka Streams
+    // waits at this status. Nothing is created meanwhile: the restore may bring that topic next.
+    const statusDetail = `Topics are being restored from a backup: ${someOf(restoring)}`
+    const status = { statusCode: MISSING_INTERNAL_TOPICS, statusDetail }
+    return { ...this.#configured, status, missingTopics: [] }
+  }
+
+  #restoringTopics({ configs }: MetadataImage): readonly string[] {
+    if (this.#restoring?.configs !== configs) {
+      const names = [...this.#topics.names()].filter((name) => isRestoring(configs.ofTopic(name)))
+      this.#restoring = { configs, names }
+    }
+    return this.#restoring.names
   }
 
   /** Only the order of the subtopologies does not count. */
