@@ -69,7 +69,7 @@ const TAKEOVERS =
   'stories of kill, stories of pause, stories of close, stories of fail, handlers beside a paused holder'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
-  'streams assignments, share deliveries, ended transactions'
+  'share deliveries, ended transactions'
 const JOIN =
   'wipes, rollbacks, rollbacks to one voter, unnoticed rollbacks to one voter, ' +
   'cloned clusters, cloned nodes, moved clusters, moved nodes'
@@ -98,7 +98,7 @@ const REACH: Partial<Record<string, readonly string[]>> = {
     [STORE_COMMON, STORE_RARE, TAKEOVERS, 'functions that ran again, upgrades, UNSUITABLE errors'],
   ),
   join: byDepth([], ['commits'], [JOIN]),
-  requests: byDepth([], [REQUESTS], [REQUESTS]),
+  requests: byDepth([], [REQUESTS], [REQUESTS, 'streams assignments']),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }
 

@@ -81,8 +81,9 @@ export class Persona {
       prng.chance(ODD_CHANCE) ? prng.pick(ODD_NAMES) : usual
     this.role = prng.pick(Object.keys(ROUTINES) as Role[])
     this.clientId = prng.chance(0.05) ? OUTGROWING : named('fuzzer')
-    // Classic members and those of KIP-848 meet in the same groups.
-    this.groupId = named(this.role === 'share' ? SHARE_GROUP : `group-${prng.int(1, 20)}`)
+    // Classic members and those of KIP-848 meet in the same groups. Stream threads also have their own.
+    const groupCount = this.role === 'streams' ? 60 : 20
+    this.groupId = named(this.role === 'share' ? SHARE_GROUP : `group-${prng.int(1, groupCount)}`)
     this.instanceId = prng.chance(0.3) ? named(`instance-${prng.int(1, 2)}`) : null
     this.transactionalId = named(`transactor-${prng.int(1, 5)}`)
     this.protocolType = named('consumer')

@@ -38,6 +38,8 @@ export function drawRequests(seed: number, bounds: ProfileBounds = {}): Requests
     'log.flush.before.ack': String(prng.chance(0.5)),
     'auto.create.topics.enable': String(prng.chance(0.3)),
     'group.initial.rebalance.delay.ms': String(prng.pick([0, 0, 50])),
+    'group.streams.initial.rebalance.delay.ms': '0',
+    'group.streams.assignment.interval.ms': '0',
     ...(prng.chance(0.5) && AUTHORIZER),
   })
   return {
