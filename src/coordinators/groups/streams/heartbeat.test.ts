@@ -88,6 +88,24 @@ describe('stream threads', () => {
     expect(core.beat('a', 2, '0_0 1_0/')).toMatch(/^3 \[\d_0\/\]$/)
   })
 
+  test('that are slow to take their tasks must confirm before others get some', () => {
+    const core = alone()
+    core.enter('b')
+    expect(core.beat('a', 2, '/')).toBe('2 [0_0 1_0/]')
+    expect(core.beat('b', 3)).toBe('3')
+  })
+
+  test('that have not heard of a swap must give up the standby that they still name', () => {
+    const core = alone()
+    core.setTargets({ a: '/1_0' })
+    core.settle()
+    core.setTargets({ a: '1_0/' })
+    expect(core.beat('a', 3)).toBe('4 [1_0/]')
+    core.setTargets({ a: '/' })
+    expect(core.beat('a', 4)).toBe('4 [/]')
+    expect([core.beat('a', 4, '/1_0'), core.beat('a', 4, '/')]).toEqual(['4 [/]', '5'])
+  })
+
   test('in three processes have both standbys of each task', () => {
     const core = alone({ 'group.streams.num.standby.replicas': '2' })
     core.enter('b')
