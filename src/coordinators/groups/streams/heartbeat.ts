@@ -2,8 +2,8 @@
  * StreamsGroupHeartbeat: with this one request a stream thread joins, stays, learns its tasks,
  * confirms that it has given some up, and leaves (KIP-1071).
  *
- * All records of a heartbeat share a batch, because Apache Kafka cannot serve a member of which the
- * log has only the profile. In a stable group a heartbeat writes none.
+ * A heartbeat's records share a batch if they fit, because Apache Kafka cannot serve a member of
+ * which the log has only the profile. In a stable group a heartbeat writes none.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`streamsGroupHeartbeat`).
  */

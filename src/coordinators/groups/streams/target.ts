@@ -15,9 +15,6 @@ import { assignSticky } from './sticky.ts'
 import type { Configured, StoredTopology } from './stored-topology.ts'
 import { streamsGroup } from './stored.ts'
 
-/** The targets of so many members share a batch with the rest of their heartbeat's records. */
-const ATOMIC_TARGETS_MAX = 50
-
 /** What a target would be computed from now, besides the members. */
 export function basisOf(step: GroupStep, group: StreamsGroup, topology: StoredTopology): Basis {
   const { hash, status } = topology.configured(step.config.image())
@@ -96,7 +93,8 @@ export function assign(
     step.append(targetRecord(groupId, memberId, target))
   })
   step.append(targetEpochRecord(groupId, epoch, step.nowMs))
-  step.isDivisible = members.length > ATOMIC_TARGETS_MAX
+  // Only records that exceed a batch are split. A new group's must not be: it needs its topology.
+  step.isDivisible = (streamsGroup(step, groupId)?.topology ?? null) !== null
   const fields = { group: groupId, epoch, members: members.length, assignor: 'sticky' }
   step.note('info', 'group.target', `Group '${groupId}' has a new target assignment`, fields)
   return targets
