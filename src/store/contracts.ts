@@ -200,8 +200,9 @@ export interface Transaction<Tables, Event = unknown> extends TableReader<Tables
 /** Any other option is refused. */
 export interface TransactOptions extends CallOptions {
   /**
-   * Names one request, in the whole store and for ever. A repeat gets the first answer from any instance, and its
-   * function does not run. It needs `request`. Pass several parts as an array, such as `[user, key]`.
+   * Names one request in the whole store. For at least `keepIdsMs`, a day by default, a repeat gets the first
+   * answer from any instance, and its function does not run. A later repeat is applied again.
+   * It needs `request`. Pass several parts as an array, such as `[user, key]`.
    * An id or a part that is undefined or empty is refused, and so is a string that ends in 'undefined'.
    */
   readonly id?: string | readonly string[]
