@@ -10,6 +10,7 @@ const PEER_SPREAD_MAX = 1.5
 export const MEDIAN_NOTE = 'Each row is the median of three runs, by its ratio.'
 export const BEST_RUN_NOTE =
   '† Its runs differed by more than half, so all ratios are to its best run.'
+const COLUMNS = ['Highwater', 'peer', 'ratio (range)']
 
 interface Headline {
   readonly case: string
@@ -20,13 +21,18 @@ interface Headline {
   /** More is better if it ends with `/s`, and otherwise less. */
   readonly unit: string
   readonly pairOf: (results: Results, run: string) => Pair
+  /** Each ratio is to the peer's figure of the same run, however much its runs differ. */
+  readonly isPaired?: boolean
 }
 
+/** Each load that suits Highwater stands beside one that does not. */
 const AT_EQUAL_DURABILITY: readonly Headline[] = [
-  embedded('one caller', 'one durable record at a time'),
   embedded('64 callers', '64 durable records in flight'),
-  replicated('one caller', 1),
+  embedded('one caller', 'one durable record at a time'),
   replicated('64 callers', 64),
+  replicated('one caller', 1),
+  volume('broker on a simulated cloud volume, batches of 16 KB', 'batches of 16 KB', 'records/s'),
+  volume('p99 of another producer meanwhile', "a neighbour's p99 beside them", 'ms'),
   {
     case: 'day',
     load: 'day-flush',
@@ -37,10 +43,7 @@ const AT_EQUAL_DURABILITY: readonly Headline[] = [
   },
 ]
 
-const WITH_DEFAULTS: readonly Headline[] = [
-  limit('batches of 75 records', 'plain-default'),
-  limit('200 connections, one record at a time', 'single-default'),
-  limit('8 consumers at different places of a backlog', 'backlog'),
+const ONE_BROKER: readonly Headline[] = [
   {
     case: 'start',
     label: 'start, to the first acknowledged record',
@@ -49,16 +52,23 @@ const WITH_DEFAULTS: readonly Headline[] = [
     pairOf: start,
   },
   { case: 'memory', label: 'memory of an idle node', peer: KAFKA, unit: 'MB', pairOf: idleMemory },
+  limit('8 consumers at different places of a backlog', 'backlog'),
 ]
 
-const ALL = [...AT_EQUAL_DURABILITY, ...WITH_DEFAULTS]
+/** Only Highwater flushes in these, so they stand in docs/benchmarks.md and not in the README. */
+const WITH_DEFAULTS: readonly Headline[] = [
+  limit('batches of 75 records', 'plain-default'),
+  limit('200 connections, one record at a time', 'single-default'),
+]
+
+const ALL = [...AT_EQUAL_DURABILITY, ...ONE_BROKER, ...WITH_DEFAULTS]
 
 /** Three JVMs on two cores need minutes for each load until they are warm, so there are few. */
 export const THREE_NODE_LOADS = ['plain', 'single', 'backlog']
 const THREE_NODES = THREE_NODE_LOADS.map((load) => limit(code(load), load, 'limit-3'))
 
 /** The cases that have no row in the README, and run three times too. */
-const ALSO_REPEATED = ['volume', 'calls', 'calls-volume', 'calls-3']
+const ALSO_REPEATED = ['calls', 'calls-volume', 'calls-3']
 
 /** The names under which the runs of a case keep their results. */
 export function runsOf(name: string): string[] {
@@ -67,7 +77,7 @@ export function runsOf(name: string): string[] {
   return isRepeated ? [name, `${name}.2`, `${name}.3`] : [name]
 }
 
-/** The README's figures, for the tables of docs/benchmarks.md that have them too. */
+/** The medians, for the tables of docs/benchmarks.md that have these figures. */
 export function mediansOf(results: Results): MedianOf {
   return (name, load) => {
     const headline = ALL.find((it) => it.case === name && it.load === load)
@@ -82,29 +92,41 @@ export function headlines(results: Results, readme: string): string[] {
       .split('\n')
       .find((line) => line.startsWith(`| ${label} |`))
       ?.slice(2, -2)
-      .split(' | ') ?? [label, 'not measured', '', '']
+      .split(' | ') ?? [label, 'not measured', '', '', '']
   const rowsOf = (rows: readonly Headline[]): string[][] =>
-    rows.map((row) => (results.has(row.case) ? rowOf(results, row) : keptRow(row)))
+    rows.map((row) =>
+      results.has(row.case) ? [...rowOf(results, row), verdictOf(results, row)] : keptRow(row),
+    )
   if (!ALL.some((row) => results.has(row.case))) return []
-  return paragraphsOf(results, {
+  return paragraphsOf(results, [...COLUMNS, 'we'], {
     'both flush before they confirm': rowsOf(AT_EQUAL_DURABILITY),
-    'one broker with default settings': rowsOf(WITH_DEFAULTS),
+    'one broker': rowsOf(ONE_BROKER),
   })
+}
+
+/** Names the rows with default settings that are medians, with their ranges. */
+export function rangesWithDefaults(results: Results): string {
+  const ranges = WITH_DEFAULTS.map((row) => {
+    const [from, , to] = sortedRuns(results, row).pairs.map((pair) => ratioText(ratioOf(pair)))
+    return `"${row.label}" (${from} to ${to})`
+  })
+  return `The rows ${ranges.join(' and ')} are medians of three runs.`
 }
 
 /** Empty without a result. Throws if it lacks a figure. */
 export function threeNodes(results: Results): string[] {
   if (!results.has('limit-3')) return []
-  return paragraphsOf(results, { load: THREE_NODES.map((row) => rowOf(results, row)) })
+  return paragraphsOf(results, COLUMNS, { load: THREE_NODES.map((row) => rowOf(results, row)) })
 }
 
 function paragraphsOf(
   results: Results,
+  columns: readonly string[],
   rowsByTitle: Readonly<Record<string, string[][]>>,
 ): string[] {
   results.check()
   const tables = Object.entries(rowsByTitle).map(([title, rows]) =>
-    table([title, 'Highwater', 'peer', 'ratio (range)'], rows),
+    table([title, ...columns], rows),
   )
   return [
     MEDIAN_NOTE,
@@ -116,12 +138,12 @@ function paragraphsOf(
 /** By rising ratio. */
 export function sortedRuns(
   results: Results,
-  { case: name, unit, pairOf }: Pick<Headline, 'case' | 'unit' | 'pairOf'>,
+  { case: name, unit, pairOf, isPaired }: Pick<Headline, 'case' | 'unit' | 'pairOf' | 'isPaired'>,
 ) {
   const measured = runsOf(name).map((run) => pairOf(results, run))
   const figures = measured.map(({ theirs }) => theirs)
   const [least, most] = [Math.min(...figures), Math.max(...figures)]
-  const isUnsteady = most > least * PEER_SPREAD_MAX
+  const isUnsteady = !isPaired && most > least * PEER_SPREAD_MAX
   const best = unit.endsWith('/s') ? most : least
   const pairs = measured
     .map(({ ours, theirs }) => ({ ours, theirs: isUnsteady ? best : theirs }))
@@ -139,6 +161,24 @@ function rowOf(results: Results, headline: Headline): string[] {
     `${peer}: ${numberText(pairs[1].theirs)}${isUnsteady ? ' †' : ''}`,
     `${ratio} (${from} to ${to})`,
   ]
+}
+
+/** A ratio alone does not say it: more is better for a rate, and worse for a time. */
+function verdictOf(results: Results, headline: Headline): string {
+  const ratio = Number(ratioText(ratioOf(sortedRuns(results, headline).pairs[1])))
+  if (ratio === 1) return 'tie'
+  const hasMore = ratio > 1
+  return hasMore === headline.unit.endsWith('/s') ? 'win' : 'lose'
+}
+
+/** It is paired because the page's table of the volume is, and both must show the same figures. */
+function volume(label: string, name: string, unit: string): Headline {
+  const figure = `${name}, ${unit}`
+  const pairOf: Headline['pairOf'] = (results, run) => {
+    const of = (server: string) => results.figure(run, { load: 'node', figure }, server)
+    return { ours: of('Highwater'), theirs: of(KAFKA) }
+  }
+  return { case: 'volume', load: figure, label, peer: KAFKA, unit, pairOf, isPaired: true }
 }
 
 function embedded(callers: string, load: string): Headline {

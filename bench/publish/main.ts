@@ -23,7 +23,7 @@ interface Planned {
   readonly case?: string
   /** Of `npm run bench`. */
   readonly args: string
-  /** Added in the second and third run, which only the README's figures need. */
+  /** Added in the second and third run, which only the medians of headlines.ts need. */
   readonly againArgs?: string
   /** What one run of the case takes on two quiet cores. */
   readonly budgetSeconds: number

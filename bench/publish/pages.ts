@@ -5,7 +5,7 @@ import { projectRoot } from '../../test/harness/processes.ts'
 import { code, table } from '../../tools/reference/markdown.ts'
 import { callsParagraphs } from './calls.ts'
 import { chart, CHART_TITLE } from './chart.ts'
-import { headlines, mediansOf, runsOf, threeNodes } from './headlines.ts'
+import { headlines, mediansOf, rangesWithDefaults, runsOf, threeNodes } from './headlines.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
 import type { CaseRun, Results } from './results.ts'
 import { KAFKA, QUEUES, select } from './selection.ts'
@@ -49,7 +49,7 @@ export function pagesOf(all: Results, read = readPage): Record<string, string | 
     ...section(
       'One node with default settings',
       ['limit'],
-      byDefault && [DEFAULTS, ...pairTable(byDefault)],
+      byDefault && [DEFAULTS, ...pairTable(byDefault), rangesWithDefaults(results)],
     ),
     ...section('The embedded log', ['embedded'], embeddedParagraphs(selection)),
     ...section('The replicated log', ['replicated'], replicatedParagraphs(selection)),

@@ -21,7 +21,7 @@ export interface Labelled extends Pair {
   readonly unit: string
 }
 
-/** The median of three runs, if the README has this figure. It replaces that of the first run. */
+/** The median of three runs, if headlines.ts lists this figure. It replaces that of the first run. */
 export type MedianOf = (name: string, load?: string) => Pair | undefined
 
 export type Limit = ReturnType<typeof limit>

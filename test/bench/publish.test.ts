@@ -138,7 +138,7 @@ function callsRows(ours: number, tuned = 200, warm = 'yes (0.02)'): Row[] {
   )
 }
 
-function volumeRows(Highwater: number): Row[] {
+function volumeRows(Highwater: number, kafka = 50): Row[] {
   const ours = { Highwater, 'version 0.5': 90 }
   return [
     {
@@ -148,6 +148,12 @@ function volumeRows(Highwater: number): Row[] {
       'node:sqlite': 40,
       'SQLite with fdatasync': 200,
     },
+    ...['batches of 16 KB, records/s', "a neighbour's p99 beside them, ms"].map((figure) => ({
+      load: 'node',
+      figure,
+      ...ours,
+      'Apache Kafka': kafka,
+    })),
     { load: 'queue', figure: 'p99, ms', ...ours, BullMQ: 50, 'pg-boss': 400 },
   ]
 }
@@ -239,6 +245,20 @@ test('a row of the volume is the median run, held against the better peer', () =
   })
   expect(page).toContain('| commits/s | 150 | 90 | 40 | 200 | 0.75 (0.50 to 1.50) |')
   expect(page).toContain('| p99, ms | 150 | 90 | 50 | 400 | 3.00 (2.00 to 6.00) |')
+})
+
+test("the README wins with more records and loses with more time, and has the volume's figures if the peer is unsteady", () => {
+  const pages = pagesFrom({
+    ...ROWS,
+    'volume.2': volumeRows(100, 10),
+    'volume.3': volumeRows(100, 80),
+  })
+  expect(pages.readme).toContain(
+    '| 100 records/s | Apache Kafka: 50 | 2.00 (1.25 to 10.00) | win |',
+  )
+  expect(pages.readme).toContain('| 100 ms | Apache Kafka: 50 | 2.00 (1.25 to 10.00) | lose |')
+  expect(pages.readme).toContain('| etcd: 100 | 1.00 (1.00 to 1.00) | tie |')
+  expect(rowsOnlyInReadme(pages)).toEqual([])
 })
 
 test('a row of calls has the median run under each of the settings', () => {

@@ -9,7 +9,7 @@ import { PARTS, stepsOfPage } from './pages.ts'
 
 testPages(PARTS.start)
 
-// The README offers this way to run its examples, where nothing is built or installed.
+// docs/start/install.md offers this way to run the examples, where nothing is built or installed.
 for (const { file, code } of stepsOfPage('README.md').filter((step) => step.kind === 'save')) {
   test(
     `README.md: npm run example ${file}`,
