@@ -22,7 +22,7 @@ interface Endpoints {
   readonly epoch: number
 }
 
-const known = new WeakMap<StreamsGroup, Endpoints & { changes: number; configured: Configured }>()
+const known = new WeakMap<StreamsGroup, Endpoints & { changes: number; hash: bigint }>()
 
 /** Cheap enough for each heartbeat: they are computed only after a change. */
 export function endpointsOf(
@@ -31,12 +31,13 @@ export function endpointsOf(
   configured: Configured,
 ): Endpoints {
   const { endpointChanges: changes } = group
+  const { hash } = configured
   const last = known.get(group)
-  if (last?.changes === changes && last.configured === configured) return last
+  if (last?.changes === changes && last.hash === hash) return last
   const entries = entriesOf(step, group, configured)
   // Clients begin with -1, so it must not be negative.
   const epoch = entries.length === 0 ? 0 : crc32c(Buffer.from(JSON.stringify(entries))) >>> 1
-  known.set(group, { entries, epoch, changes, configured })
+  known.set(group, { entries, epoch, changes, hash })
   return { entries, epoch }
 }
 

@@ -131,6 +131,18 @@ describe('stream threads', () => {
     }
   })
 
+  test('leave only one offset for each task of the topology in memory', () => {
+    const of = (subtopologyId: string, partition: number, offset = 9) => ({
+      subtopologyId,
+      partition,
+      offset,
+    })
+    const sent = [of('1', 0, 1), of('1', 0), of('1', 2), of('1', -1), of('x'.repeat(30_000), 0)]
+    const core = alone({}, { taskOffsets: sent, taskEndOffsets: sent })
+    const kept = { taskOffsets: [of('1', 0)], taskEndOffsets: [of('1', 0)] }
+    expect(core.described().members).toMatchObject([kept])
+  })
+
   test('give up all tasks when more source partitions no longer fit the internal topics', () => {
     const core = alone()
     core.cluster.grow('in', 1)

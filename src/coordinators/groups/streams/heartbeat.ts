@@ -47,7 +47,7 @@ import {
   raiseGroupEpoch,
   startDelay,
 } from './target.ts'
-import { checkForm, checkOwned, checkSameTopology, ownedIn } from './validation.ts'
+import { checkForm, checkOwned, checkSameTopology, offsetsOfTasks, ownedIn } from './validation.ts'
 import type { Heartbeat } from './validation.ts'
 
 type Beat = Asked<Heartbeat, HeartbeatAnswer>
@@ -220,11 +220,13 @@ function updateMember(step: GroupStep, beat: Accepted): { member: Member; groupE
     // The log has taken only the first of the records with which it joined.
     (before.target === null && assignmentEpoch >= groupEpoch) ||
     !isSameBasis(group.basis, basis)
+  const known = (offsets: Heartbeat['taskOffsets']) =>
+    offsets && offsetsOfTasks(offsets, topology, topology.configured(step.config.image()))
   const member = {
     ...before,
     profile,
-    taskOffsets: call.taskOffsets ?? before.taskOffsets,
-    taskEndOffsets: call.taskEndOffsets ?? before.taskEndOffsets,
+    taskOffsets: known(call.taskOffsets) ?? before.taskOffsets,
+    taskEndOffsets: known(call.taskEndOffsets) ?? before.taskEndOffsets,
   }
   return { member, groupEpoch: needsTarget ? raiseGroupEpoch(step, group, basis) : groupEpoch }
 }

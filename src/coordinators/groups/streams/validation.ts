@@ -10,10 +10,10 @@ import type { Decoded } from '../../../wire/index.ts'
 import { flawInCaller, JOINS, refusal } from '../epochs/members.ts'
 import type { Refusal } from '../epochs/members.ts'
 import { holds } from './group.ts'
-import type { Member, StreamsGroup } from './group.ts'
+import type { Member, StreamsGroup, TaskOffset } from './group.ts'
 import { ROLES, rolesOf } from './roles.ts'
 import type { Roles } from './roles.ts'
-import type { Configured } from './stored-topology.ts'
+import type { Configured, StoredTopology } from './stored-topology.ts'
 import { checkTopology } from './topology-check.ts'
 import type { Topology } from './topology.ts'
 
@@ -55,6 +55,27 @@ export function ownedIn({ activeTasks, standbyTasks, warmupTasks }: Heartbeat): 
     warmupTasks &&
     rolesOf({ activeTasks, standbyTasks, warmupTasks })
   )
+}
+
+/**
+ * Keeps one offset for each task of the topology, and drops the rest: a state directory may hold
+ * the stores of an earlier topology. Nothing else bounds what these cost in memory.
+ */
+export function offsetsOfTasks(
+  offsets: readonly TaskOffset[],
+  topology: StoredTopology,
+  { subtopologies }: Configured,
+): TaskOffset[] {
+  const ids = new Map(topology.value.subtopologies.map(({ subtopologyId: id }) => [id, id]))
+  const kept = new Map<string, TaskOffset>()
+  for (const { subtopologyId: named, partition, offset } of offsets) {
+    // All entries share the topology's string.
+    const subtopologyId = ids.get(named)
+    const taskCount = subtopologies?.get(named)?.taskCount ?? Infinity
+    if (subtopologyId === undefined || partition < 0 || partition >= taskCount) continue
+    kept.set(`${partition} ${subtopologyId}`, { subtopologyId, partition, offset })
+  }
+  return [...kept.values()]
 }
 
 /** The first member's topology stays. A member with an older one may join, and is told so. */
