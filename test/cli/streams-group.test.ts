@@ -25,12 +25,12 @@ async function setUp() {
     kafka,
     client,
     run,
-    async ok(line: string): Promise<string> {
+    ok: async (line: string): Promise<string> => {
       const { code, stdout, stderr } = await run(line)
       expect(code, `${line}: ${stderr}`).toBe(0)
       return stdout.replace(/ +/g, ' ')
     },
-    thread(name: string, sources = ['orders', 'refunds']): StreamThread {
+    thread: (name: string, sources = ['orders', 'refunds']): StreamThread => {
       const first = streamsJoin('totals', name, countingTopology('totals', sources))
       return new StreamThread(client, { ...first, userEndpoint: { host: name, port: 80 } })
     },

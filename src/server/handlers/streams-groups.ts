@@ -42,16 +42,17 @@ export const streamsGroupHandlers: readonly Handler[] = [
       return errorCode
     }),
     async handle(broker, request, context) {
-      const { key: apiKey, refuse } = StreamsGroupHeartbeatApi
+      const api = StreamsGroupHeartbeatApi
       const off = whyNotServed(broker)
       if (off !== null) {
         // Log the reason on the broker, because clients replace the error message with their own.
         const { session, apiVersion, clientId } = context
-        context.unsupportedRequestLog.warn(session, { apiKey, apiVersion, clientId }, off)
-        return refuse(request, UNSUPPORTED_VERSION, off)
+        context.unsupportedRequestLog.warn(session, { apiKey: api.key, apiVersion, clientId }, off)
+        return api.refuse(request, UNSUPPORTED_VERSION, off)
       }
       const unusable = whyNotUsable(topicsOf(request.topology))
-      if (unusable !== null) return refuse(request, errorCodes.STREAMS_INVALID_TOPOLOGY, unusable)
+      if (unusable !== null)
+        return api.refuse(request, errorCodes.STREAMS_INVALID_TOPOLOGY, unusable)
       const { missingTopics = [], ...response } = await broker.groups.submit(
         groupRequests.streamsGroupHeartbeat,
         request,
