@@ -145,12 +145,10 @@ export function checkRoom(
   type: 'consumer' | 'streams',
   memberCount: number,
 ): Refusal | null {
-  const sizeMax = config.settings().get(`group.${type}.max.size`)
+  const key = type === 'streams' ? 'group.streams.max.size' : 'group.consumer.max.size'
+  const sizeMax = config.settings().get(key)
   if (memberCount < sizeMax) return null
-  return refusal(
-    'GROUP_MAX_SIZE_REACHED',
-    `The group has reached group.${type}.max.size of ${sizeMax} members.`,
-  )
+  return refusal('GROUP_MAX_SIZE_REACHED', `The group has reached ${key} of ${sizeMax} members.`)
 }
 
 /**
