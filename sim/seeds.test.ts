@@ -36,7 +36,8 @@ const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, re
 const RARE =
   'upgrades, downgrades, static returns, regexes, members fenced, leaves, late commits refused, ' +
   'commits in transactions, added partitions, renews, redeliveries after a failover, ' +
-  'aborted records, dead letters, last power cuts, lost tails'
+  'aborted records, dead letters, last power cuts, lost tails, ' +
+  'standby tasks, promoted standbys, demoted tasks, missing internal topics, delayed assignments'
 const BACKUP_COMMON = 'exact points, new runs, restores'
 const BACKUP_RARE =
   'inexact points, gaps, takeovers, cleaned points, cleaned packs, deleted topics, ' +

@@ -2,13 +2,13 @@
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../src/metadata/index.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import { createTopic, expectOneOf } from '../cluster/transactions/requests.ts'
-import { DEAD_LETTERS, JOBS, ORDERS, SHARE_GROUP } from './scene.ts'
+import { DEAD_LETTERS, JOBS, ORDERS, SHARE_GROUP, WORDS } from './scene.ts'
 import type { Caller } from './scene.ts'
 
 const GROUP_RESOURCE = 32
 const SET = 0
 const PREFERRED = 0
-const PARTITIONS_MAX = { [ORDERS[0]]: 5, [JOBS]: 3 }
+const PARTITIONS_MAX = { [ORDERS[0]]: 5, [JOBS]: 3, [WORDS]: 4 }
 const MOVED_TOPICS = [JOBS, OFFSETS_TOPIC, SHARE_STATE_TOPIC]
 
 export async function setUp(admin: Caller): Promise<void> {
@@ -79,7 +79,10 @@ async function configure(admin: Caller, settings: Record<string, string>): Promi
   while (Math.min(...offsets()) < newest) await admin.pause(20)
 }
 
-async function addPartition(admin: Caller, name: keyof typeof PARTITIONS_MAX): Promise<void> {
+export async function addPartition(
+  admin: Caller,
+  name: keyof typeof PARTITIONS_MAX,
+): Promise<void> {
   const topic = admin.scene.topics.get(name)
   if (topic === undefined || topic.partitionCount === PARTITIONS_MAX[name]) return
   const count = topic.partitionCount + 1

@@ -8,6 +8,8 @@ import { isFormer, Owners } from './consumer/owners.ts'
 import type { Holding } from './consumer/owners.ts'
 import { Jobs } from './share/jobs.ts'
 import type { Delivery } from './share/jobs.ts'
+import { checkTasks } from './streams/tasks.ts'
+import { asStandby } from './streams/topology.ts'
 
 const KEY = 'orders:0'
 
@@ -37,6 +39,32 @@ describe('owners', () => {
     expect(isFormer(holding, 2)).toBe(false)
     a.epoch = 3
     expect(isFormer(holding, 2)).toBe(true)
+  })
+})
+
+describe('tasks', () => {
+  const STANDBY = asStandby(KEY)
+  const threadOf = (processId: string, ...held: string[]) => {
+    return { name: `a thread of ${processId}`, epoch: 2, processId, isSure: true, held }
+  }
+
+  test.for([
+    [KEY, 'q', KEY, 'active twice'],
+    [KEY, 'p', STANDBY, 'twice in a process'],
+    [STANDBY, 'p', KEY, 'twice in a process'],
+    [STANDBY, 'p', STANDBY, 'twice in a process'],
+  ] as const)('p has %s and %s has %s, while both leases last', ([own, process, theirs, name]) => {
+    const [a, b] = [threadOf('p', own), threadOf(process, theirs)]
+    checkTasks(a, [a, { ...b, isSure: false }])
+    checkTasks({ ...a, isSure: false }, [b])
+    expect(() => checkTasks(a, [a, b])).toThrow(name)
+  })
+
+  test('other processes may have standbys of a task, and its own thread may not', () => {
+    const all = [threadOf('p', KEY), threadOf('q', STANDBY), threadOf('r', STANDBY)]
+    for (const thread of all) checkTasks(thread, all)
+    const both = threadOf('p', KEY, STANDBY)
+    expect(() => checkTasks(both, [both])).toThrow('twice in a process')
   })
 })
 

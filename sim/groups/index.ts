@@ -3,7 +3,7 @@ import { describeGroups, drawGroups } from './profile.ts'
 import type { GroupsProfile } from './profile.ts'
 import { GroupsScenario } from './run.ts'
 
-/** A cluster with one consumer group (KIP-848) and one share group (KIP-932). */
+/** A cluster with a consumer group (KIP-848), a share group (KIP-932) and often a streams group (KIP-1071). */
 export const groups: Simulation<GroupsProfile> = {
   name: 'groups',
   draw: drawGroups,

@@ -1,12 +1,13 @@
 /**
- * What a seed decides in the groups profile. Every run has a consumer group and a share group.
+ * What a seed decides in the groups profile. Every run has a consumer group and a share group,
+ * and half of the runs a streams group too.
  *
  * Faults. Those of the cluster profile, except lost and rotting disks. Leaders and coordinators also
  * move by election. Members crash, stall, leave, lose answers and change their subscriptions, and
  * topics gain partitions. Some runs end with a kill or a power cut of all nodes. Some go on
  * with power cuts that take records from a topic, and leave the positions of its readers.
  *
- * Checks. `consumer/workload.ts`, `share/workload.ts` and `lost-tail/workload.ts` list them.
+ * Checks. The `workload.ts` of each folder lists them.
  */
 import type { Prng } from '../../src/base/index.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
@@ -43,9 +44,28 @@ export interface SharePlan {
   readonly hasDeadLetters: boolean
 }
 
+/** Its members have the timeouts of the consumers. */
+export interface StreamsPlan {
+  /** How many threads each application instance has. */
+  readonly threads: readonly number[]
+  /** The threads of the first so many instances have instance ids. */
+  readonly staticInstances: number
+  readonly standbyReplicas: number
+  /** Of the source topic, at first. */
+  readonly partitions: number
+  /**
+   * What the topology says of its repartition topic. With a count, the source topic may grow. With
+   * 0, the first subtopology has a store too.
+   */
+  readonly repartitions: number
+  /** The source topic is created while the members run. */
+  readonly isSourceLate: boolean
+}
+
 export interface GroupsProfile extends ClusterProfile {
   readonly consumers: ConsumerPlan
   readonly shares: SharePlan
+  readonly streams: StreamsPlan | null
   /** The `transaction.version` of producers and of offset commits. Null: no transactions. */
   readonly transactionVersion: 0 | 2 | null
   /** The first fault cuts this node off until it is replaced. Clients still reach it. */
@@ -57,12 +77,18 @@ export interface GroupsProfile extends ClusterProfile {
 }
 
 export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProfile {
-  const prng = new World({ seed }).prng('groups profile')
+  const world = new World({ seed })
+  const prng = world.prng('groups profile')
   // More than three nodes would cost time, and show nothing new about groups.
   const cluster = drawOfSize(seed, prng.chance(0.4) ? 1 : 3)
   const consumers = drawConsumers(prng)
   const shares = drawShares(prng)
-  const properties = drawProperties(prng, cluster, consumers)
+  const ofStreams = world.prng('streams plan')
+  const streams = ofStreams.chance(0.5) ? drawStreams(ofStreams) : null
+  const properties = Object.entries({
+    ...drawProperties(prng, cluster, consumers),
+    ...(streams === null ? {} : drawStreamsProperties(ofStreams, streams, consumers)),
+  }).map(([key, value]) => [key, String(value)] as const)
   const possible = cluster.flushBeforeAck ? [...FAULT_KINDS, ...POWER_FAULT_KINDS] : FAULT_KINDS
   const faultKinds = possible.filter((kind) => kind !== 'wipe' && prng.chance(0.3))
   const ticks = prng.int(50, 120)
@@ -84,6 +110,7 @@ export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProf
     faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
     consumers,
     shares,
+    streams,
     transactionVersion: prng.pick([null, null, 0, 2]),
     deposes: mayDepose ? prng.pick(['coordinator', 'leader']) : null,
     endsWithOutage: prng.chance(0.3),
@@ -93,9 +120,9 @@ export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProf
 }
 
 export function describeGroups(profile: GroupsProfile): string {
-  const { consumers, shares, transactionVersion, deposes, endsWithOutage, lostTails } = profile
-  const ending = { endsWithOutage, lostTails }
-  const own = JSON.stringify({ consumers, shares, transactionVersion, deposes, ...ending })
+  const { consumers, shares, streams, transactionVersion, deposes } = profile
+  const ending = { endsWithOutage: profile.endsWithOutage, lostTails: profile.lostTails }
+  const own = JSON.stringify({ consumers, shares, streams, transactionVersion, deposes, ...ending })
   return `${own} ${describeCluster(profile)}`
 }
 
@@ -123,18 +150,43 @@ function drawShares(prng: Prng): SharePlan {
   }
 }
 
-function drawProperties(
-  prng: Prng,
-  cluster: ClusterProfile,
-  { sessionMs, policy }: ConsumerPlan,
-): [string, string][] {
-  const timing = (kind: string) => ({
+function drawStreams(prng: Prng): StreamsPlan {
+  const threads = prng.pick([[2], [1, 1], [2, 1], [2, 1], [2, 2], [1, 1, 1], [2, 1, 1]])
+  return {
+    threads,
+    staticInstances: prng.pick([0, 0, 1, threads.length]),
+    standbyReplicas: prng.pick([0, 1, 1, 2]),
+    partitions: prng.int(2, 3),
+    repartitions: prng.pick([0, 2, 3]),
+    isSourceLate: prng.chance(0.15),
+  }
+}
+
+type Properties = Record<string, string | number>
+
+function drawTiming(prng: Prng, kind: string, sessionMs: number): Properties {
+  return {
     [`group.${kind}.min.session.timeout.ms`]: sessionMs,
     [`group.${kind}.session.timeout.ms`]: sessionMs,
     [`group.${kind}.min.heartbeat.interval.ms`]: HEARTBEAT_MS,
     [`group.${kind}.heartbeat.interval.ms`]: HEARTBEAT_MS,
     [`group.${kind}.assignment.interval.ms`]: prng.pick([0, 1_000]),
-  })
+  }
+}
+
+function drawStreamsProperties(prng: Prng, plan: StreamsPlan, { sessionMs }: ConsumerPlan) {
+  return {
+    ...drawTiming(prng, 'streams', sessionMs),
+    'group.streams.initial.rebalance.delay.ms': prng.pick([0, 1_000]),
+    'group.streams.num.standby.replicas': plan.standbyReplicas,
+  }
+}
+
+function drawProperties(
+  prng: Prng,
+  cluster: ClusterProfile,
+  { sessionMs, policy }: ConsumerPlan,
+): Properties {
   const compacting = {
     'log.roll.ms': 3_000,
     'log.cleaner.backoff.ms': 1_000,
@@ -143,9 +195,9 @@ function drawProperties(
     'share.coordinator.state.topic.prune.interval.ms': 2_000,
     'share.coordinator.cold.partition.snapshot.interval.ms': 4_000,
   }
-  return Object.entries({
-    ...timing('consumer'),
-    ...timing('share'),
+  return {
+    ...drawTiming(prng, 'consumer', sessionMs),
+    ...drawTiming(prng, 'share', sessionMs),
     'group.consumer.migration.policy': policy,
     'group.min.session.timeout.ms': sessionMs,
     'group.initial.rebalance.delay.ms': prng.pick([0, 300]),
@@ -156,5 +208,5 @@ function drawProperties(
     'share.coordinator.state.topic.min.isr': cluster.minInsyncReplicas,
     'share.coordinator.snapshot.update.records.per.snapshot': prng.pick([3, 500]),
     ...(prng.chance(0.25) ? compacting : {}),
-  }).map(([key, value]) => [key, String(value)])
+  }
 }

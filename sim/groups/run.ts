@@ -1,5 +1,10 @@
-/** Runs one seed of the groups profile: members work during faults, then both groups must come to rest. */
-import { GROUP_VERSION, SHARE_VERSION, TRANSACTION_VERSION } from '../../src/metadata/index.ts'
+/** Runs one seed of the groups profile: members work during faults, then all groups must come to rest. */
+import {
+  GROUP_VERSION,
+  SHARE_VERSION,
+  STREAMS_VERSION,
+  TRANSACTION_VERSION,
+} from '../../src/metadata/index.ts'
 import { featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { groupShard } from '../cluster/transactions/router.ts'
@@ -12,6 +17,7 @@ import type { GroupsProfile } from './profile.ts'
 import { CONSUMER_GROUP, JOBS, Scene } from './scene.ts'
 import type { Caller } from './scene.ts'
 import { ShareWorkload } from './share/workload.ts'
+import { StreamsWorkload } from './streams/workload.ts'
 
 /** The time that the groups get to come to rest after the last fault. */
 const REST_MS_MAX = 60_000
@@ -21,7 +27,7 @@ const HEAD_START_MS = 1_000
 export class GroupsScenario extends Scenario<Scene> {
   readonly #caller: Caller
   readonly #admin = this.scene.caller('admin')
-  #workloads: readonly (ConsumerWorkload | ShareWorkload)[] = []
+  #workloads: (ConsumerWorkload | ShareWorkload | StreamsWorkload)[] = []
 
   constructor(profile: GroupsProfile, trace: Trace) {
     const scene = new Scene(profile, trace)
@@ -37,6 +43,7 @@ export class GroupsScenario extends Scenario<Scene> {
       [GROUP_VERSION]: 1,
       [SHARE_VERSION]: profile.shares.hasDeadLetters ? 2 : 1,
       [TRANSACTION_VERSION]: profile.transactionVersion ?? 0,
+      ...(profile.streams === null ? {} : { [STREAMS_VERSION]: 1 }),
     }
     await cluster.format(featureRecords(levels))
     this.spawn(this.keepNodesRunning())
@@ -47,6 +54,8 @@ export class GroupsScenario extends Scenario<Scene> {
 
   protected runWorkload(): Promise<unknown> {
     this.#workloads = [new ConsumerWorkload(this.scene), new ShareWorkload(this.scene)]
+    const { streams } = this.profile
+    if (streams !== null) this.#workloads.push(new StreamsWorkload(this.scene, streams))
     return Promise.all([administer(this.#admin), ...this.#workloads.map((one) => one.run())])
   }
 

@@ -10,8 +10,11 @@ import type { GroupsProfile } from './profile.ts'
 
 export const CONSUMER_GROUP = 'billing'
 export const SHARE_GROUP = 'workers'
+export const STREAMS_GROUP = 'counter'
 /** The consumer group's topics. The last one is created while the members run. */
 export const ORDERS = ['orders', 'orders-2', 'orders-3'] as const
+/** The streams group's source topic. */
+export const WORDS = 'words'
 export const JOBS = 'jobs'
 export const DEAD_LETTERS = 'dlq.jobs'
 export const REQUEST_MS = 5_000

@@ -6,12 +6,12 @@ import * as kafka from '../../../src/protocol/index.ts'
 import { isTrouble } from '../../cluster/operation.ts'
 import { expectOneOf } from '../../cluster/transactions/requests.ts'
 import type { GroupMember } from '../../cluster/transactions/producer.ts'
+import { groupShard } from '../../cluster/transactions/router.ts'
 import { Violation } from '../../violation.ts'
-import { byTopic, CONSUMER_GROUP, keyOf, ORDERS, partitionOf } from '../scene.ts'
+import { byTopic, keyOf, partitionOf } from '../scene.ts'
 import type { Caller } from '../scene.ts'
 import { Transactor } from '../transactor.ts'
 import type { Commit, Commits } from './commits.ts'
-import { COORDINATOR } from './member.ts'
 import { isCertain, isFormer } from './owners.ts'
 import type { Holding, Owners } from './owners.ts'
 
@@ -29,15 +29,24 @@ const REFUSALS: readonly number[] = [
 /** Sends a commit, and resolves with the coordinator's verdict: 0, a refusal, or null for neither. */
 type Send = (commit: Commit, member: GroupMember) => Promise<number | null>
 
+/** A group, and what the checkers know of it. */
+export interface CommittingGroup {
+  readonly groupId: string
+  readonly owners: Owners
+  readonly commits: Commits
+  /** The partitions that it may have offsets for. */
+  keys(): string[]
+}
+
 export class Committer {
   readonly #caller: Caller
-  readonly #owners: Owners
+  readonly #group: CommittingGroup
   readonly #commits: Commits
 
-  constructor(caller: Caller, owners: Owners, commits: Commits) {
+  constructor(caller: Caller, group: CommittingGroup) {
     this.#caller = caller
-    this.#owners = owners
-    this.#commits = commits
+    this.#group = group
+    this.#commits = group.commits
   }
 
   /** Commits and reads offsets until the faults end. */
@@ -50,15 +59,15 @@ export class Committer {
     }
   }
 
-  async runTransactional(): Promise<void> {
+  async runTransactional(transactionalId: string): Promise<void> {
     const caller = this.#caller
-    const transactor = new Transactor(caller, 'committer')
+    const transactor = new Transactor(caller, transactionalId)
     while (!caller.scene.isCalm) {
       await caller.pause(300, 2_000)
       const producer = await transactor.begin()
       const sent = await this.#commit('open', async ({ key, offset }, member) => {
         const errorCode = await producer.sendOffset(
-          CONSUMER_GROUP,
+          this.#group.groupId,
           partitionOf(key),
           offset,
           member,
@@ -82,14 +91,14 @@ export class Committer {
   async readOffsets(): Promise<boolean> {
     const caller = this.#caller
     const askedMs = caller.nowMs
-    const keys = ORDERS.flatMap((topic) => caller.scene.partitionsOf(topic)).map(keyOf)
-    const topics = byTopic(keys).map((one) => ({
+    const { groupId } = this.#group
+    const topics = byTopic(this.#group.keys()).map((one) => ({
       name: one.topic,
       partitionIndexes: one.partitions,
     }))
-    const request = { groups: [{ groupId: CONSUMER_GROUP, topics }], requireStable: true }
+    const request = { groups: [{ groupId, topics }], requireStable: true }
     const api = [kafka.OffsetFetchRequest, kafka.OffsetFetchResponse] as const
-    const reply = await caller.ask(COORDINATOR, api, request, { version: 9 })
+    const reply = await caller.ask(groupShard(groupId), api, request, { version: 9 })
     const group = reply.kind === 'answer' ? reply.answer.groups[0] : undefined
     if (group === undefined || isTrouble(group.errorCode)) {
       await caller.backOff()
@@ -137,7 +146,7 @@ export class Committer {
 
   #pick(): Holding | undefined {
     const { prng } = this.#caller
-    const { all } = this.#owners
+    const { all } = this.#group.owners
     const some = prng.chance(0.35)
       ? all.filter(({ isSuperseded }) => isSuperseded).slice(-6)
       : all.filter(({ state }) => state === 'held')
@@ -148,9 +157,10 @@ export class Committer {
     const caller = this.#caller
     const { topic: name, partition: partitionIndex } = partitionOf(commit.key)
     const partitions = [{ partitionIndex, committedOffset: commit.offset, committedMetadata: '' }]
-    const request = { groupId: CONSUMER_GROUP, ...member, topics: [{ name, partitions }] }
+    const { groupId } = this.#group
+    const request = { groupId, ...member, topics: [{ name, partitions }] }
     const api = [kafka.OffsetCommitRequest, kafka.OffsetCommitResponse] as const
-    const reply = await caller.ask(COORDINATOR, api, request, { version: 9 })
+    const reply = await caller.ask(groupShard(groupId), api, request, { version: 9 })
     const result = reply.kind === 'answer' ? reply.answer.topics[0]?.partitions[0] : undefined
     if (result === undefined || isTrouble(result.errorCode)) {
       await caller.backOff()

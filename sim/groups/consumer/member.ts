@@ -1,4 +1,4 @@
-/** What members of both protocols have in common: partitions, a lease, and the ways to misbehave. */
+/** What the members of consumer groups and streams groups have in common: partitions, a lease, and the ways to misbehave. */
 import { errorName } from '../../../src/protocol/index.ts'
 import { isTrouble } from '../../cluster/operation.ts'
 import { groupShard } from '../../cluster/transactions/router.ts'
@@ -17,8 +17,9 @@ const LOST_ANSWER_CHANCE = 0.06
 const [FIRST, SECOND] = ORDERS
 export const TOPIC_LISTS = [[FIRST], [FIRST], [FIRST, SECOND], [SECOND], [...ORDERS]]
 
-/** An application instance. It has one member after another. */
+/** An application instance, or a thread of one. It has one member after another. */
 export interface Seat {
+  readonly groupId: string
   readonly caller: Caller
   readonly owners: Owners
   readonly instanceId: string | null
@@ -38,6 +39,8 @@ export abstract class Member implements Owner {
   topics: readonly string[] = []
   /** When it sent the last heartbeat that found nothing left to do. */
   restedMs = -1
+  /** Its process ends, and so does it, after its present step. */
+  fate: 'crash' | 'leave' | null = null
   protected readonly seat: Seat
   protected readonly caller: Caller
   protected readonly plan: ConsumerPlan
@@ -68,7 +71,7 @@ export abstract class Member implements Owner {
       await caller.client.sleep(await this.step())
       const seconds = Math.min(1, (caller.nowMs - startMs) / 1_000)
       const does = (what: keyof typeof RATES): boolean => {
-        if (!caller.dares(RATES[what] * seconds)) return false
+        if (what !== this.fate && !caller.dares(RATES[what] * seconds)) return false
         this.note(what)
         return true
       }
@@ -94,7 +97,8 @@ export abstract class Member implements Owner {
     timeoutMs?: number,
   ): Promise<A | null> {
     const { caller } = this
-    const reply = await caller.ask(COORDINATOR, api, request, timeoutMs ? { timeoutMs } : {})
+    const coordinator = groupShard(this.seat.groupId)
+    const reply = await caller.ask(coordinator, api, request, timeoutMs ? { timeoutMs } : {})
     const answer =
       reply.kind === 'answer' && !caller.dares(LOST_ANSWER_CHANCE) ? reply.answer : null
     if (answer !== null && !isTrouble(answer.errorCode)) return answer

@@ -6,12 +6,13 @@
  * faults every member reaches its target, and every partition that somebody reads has an owner.
  */
 import * as kafka from '../../../src/protocol/index.ts'
-import { CONSUMER_GROUP, keyOf, partitionOf } from '../scene.ts'
+import { CONSUMER_GROUP, keyOf, ORDERS, partitionOf } from '../scene.ts'
 import type { Caller, Scene } from '../scene.ts'
 import { isSame } from '../sets.ts'
 import { ClassicMember } from './classic-member.ts'
 import { Commits } from './commits.ts'
 import { Committer } from './committer.ts'
+import type { CommittingGroup } from './committer.ts'
 import { HeartbeatMember } from './heartbeat-member.ts'
 import { COORDINATOR, TOPIC_LISTS } from './member.ts'
 import type { Member, Seat } from './member.ts'
@@ -20,7 +21,12 @@ import { Owners } from './owners.ts'
 export class ConsumerWorkload {
   readonly #scene: Scene
   readonly #owners = new Owners()
-  readonly #commits = new Commits()
+  readonly #group: CommittingGroup = {
+    groupId: CONSUMER_GROUP,
+    owners: this.#owners,
+    commits: new Commits(),
+    keys: () => ORDERS.flatMap((topic) => this.#scene.partitionsOf(topic)).map(keyOf),
+  }
   readonly #caller: Caller
   readonly #committer: Committer
   readonly #members = new Set<Member>()
@@ -28,7 +34,7 @@ export class ConsumerWorkload {
   constructor(scene: Scene) {
     this.#scene = scene
     this.#caller = scene.caller('committer')
-    this.#committer = new Committer(this.#caller, this.#owners, this.#commits)
+    this.#committer = new Committer(this.#caller, this.#group)
   }
 
   /** Resolves when the faults have ended and the last commit has its answer. The members go on. */
@@ -39,7 +45,7 @@ export class ConsumerWorkload {
     const loops = [this.#committer.runPlain()]
     if (transactionVersion !== null) {
       const caller = scene.caller('transactional committer')
-      loops.push(new Committer(caller, this.#owners, this.#commits).runTransactional())
+      loops.push(new Committer(caller, this.#group).runTransactional('committer'))
     }
     await Promise.all(loops)
   }
@@ -57,6 +63,7 @@ export class ConsumerWorkload {
     const caller = this.#scene.caller(`seat ${index}`)
     const { staticSeats, classicChance } = this.#scene.profile.consumers
     const seat: Seat = {
+      groupId: CONSUMER_GROUP,
       caller,
       owners: this.#owners,
       instanceId: index < staticSeats ? `instance-${index}` : null,

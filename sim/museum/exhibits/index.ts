@@ -95,6 +95,7 @@ import { lostRaceIsConfirmed } from './lost-race-is-confirmed.ts'
 import { subscriberGetsALostRecord } from './subscriber-gets-a-lost-record.ts'
 import { storeIgnoresAConflict } from './store-ignores-a-conflict.ts'
 import { fencedWriterCommits } from './fenced-writer-commits.ts'
+import { standbyBesideItsSibling } from './standby-beside-its-sibling.ts'
 import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
 import { lockWithoutATimer } from './lock-without-a-timer.ts'
 import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
@@ -216,6 +217,7 @@ export const exhibits: readonly Exhibit[] = [
   regexMatchesAPart,
   lateHeartbeatJoinsAgain,
   movedGroupIsNotFound,
+  standbyBesideItsSibling,
   releaseStopsAtForeignLock,
   lockWithoutATimer,
   expiredLockIgnoresLimit,
