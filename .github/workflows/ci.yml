@@ -73,6 +73,7 @@ jobs:
           - soak-volumes
           - soak
           - apache-mixed
+          - apache-streams
           - apache
           - clients
           - upgrades

@@ -74,6 +74,17 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- Kafka Streams of the newest release, together with the profile above. -->
+    <profile>
+      <id>streams</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-streams</artifactId>
+          <version>${kafka.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
     <!-- Kafka Streams with its smoke test, and Connect with its file connector. -->
     <profile>
       <id>applications</id>

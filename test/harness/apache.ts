@@ -1,12 +1,12 @@
 /** Apache Kafka out of its own jars: the tools as oracle and client, a broker as peer. */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { basename, delimiter, join } from 'node:path'
 
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
 import { Child, freePorts, projectRoot, run, runOk, temporaryFolder } from './processes.ts'
 import type { ChildOptions, Finished } from './processes.ts'
-import { cache, cachedFolder, exclusively } from './shared-folders.ts'
+import { cache, cachedFolder, exclusively, folderOfRun } from './shared-folders.ts'
 
 /** The release of the tools, and of the brokers unless a check asks for the newest. */
 export const kafkaVersion = '4.3.1'
@@ -25,6 +25,11 @@ const CLASS_PATHS = {
     profiles: 'tools,applications',
   },
   newest: { name: `kafka-${newestVersion}`, release: newestVersion, profiles: 'newest' },
+  streams: {
+    name: `kafka-${newestVersion}-streams`,
+    release: newestVersion,
+    profiles: 'newest,streams',
+  },
 }
 
 const jarFolder = join(cache, CLASS_PATHS.tools.name)
@@ -74,6 +79,14 @@ export async function archiveClasses(): Promise<void> {
   })
 }
 
+/** The folder with the classes of a source file. Java could run the source, but would compile it at each start. */
+export function compiled(source: string, jars: string): Promise<string> {
+  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none']
+  return folderOfRun(basename(source), (folder) =>
+    runOk('javac', [...flags, '-cp', join(jars, '*'), '-d', folder, source]),
+  )
+}
+
 function quickFlags(jars = jarFolder): string[] {
   const folder = join(cache, CLASS_ARCHIVE)
   if (jars !== jarFolder || !existsSync(join(folder, 'complete'))) return QUICK_FLAGS
@@ -81,7 +94,7 @@ function quickFlags(jars = jarFolder): string[] {
   return [...QUICK_FLAGS, `-XX:SharedArchiveFile=${join(folder, 'classes.jsa')}`, '-Xlog:disable']
 }
 
-interface JavaOptions extends ChildOptions {
+export interface JavaOptions extends ChildOptions {
   /** A folder of jars; default: those of the tools. */
   readonly jars?: string
   /** A folder of compiled classes, behind the jars. */

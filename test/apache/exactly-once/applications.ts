@@ -2,16 +2,26 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import { kafkaJars, startJavaTool, type JavaOptions } from '../../harness/apache.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { temporaryFolder, type Child } from '../../harness/processes.ts'
 
-/** Starts a class whose first argument is a properties file. */
+/** Starts a class of these jars whose first argument is a properties file. */
 export async function startApplication(
   className: string,
   settings: Settings,
   ...args: readonly string[]
 ): Promise<Child> {
+  return startProgram(className, settings, args, { jars: await kafkaJars('applications') })
+}
+
+/** The same with another class path. */
+export function startProgram(
+  className: string,
+  settings: Settings,
+  args: readonly string[],
+  classPath: JavaOptions,
+): Child {
   const folder = temporaryFolder('application')
   const file = join(folder, 'application.properties')
   writeFileSync(
@@ -22,5 +32,5 @@ export async function startApplication(
   )
   // A killed JVM does not delete its temporary files.
   const env = { JDK_JAVA_OPTIONS: `-Djava.io.tmpdir=${folder}` }
-  return startJavaTool(className, [file, ...args], { env, jars: await kafkaJars('applications') })
+  return startJavaTool(className, [file, ...args], { ...classPath, env })
 }

@@ -1,4 +1,4 @@
-/** What the checks of consumer groups and share groups have in common. */
+/** What the checks of consumer groups, share groups and streams groups have in common. */
 import type { DraftRecord } from '../../../src/coordinators/runtime/index.ts'
 import { checkError } from '../../../src/client/index.ts'
 import { FetchRequest, FetchResponse } from '../../../src/protocol/index.ts'
@@ -15,7 +15,7 @@ export const QUICK_GROUPS: Settings = {
   'share.coordinator.state.topic.replication.factor': '1',
   'share.coordinator.state.topic.min.isr': '1',
   ...Object.fromEntries(
-    ['consumer', 'share'].flatMap((kind) => [
+    ['consumer', 'share', 'streams'].flatMap((kind) => [
       [`group.${kind}.min.heartbeat.interval.ms`, '200'],
       [`group.${kind}.heartbeat.interval.ms`, '200'],
       [`group.${kind}.assignment.interval.ms`, '0'],

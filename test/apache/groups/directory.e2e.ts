@@ -1,7 +1,7 @@
 /**
  * A directory with every kind of group goes to Highwater and back. Apache Kafka's replay depends on
  * which records are left, so it loads the log three times: as written, compacted, and without its
- * tombstones. Members of both served kinds go on at their epochs, and a queue is worked on.
+ * tombstones. Members of all kinds go on at their epochs, and a queue is worked on.
  *
  * @module-tag long
  */
@@ -71,7 +71,7 @@ if (!testsApache) {
   test('a directory with all kinds of groups, there and back, with compaction', thereAndBack)
 }
 
-/** By group id, the member that the group was left with. */
+/** The members that the groups were left with. A group's first one has its id. */
 type Members = Map<string, Member>
 
 async function thereAndBack(): Promise<void> {
@@ -165,9 +165,21 @@ async function createGroups(node: GroupRequests, members: Members): Promise<void
     }
     if (fate === 'expired') return
     const member = await node.join(groupId, protocol)
-    if (protocol !== 'streams' && SERVED_FATES.has(fate)) members.set(groupId, member)
+    if (SERVED_FATES.has(fate)) members.set(groupId, member)
   }
   await Promise.all(GROUPS.map(create))
+  await beginRebalance(node, members, 'streams-rebalancing')
+}
+
+/** Leaves one member that has not yet given a task up, and one that waits for it. */
+async function beginRebalance(node: GroupRequests, members: Members, groupId: string) {
+  expectEqual(`a commit of ${groupId}`, await node.commit(groupId, OFFSET), 0)
+  const first = await node.join(groupId, 'streams')
+  const second = { ...first, memberId: 'second', memberEpoch: 0 }
+  const { memberEpoch } = await node.heartbeat(second)
+  expectEqual('the epoch of the second member', memberEpoch, first.memberEpoch + 1)
+  members.set(groupId, first).set(`${groupId} second`, { ...second, memberEpoch })
+  await expectMembersGoOn(node, new Map([[groupId, first]]))
 }
 
 /** No member is fenced, and no group rebalances. */
@@ -222,14 +234,6 @@ async function changeGroups(node: GroupRequests, members: Members): Promise<void
   }
   const refusal = await node.visitAsClassic('share-untouched')
   expectEqual('joining a share group', refusal, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-  const streams = await node.heartbeat({
-    groupId: 'streams-untouched',
-    protocol: 'streams',
-    memberId: 'm',
-    memberEpoch: 0,
-  })
-  expectEqual('joining a streams group', streams.errorCode, errorCodes.UNSUPPORTED_VERSION)
-  expect('the refusal says why', /group.protocol=streams/.test(streams.errorMessage ?? ''), streams)
   await addGroups(node, members)
   await eventually('the groups to expire', async () => {
     const ids = [...(await node.list()).keys()]
@@ -243,6 +247,7 @@ async function addGroups(node: GroupRequests, members: Members): Promise<void> {
     void members.set(groupId, await node.join(groupId, protocol))
   for (const groupId of ['consumer-new', 'consumer-migrated']) await node.commit(groupId, OFFSET)
   await Promise.all([join('consumer-new', 'consumer'), join('share-new', 'share')])
+  await beginRebalance(node, members, 'streams-new')
   const migrate = () => join('consumer-migrated', 'consumer')
   expectEqual('a classic member leaves', await node.visitAsClassic('consumer-migrated', migrate), 0)
   // Its leaving has raised the epoch.

@@ -174,7 +174,7 @@ export class GroupRequests {
     if (protocol === 'streams') {
       const answer = await this.#send(
         [kafka.StreamsGroupHeartbeatRequest, kafka.StreamsGroupHeartbeatResponse, 0],
-        { ...member, endpointInformationEpoch: 0, ...(isJoin ? STREAMS_JOIN : {}) },
+        { ...member, endpointInformationEpoch: 0, ...(isJoin ? streamsJoin(member) : {}) },
       )
       return { ...answer, isAssigned: (answer.activeTasks?.length ?? 0) > 0 }
     }
@@ -198,25 +198,35 @@ export class GroupRequests {
   }
 }
 
-/** An application that only reads {@link TOPIC}. */
-const STREAMS_JOIN = {
-  rebalanceTimeoutMs: SESSION_MS,
-  processId: 'process',
-  activeTasks: [],
-  standbyTasks: [],
-  warmupTasks: [],
-  topology: {
-    epoch: 0,
-    subtopologies: [
-      {
-        subtopologyId: '0',
-        sourceTopics: [TOPIC],
-        sourceTopicRegex: [],
-        stateChangelogTopics: [],
-        repartitionSinkTopics: [],
-        repartitionSourceTopics: [],
-        copartitionGroups: [],
-      },
-    ],
-  },
+/** An application with two tasks: one reads {@link TOPIC}, and the other has a store. */
+function streamsJoin({ groupId, memberId }: Omit<Member, 'protocol'>) {
+  const topicConfigs = [{ key: 'segment.ms', value: '3600000' }]
+  const topic = (name: string) => ({ name, partitions: 0, replicationFactor: 0, topicConfigs })
+  const nothing = {
+    sourceTopics: [],
+    sourceTopicRegex: [],
+    stateChangelogTopics: [],
+    repartitionSinkTopics: [],
+    repartitionSourceTopics: [],
+    copartitionGroups: [],
+  }
+  const repartition = `${groupId}-repartition`
+  const subtopologies = [
+    { ...nothing, subtopologyId: '0', sourceTopics: [TOPIC], repartitionSinkTopics: [repartition] },
+    {
+      ...nothing,
+      subtopologyId: '1',
+      repartitionSourceTopics: [topic(repartition)],
+      stateChangelogTopics: [topic(`${groupId}-changelog`)],
+    },
+  ]
+  return {
+    rebalanceTimeoutMs: SESSION_MS,
+    processId: memberId,
+    clientTags: [{ key: 'zone', value: 'a' }],
+    activeTasks: [],
+    standbyTasks: [],
+    warmupTasks: [],
+    topology: { epoch: 0, subtopologies },
+  }
 }

@@ -1,5 +1,5 @@
 /** Cluster nodes that can restart as the other broker, on the same directory. */
-import { ApacheNode } from '../../harness/apache.ts'
+import { ApacheNode, type Release } from '../../harness/apache.ts'
 import { HighwaterCluster } from '../../harness/cluster.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import type { Settings } from '../../harness/broker.ts'
@@ -42,13 +42,16 @@ export class ChangingNode {
 }
 
 /** Formatted as by `highwater start --nodes 3`, not started. Both makers' programs get the same server.properties. */
-export async function changingNodes(more: Settings = {}): Promise<ChangingNode[]> {
+export async function changingNodes(
+  more: Settings = {},
+  release?: Release,
+): Promise<ChangingNode[]> {
   const { nodes } = await HighwaterCluster.create({ settings: { ...clusterSettings, ...more } })
   return Promise.all(
     nodes.map(async ({ id, host, port, logDir, properties }) => {
       const bootstrap = `${host}:${port}`
       const settings = Object.fromEntries(properties)
-      const apache = await ApacheNode.adopt(logDir, bootstrap, String(id), settings)
+      const apache = await ApacheNode.adopt(logDir, bootstrap, String(id), settings, release)
       const config = { file: apache.configFile, bootstrap, logDir }
       return new ChangingNode(id, apache, await HighwaterNode.create({ config }))
     }),

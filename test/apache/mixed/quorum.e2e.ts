@@ -26,10 +26,7 @@ const ELECTIONS_MAX = 20
 const KEY = 'message.max.bytes'
 
 /** What Apache Kafka's features have levels of that Highwater does not claim to serve. */
-const LEVELS = ['streams', 'eligible.leader.replicas'].flatMap((feature) => [
-  '--feature',
-  `${feature}.version=0`,
-])
+const LEVELS = ['--feature', 'eligible.leader.replicas.version=0']
 
 /** Patient enough for a machine that starts two Java machines at the same time. */
 const TIMES: Settings = {

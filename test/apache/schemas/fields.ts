@@ -232,7 +232,11 @@ export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>
     }
   }
   // The kinds share the schemas of targets, which Apache Kafka has once for each.
-  const kinds = { ConsumerGroup: consumerLayouts, ShareGroup: shareLayouts, StreamsGroup: streamsLayouts }
+  const kinds = {
+    ConsumerGroup: consumerLayouts,
+    ShareGroup: shareLayouts,
+    StreamsGroup: streamsLayouts,
+  }
   for (const [kind, layouts] of Object.entries(kinds)) {
     for (const [key, [, schema]] of layouts) {
       const name = schema.name.startsWith(kind) ? schema.name : kind + schema.name

@@ -2,10 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { archiveClasses, kafkaJars, startJavaTool } from '../../harness/apache.ts'
-import { runOk, temporaryFolder } from '../../harness/processes.ts'
+import { archiveClasses, compiled, kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
 import type { Child, Finished } from '../../harness/processes.ts'
-import { folderOfRun } from '../../harness/shared-folders.ts'
 
 const TOOL_TIMEOUT_MS = 300_000
 
@@ -28,7 +27,7 @@ export class ToolHost {
   async #running(): Promise<Child> {
     if (this.#child?.running === true) return this.#child
     await archiveClasses()
-    const classes = await compiledHost()
+    const classes = await compiled(join(import.meta.dirname, 'ToolHost.java'), await kafkaJars())
     this.#answered = 0
     this.#child = startJavaTool('ToolHost', [this.#folder], { classes })
     return this.#child
@@ -57,11 +56,3 @@ export class ToolHost {
 
 /** For all tools of a test file that talk to brokers. */
 export const toolHost = new ToolHost()
-
-/** Java could run the source, but would compile it again for each test file. */
-async function compiledHost(): Promise<string> {
-  const jars = join(await kafkaJars(), '*')
-  const source = join(import.meta.dirname, 'ToolHost.java')
-  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', jars]
-  return folderOfRun('tool-host', (folder) => runOk('javac', [...flags, '-d', folder, source]))
-}

@@ -11,6 +11,7 @@ const classes = {
   groups: 'org.apache.kafka.tools.GroupsCommand',
   consumerGroups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   shareGroups: 'org.apache.kafka.tools.consumer.group.ShareGroupCommand',
+  streamsGroups: 'org.apache.kafka.tools.streams.StreamsGroupCommand',
   consoleProducer: 'org.apache.kafka.tools.ConsoleProducer',
   consoleConsumer: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
   shareConsumer: 'org.apache.kafka.tools.consumer.ConsoleShareConsumer',

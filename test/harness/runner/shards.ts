@@ -24,6 +24,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: 'soak-volumes', files: /^test\/soak\/sick-disk\./ },
   { name: 'soak', files: /^test\/soak\// },
   { name: 'apache-mixed', files: /^test\/apache\/(groups|mixed|newest)\// },
+  { name: 'apache-streams', files: /^test\/apache\/streams\// },
   { name: 'apache', files: /^test\/apache\// },
   { name: 'clients', files: /^test\/clients\// },
   { name: 'upgrades', files: /^test\/deploy\/(upgrade|mixed-moves|old-|decommission)/ },
