@@ -38,8 +38,9 @@ export class Operator {
       retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
       cancels && this.#repeat(800, () => this.#cancel()),
       cancels && this.#repeat(3_000, () => this.#cancel()),
-      empties && this.#repeat(4_000, () => this.#cancelAll()),
-      empties && this.#repeat(10_000, () => this.#cancelAll()),
+      // Each call excuses the loss of all earlier jobs, so there are few.
+      empties && this.#repeat(3_000, () => this.#cancelAll(), 2),
+      empties && this.#repeat(6_000, () => this.#cancelAll(), 1),
       isOld && this.#repeat(8_000, () => this.#upgrade()),
       ownIdChance > 0 && this.#repeat(600, () => this.#get()),
       this.#repeat(4_000, () => this.#count()),
@@ -186,8 +187,8 @@ export class Operator {
     await this.#anyProgram()?.call((queue) => queue.counts().then(this.#ledger.counting()))
   }
 
-  async #repeat(pauseMsMax: number, step: () => Promise<void>): Promise<void> {
-    for (;;) {
+  async #repeat(pauseMsMax: number, step: () => Promise<void>, times = Infinity): Promise<void> {
+    for (let count = 0; count < times; count++) {
       await this.#client.sleep(this.#prng.int(1, pauseMsMax))
       if (this.#scene.isCalm) return
       await step()
