@@ -105,7 +105,7 @@ test(
     const ran = workOn(queue)
     const { client, kill } = world.program()
     const caller = await world.open('q', {}, client)
-    const { commit } = SharedState.prototype
+    const commit = Reflect.get(SharedState.prototype, 'commit')
     vi.spyOn(SharedState.prototype, 'commit').mockImplementation(async function (
       this: SharedState,
       ...given
@@ -130,7 +130,7 @@ test(
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
     const gate = Promise.withResolvers<void>()
-    const { requeue } = JobStore.prototype
+    const requeue = Reflect.get(JobStore.prototype, 'requeue')
     const moves = vi.spyOn(JobStore.prototype, 'requeue')
     moves.mockImplementation(async function (this: JobStore, job) {
       await gate.promise
@@ -215,7 +215,7 @@ test(
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
     await fill(queue)
-    const withState = Reflect.apply(queue.cancelAll, queue, ['delayed'])
+    const withState = queue.cancelAll('delayed')
     expect((await failureOf(withState))?.code).toBe('INVALID_ARGUMENT')
     const options = { groupId: 'q', topics: ['q'], memberIdPrefix: MEMBER_ID_PREFIX, warn() {} }
     const member = new Membership(world.client(), 'share', options)

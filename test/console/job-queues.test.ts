@@ -178,7 +178,7 @@ test(
   inWorld(async (world) => {
     const { view, change } = consoleOf(world)
     await fillMails(world)
-    expect((await change('cancelAllJobs')).done).toBe('Cancelled 3 jobs of queue mails')
+    expect((await change('cancelAllJobs')).done).toBe('Cancelled 4 jobs of queue mails')
     const status = { waiting: 0, delayed: 0, dead: 1, scheduleCount: 1 }
     expect(await view('jobQueue')).toMatchObject(status)
   }),
