@@ -1,10 +1,12 @@
 import type { Telemetry } from '../../src/io/index.ts'
+import { JOURNAL_FILE, readJournal } from '../../src/log/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { PropertySource, RunningNode } from '../../src/node/index.ts'
 import { checkInvariants, reportAssertions } from '../cluster/invariants.ts'
 import { gatherOften } from '../gathering.ts'
 import { simJobPools } from '../index.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
+import { Violation } from '../violation.ts'
 import type { Profile } from './profile.ts'
 
 /** The node under test, on its own machine. It does not restart by itself. */
@@ -15,7 +17,7 @@ export class ClusterOfOne {
   #process: SimProcess | null = null
   #node: RunningNode | null = null
   starts = 0
-  /** How often the node has logged each event of a move. */
+  /** How often the node has logged each event of a move, or found a torn frame before a whole one. */
   readonly counts: Record<string, number> = {}
   /** Called when the node reports a fatal error. */
   onGiveUp: (error: Error) => void = () => {}
@@ -43,6 +45,7 @@ export class ClusterOfOne {
   start(): Promise<Error | null> {
     this.starts += 1
     if (!this.machine.isOn) this.machine.powerOn()
+    this.#countTornFrames()
     return new Promise((resolve) => {
       const process = this.machine.start('highwater', async (started) => {
         const io = { ...started.io, openJobPool: simJobPools(started) }
@@ -104,6 +107,20 @@ export class ClusterOfOne {
     this.#node = null
   }
 
+  #countTornFrames(): void {
+    const { volume } = this.machine
+    for (const dir of this.logDirs) {
+      const path = `${dir}/${JOURNAL_FILE}`
+      if (!volume.has(path)) continue
+      const { frames } = readJournal(volume.durableBytes(path))
+      const last = frames.at(-1)
+      if (!last?.overlapsPrevious || frames.at(-2)?.logicalPosition === last.previousPosition)
+        continue
+      const what = 'torn frames before whole ones'
+      this.counts[what] = (this.counts[what] ?? 0) + 1
+    }
+  }
+
   #counting(telemetry: Telemetry): Telemetry {
     return {
       metrics: telemetry.metrics,
@@ -113,6 +130,8 @@ export class ClusterOfOne {
           const what = `moves ${event.slice('log.move.'.length)}${byStart}`
           this.counts[what] = (this.counts[what] ?? 0) + 1
         }
+        if (event === 'log.journal.damaged' || event === 'log.journal.gap')
+          this.machine.world.fail(new Violation('false alarm', `${event}: ${message}`))
         telemetry.log(level, event, message, fields)
       },
     }

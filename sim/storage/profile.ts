@@ -7,7 +7,7 @@
  * connections are reset. Index files are damaged before a start, but no other stored bytes. The
  * file system may have the rules of macOS or Windows. Replicas may move between two log dirs.
  *
- * Checks. The node keeps the promise of its {@link FlushMode}.
+ * Checks. The node keeps the promise of its {@link FlushMode}, and reports no damaged journal.
  */
 import type { Prng } from '../../src/base/index.ts'
 import type { SimNetworkOptions } from '../index.ts'

@@ -22,6 +22,10 @@ export class Semaphore {
     return this.#free > 0
   }
 
+  get hasWaiters(): boolean {
+    return this.#first !== null
+  }
+
   /** Takes a permit that is free, for a caller that will {@link release} it. */
   take(): void {
     assert(this.#free > 0, 'only a free permit is taken without waiting')

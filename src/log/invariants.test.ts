@@ -19,7 +19,12 @@ import { Segment } from './segments/segment.ts'
 const BUG = /an assertion failed, which is a bug in Highwater/
 const FAILED = { code: 'FAILED', message: expect.stringMatching(BUG) }
 /** A frame that begins a whole number of rings after the first, which is still needed. */
-const LAPPED = { logicalPosition: 2 ** 20, previousPosition: -1, replayStartPosition: 0 }
+const LAPPED = {
+  logicalPosition: 2 ** 20,
+  previousPosition: -1,
+  overlapsPrevious: false,
+  replayStartPosition: 0,
+}
 
 afterEach(() => void vi.restoreAllMocks())
 

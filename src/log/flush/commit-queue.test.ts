@@ -23,9 +23,11 @@ const JOURNAL = /journal$/
 
 describe.each([true, false])('the commit queue (direct writes: %s)', (hasDirectWrites) => {
   /** Three logs on a simulated machine, whose commits go through the journal. */
-  async function begin() {
+  async function begin(syncMs = 1) {
     const world = new World({ seed: 1 })
-    const machine = world.machine('a', { disk: { syncMs: [1, 1], hasDirectWrites } })
+    const machine = world.machine('a', {
+      disk: { syncMs: [syncMs, syncMs], transferMs: [0.05, 0.05], hasDirectWrites },
+    })
     const { volume } = machine
     machine.process('setup').io.disk.makeDirectory('/d')
     let manager: LogManager
@@ -58,12 +60,12 @@ describe.each([true, false])('the commit queue (direct writes: %s)', (hasDirectW
     return log.flush()
   }
 
-  test('the commits that come during a frame share the next one, and survive a power cut', async () => {
-    const { world, logs, frames, afterPowerCut } = await begin()
+  test('the commits that come during a quick frame share the next one, and survive a power cut', async () => {
+    const { world, logs, frames, afterPowerCut } = await begin(0.3)
     const before = frames()
     const commits = [commit(logs[0])]
     for (const log of logs) {
-      await world.run({ forMs: 0.2 })
+      await world.run({ forMs: 0.05 })
       commits.push(commit(log))
     }
     await world.settle(Promise.all(commits))

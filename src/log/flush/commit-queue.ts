@@ -3,7 +3,8 @@
  *
  * A "round" runs at the end of an event loop iteration, and starts a flush for each log that has
  * waiters and no flush in flight. So the callers of one iteration share a flush, and callers that
- * arrive during a flush share the next one.
+ * arrive during their log's flush share the next one. Two frames may be in flight, but no log is in
+ * both: a replay after a power cut relies on that.
  *
  * Logs with few unflushed bytes share one "frame": a single durable write to the log dir's commit
  * journal (a write-ahead file). All other logs fsync their own segments, concurrently. In both
@@ -37,7 +38,8 @@ export class GroupCommitQueue implements GroupCommit {
     this.#waitsForDescriptors = waitsForDescriptors
     this.#clock = clock
     this.#journal = journal
-    if (journal !== null) journal.onIdle = () => this.#scheduleRoundIf(this.#logsToFlush.size > 0)
+    if (journal !== null)
+      journal.onCanCommit = () => this.#scheduleRoundIf(this.#logsToFlush.size > 0)
   }
 
   add(log: LogState, waiter: DurabilityWaiter): void {
@@ -84,9 +86,11 @@ export class GroupCommitQueue implements GroupCommit {
 
   #enqueueLog(log: LogState): void {
     this.#logsToFlush.add(log)
-    // If the log needs the journal and the journal is busy, its `onIdle` callback schedules the
-    // round.
-    this.#scheduleRoundIf(this.#journal?.isIdle !== false || !this.#journal.wouldAcceptCommit(log))
+    // If the log needs the journal and the journal is busy, its `onCanCommit` callback schedules
+    // the round.
+    this.#scheduleRoundIf(
+      this.#journal?.canCommit !== false || !this.#journal.wouldAcceptCommit(log),
+    )
   }
 
   #scheduleRoundIf(isNeeded: boolean): void {
@@ -103,7 +107,7 @@ export class GroupCommitQueue implements GroupCommit {
     for (const log of this.#logsToFlush) {
       const isUnlocked = log.lock.isAvailable('shared')
       if (isUnlocked && journal?.wouldAcceptCommit(log) === true) {
-        if (journal.isIdle && frame.add(log)) this.#logsToFlush.delete(log)
+        if (journal.canCommit && frame.add(log)) this.#logsToFlush.delete(log)
         continue
       }
       this.#logsToFlush.delete(log)

@@ -3,7 +3,7 @@
  * After a header page, the file is a ring buffer of frames, and each frame is one durable write. A
  * frame's "logical position" is the byte position that it would have if the ring never wrapped.
  */
-import { uuidToBytes } from '../../base/index.ts'
+import { present, uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, DirectFile, DiskFile } from '../../io/index.ts'
@@ -12,7 +12,7 @@ import { closedError } from '../log-state.ts'
 import type { LogDirContext } from '../log-state.ts'
 import { JOURNAL_FILE } from '../names.ts'
 import { encodeHeader, PAGE_BYTES, filePositionOf } from './format.ts'
-import type { JournalHeader } from './format.ts'
+import type { FramePositions, JournalHeader } from './format.ts'
 import { JournalRing } from './ring.ts'
 
 /** The largest single write while a journal file is preallocated or copied. */
@@ -56,6 +56,11 @@ interface FileHandles {
    * direct writes.
    */
   direct: DirectFile | null
+  /**
+   * A third one, because a direct file has one write at a time. The two swap places when frames
+   * overlap. Undefined until that is first wanted.
+   */
+  spare?: DirectFile | null
 }
 
 /** The active journal file of a log dir. */
@@ -71,6 +76,7 @@ export class JournalFile {
   #isClosed = false
   /** The frame in flight has reached its fsync. To catch that call's error would cost each commit a promise. */
   #isSyncing = false
+  #isLastWriteDirect = false
 
   /** Creates an empty journal that survives a power loss. Rejects with DiskError. */
   static async create(logDir: LogDirContext, header: JournalHeader): Promise<JournalFile> {
@@ -88,12 +94,23 @@ export class JournalFile {
   }
 
   /**
+   * Whether a frame can be written while the last one is in flight. Only direct writes can: the
+   * kernel reports a failed write-back to only one of two fsyncs, and the other would succeed.
+   */
+  canOverlap(): boolean {
+    const handles = this.#handles
+    if (handles === null || !this.#isLastWriteDirect) return false
+    if (handles.spare === undefined) this.#openDirect(handles, 'spare')
+    return handles.spare !== null
+  }
+
+  /**
    * Writes a frame durably. Calls `done` with null on success, or with the error. If `isBlocking`,
    * the I/O blocks the event loop, and `done` is called before this method returns.
    */
   writeFrame(
     frame: Buffer,
-    logicalPosition: number,
+    { logicalPosition, overlapsPrevious }: FramePositions,
     isBlocking: boolean,
     done: (error: unknown) => void,
   ): void {
@@ -101,7 +118,7 @@ export class JournalFile {
     let pendingWrite: Promise<unknown> | null = null
     try {
       if (isBlocking) this.#writeBlocking(frame, position)
-      else pendingWrite = this.#writeAsync(frame, position)
+      else pendingWrite = this.#writeAsync(frame, position, overlapsPrevious)
     } catch (error) {
       return done(error)
     }
@@ -139,6 +156,7 @@ export class JournalFile {
   /** Closes the descriptors. The next use reopens the path, which by then may be a new file. */
   closeDescriptors(): void {
     this.#handles?.direct?.close()
+    this.#handles?.spare?.close()
     this.#handles?.file.close()
     this.#handles = null
   }
@@ -169,9 +187,16 @@ export class JournalFile {
     }
   }
 
-  #writeAsync(frame: Buffer, position: number): Promise<void> {
-    const { file, direct } = this.#openHandles()
+  #writeAsync(frame: Buffer, position: number, overlaps: boolean): Promise<void> {
+    const handles = this.#openHandles()
+    if (overlaps) {
+      const spare = present(handles.spare, 'only direct writes to the journal overlap')
+      handles.spare = handles.direct
+      handles.direct = spare
+    }
+    const { file, direct } = handles
     this.#isSyncing = false
+    this.#isLastWriteDirect = direct !== null
     if (direct !== null) return direct.writeAsync(frame, position)
     const { clock, device } = this.#writer
     const sync = (): Promise<void> => {
@@ -190,11 +215,16 @@ export class JournalFile {
     if (this.#handles !== null) return this.#handles
     const file = this.#writer.files.disk.open(this.path, 'write')
     const handles: FileHandles = { file, direct: null }
-    void file.openDirect?.().then((direct) => {
-      if (this.#handles === handles) handles.direct = direct
+    this.#openDirect(handles, 'direct')
+    return (this.#handles = handles)
+  }
+
+  #openDirect(handles: FileHandles, role: 'direct' | 'spare'): void {
+    handles[role] = null
+    void handles.file.openDirect?.().then((direct) => {
+      if (this.#handles === handles) handles[role] = direct
       else direct?.close()
     })
-    return (this.#handles = handles)
   }
 }
 

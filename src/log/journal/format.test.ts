@@ -47,13 +47,15 @@ class Twin {
   write(
     entries: readonly (PendingDataEntry | InvalidationEntry)[],
     oldest: number | null,
+    isConfirmed = true,
   ): number | null {
     const size = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
     const place = this.ring.allocate(size, oldest, false)
     if (place === null) return null
     const frame = encodeFrame(uuidToBytes(id), place, entries) as Buffer
     frame.copy(this.file, filePositionOf(place.logicalPosition, this.ring.ringBytes))
-    this.ring.markDurable(place, size)
+    this.ring.markInFlight(place, size)
+    if (isConfirmed) this.ring.markDurable(place, size)
     return place.logicalPosition
   }
 
@@ -89,6 +91,7 @@ describe('journal frames', () => {
     expect(first).toEqual({
       logicalPosition: 0,
       previousPosition: -1,
+      overlapsPrevious: false,
       replayStartPosition: 0,
       entries: [
         { ...entry, name: 'a-0', position: 7, bytes },
@@ -158,7 +161,12 @@ describe('journal frames', () => {
     expect(
       encodeFrame(
         uuidToBytes(id),
-        { logicalPosition: 0, previousPosition: -1, replayStartPosition: 0 },
+        {
+          logicalPosition: 0,
+          previousPosition: -1,
+          overlapsPrevious: false,
+          replayStartPosition: 0,
+        },
         [entry],
       ),
     ).toBeNull()
@@ -203,6 +211,7 @@ describe('the ring of a journal', () => {
     for (let page = 0; page < 7; page++) {
       const place = ring.allocate(PAGE_BYTES, 0, false)
       if (place === null) throw new Error('no room')
+      ring.markInFlight(place, PAGE_BYTES)
       ring.markDurable(place, PAGE_BYTES)
     }
     expect(ring.allocate(PAGE_BYTES, 0, false)).toBeNull()
@@ -238,5 +247,30 @@ describe('a replay of the journal', () => {
     expect(marks()).toEqual([2, 3, 4])
     twin.file.fill(0, 3 * PAGE_BYTES, 4 * PAGE_BYTES)
     expect([marks(), planReplay(twin.frames).missingFrameCount]).toEqual([[2, 4], 1])
+  })
+
+  /** Each letter is a frame: `o` began while the one before was in flight, and `s` did not. */
+  test.each([
+    { frames: 'ss', lost: 0, missing: 1 },
+    { frames: 'so', lost: 0, missing: 0 },
+    { frames: 'sso', lost: 0, missing: 1 },
+    { frames: 'sos', lost: 0, missing: 1 },
+    { frames: 'sos', lost: 1, missing: 1 },
+    { frames: 'soo', lost: 0, missing: 1 },
+    { frames: 'soo', lost: 1, missing: 0 },
+  ])('of $frames without frame $lost counts $missing as damaged', ({ frames, lost, missing }) => {
+    const twin = new Twin(16)
+    for (let index = 0; index < frames.length; index++)
+      twin.write([written(`a-${index}`, Buffer.from('x'))], 0, frames[index + 1] !== 'o')
+    expect(twin.frames.map((it) => (it.overlapsPrevious ? 'o' : 's')).join('')).toBe(frames)
+    twin.file.fill(0, (lost + 1) * PAGE_BYTES, (lost + 2) * PAGE_BYTES)
+    const { writes, missingFrameCount } = planReplay(twin.frames)
+    expect([writes.size, missingFrameCount]).toEqual([frames.length - 1, missing])
+  })
+
+  test('by version 0.6 finds no predecessor named in a frame that overlaps', () => {
+    const twin = new Twin(4)
+    for (const name of ['a-0', 'b-0']) twin.write([written(name, Buffer.from('x'))], 0, false)
+    expect(twin.file.readBigInt64BE(2 * PAGE_BYTES + 36)).toBe(-2n)
   })
 })

@@ -24,7 +24,7 @@
  * | 4 | frame size in bytes, without the padding of its last page |
  * | 16 | journal id |
  * | 8 | logical position |
- * | 8 | logical position of the previous frame |
+ * | 8 | logical position of the previous frame, or -1; if that was still in flight, -2 minus it |
  * | 8 | logical position of the oldest needed frame; a replay ignores older frames |
  * | 4 | entry count |
  *
@@ -36,6 +36,9 @@
  * | 8 | data only: base offset of the segment |
  * | 4 | data only: position of the bytes in the segment file |
  * | 4 | data only: byte count, followed by the bytes |
+ *
+ * Up to version 0.6 only one frame was in flight. Those versions take any negative previous position
+ * for none, so they too replay a whole frame behind a torn one, and report nothing.
  */
 import {
   assert,
@@ -122,6 +125,8 @@ export interface FramePositions {
   readonly logicalPosition: number
   /** The logical position of the previous frame; -1 for the first frame. */
   readonly previousPosition: number
+  /** True if the frame's write began before the previous frame was confirmed. */
+  readonly overlapsPrevious: boolean
   /**
    * A replay ignores frames below this logical position, so their space can be reused once this
    * frame is durable.
@@ -218,7 +223,12 @@ export function encodeFrame(
   putInt32(frame, sizeBytes, SIZE_AT)
   frame.set(id, ID_AT)
   writeInt64(frame, positions.logicalPosition, LOGICAL_POSITION_AT)
-  writeInt64(frame, positions.previousPosition, PREVIOUS_POSITION_AT)
+  const { previousPosition, overlapsPrevious } = positions
+  writeInt64(
+    frame,
+    overlapsPrevious ? -2 - previousPosition : previousPosition,
+    PREVIOUS_POSITION_AT,
+  )
   writeInt64(frame, positions.replayStartPosition, REPLAY_START_AT)
   putInt32(frame, entries.length, ENTRY_COUNT_AT)
   const last = entries.at(-1)
@@ -275,9 +285,11 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   if (frame.readUInt32BE(CRC_AT) !== crc32c(frame, SIZE_AT)) return null
   const entries = readEntries(frame)
   if (entries === null) return null
+  const previous = readInt64(frame, PREVIOUS_POSITION_AT)
   return {
     logicalPosition: readInt64(frame, LOGICAL_POSITION_AT),
-    previousPosition: readInt64(frame, PREVIOUS_POSITION_AT),
+    previousPosition: previous < -1 ? -2 - previous : previous,
+    overlapsPrevious: previous < -1,
     replayStartPosition: readInt64(frame, REPLAY_START_AT),
     entries,
   }
@@ -345,11 +357,13 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
     ({ logicalPosition }) => logicalPosition >= replayStartPosition,
   )
   const neededPositions = new Set(neededFrames.map(({ logicalPosition }) => logicalPosition))
-  // A frame is written only after the previous frame is durable, so a missing predecessor was
-  // corrupted later.
+  // At most two frames are in flight. So a power cut can have torn a frame's predecessor only if
+  // the two overlapped, and no third has begun. Any other missing predecessor was corrupted later.
   const missingFrameCount = neededFrames.filter(
-    ({ previousPosition }) =>
-      previousPosition >= replayStartPosition && !neededPositions.has(previousPosition),
+    ({ previousPosition, overlapsPrevious }, index) =>
+      previousPosition >= replayStartPosition &&
+      !neededPositions.has(previousPosition) &&
+      !(overlapsPrevious && index === neededFrames.length - 1),
   ).length
   const writes = new Map<string, DataEntry[]>()
   for (const { entries } of neededFrames) {

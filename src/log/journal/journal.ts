@@ -21,8 +21,10 @@
  *   bytes (such as truncated batches) were there, recovery could mistake them for valid batches
  *   that follow the replayed ones (`SegmentDurability.isLengthSynced`).
  * - Only one operation changes the file at a time (`#fileLock`): a frame write, a resize or the
- *   removal.
- * - No frame is written after a failed frame write, because the file's content is then unknown.
+ *   removal. But two frames of commits may share the lock (frames-in-flight.ts), and are confirmed
+ *   in order.
+ * - No frame is written or confirmed after a failed frame write, because the file's content is then
+ *   unknown.
  */
 import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
 import type { LogError } from '../errors.ts'
@@ -33,6 +35,7 @@ import type { Segment } from '../segments/segment.ts'
 import { isJournalable, FrameBuilder } from './frame-builder.ts'
 import { JournalFile, removeJournal, removeResizeTempFile, SMALL_RING_BYTES } from './file.ts'
 import { encodeFrame, frameBytes, PAGE_BYTES } from './format.ts'
+import { FramesInFlight } from './frames-in-flight.ts'
 import { initialRingBytes, GROWTH_FACTOR, JournalResize } from './resize.ts'
 import { JournaledSegments } from './journaled-segments.ts'
 
@@ -64,8 +67,8 @@ const WRITE_BACK_BYTES = 1024 * 1024
 type FrameWriteOutcome = 'durable' | 'declined' | LogError
 
 export class Journal implements CommitJournal {
-  /** Called whenever {@link isIdle} may have become true. */
-  onIdle = (): void => {}
+  /** Called whenever {@link canCommit} may have become true. */
+  onCanCommit = (): void => {}
   readonly #logDir: LogDirContext
   readonly #usesBlockingFlush: boolean
   readonly #entryBytesMax: number
@@ -76,6 +79,9 @@ export class Journal implements CommitJournal {
   /** The partition names for which an invalidation entry has yet to be written. */
   readonly #pendingInvalidations = new Set<string>()
   readonly #fileLock = new Semaphore(1)
+  readonly #inFlight = new FramesInFlight()
+  /** How many calls of {@link commit} share `#fileLock`. */
+  #commitCount = 0
   /** The ring size for the next journal file. */
   #ringBytes: number
   #file: JournalFile | null = null
@@ -132,8 +138,11 @@ export class Journal implements CommitJournal {
   }
 
   /** True if {@link commit} may be called now. */
-  get isIdle(): boolean {
-    return this.#fileLock.isFree
+  get canCommit(): boolean {
+    if (this.#fileLock.isFree) return true
+    // Frames that always overlap would never release the lock to those who wait for it.
+    if (this.#commitCount === 0 || this.#fileLock.hasWaiters) return false
+    return this.#inFlight.wantsSecond && this.#file?.canOverlap() === true
   }
 
   /** False for the KRaft metadata log, which never uses the journal. */
@@ -143,7 +152,8 @@ export class Journal implements CommitJournal {
 
   /** True if a frame with the log's next append could be written now, off the event loop. */
   wouldWriteAhead(log: LogState, sizeBytes: number): boolean {
-    if (this.#usesBlockingFlush || !this.isIdle || sizeBytes > this.#entryBytesMax) return false
+    if (this.#usesBlockingFlush || !this.#fileLock.isFree || sizeBytes > this.#entryBytesMax)
+      return false
     return this.isReady && log.isDataLog && isJournalable(log, 0)
   }
 
@@ -165,10 +175,10 @@ export class Journal implements CommitJournal {
    */
   commit(builder: FrameBuilder, done: (outcome: FrameWriteOutcome) => void): void {
     const file = present(this.#file, 'a frame is committed only to a journal that is ready')
-    this.#fileLock.take()
+    if (this.#commitCount++ === 0) this.#fileLock.take()
     this.#writeFrame(file, builder, this.#usesBlockingFlush, (isDurable) => {
-      this.#fileLock.release()
-      this.onIdle()
+      if (--this.#commitCount === 0) this.#fileLock.release()
+      this.onCanCommit()
       if (isDurable) return done('durable')
       this.#runExclusively(() => this.#finishPendingWork()).then(
         () => done('declined'),
@@ -219,7 +229,7 @@ export class Journal implements CommitJournal {
       this.#logDir.health.throwIfFailed()
       if (this.#file === null) return
       this.#isErasing = true
-      this.onIdle()
+      this.onCanCommit()
       await this.#flushAndRemove(this.#file).finally(() => (this.#isErasing = false))
     })
     // A resize has copied frames, and now removes its file.
@@ -233,7 +243,7 @@ export class Journal implements CommitJournal {
   /** Stops taking commits and waits for the running work. */
   async quiesce(): Promise<void> {
     this.#isStopped = true
-    while (!this.isIdle || this.#backgroundTask !== null || this.#resizeTask !== null) {
+    while (!this.#fileLock.isFree || this.#backgroundTask !== null || this.#resizeTask !== null) {
       await (this.#backgroundTask ?? this.#resizeTask ?? this.#runExclusively(async () => {}))
     }
   }
@@ -265,12 +275,12 @@ export class Journal implements CommitJournal {
   #runExclusively(work: () => Promise<void>): Promise<void> {
     return this.#fileLock
       .run(() => this.#logDir.health.withErrorHandling(work))
-      .finally(this.onIdle)
+      .finally(this.onCanCommit)
   }
 
   /**
    * The caller holds `#fileLock`. `done` gets false if the ring is full, a log is unreadable, or
-   * the write has failed. The caller must then run `#finishPendingWork`.
+   * a write has failed. The caller must then run `#finishPendingWork`.
    */
   #writeFrame(
     file: JournalFile,
@@ -301,7 +311,9 @@ export class Journal implements CommitJournal {
       this.#lastFrameByPartition.set(log.name, positions.logicalPosition)
     }
     const startedMs = clock.monotonicMs()
-    file.writeFrame(frame, positions.logicalPosition, isBlocking, (error) => {
+    const inFlight = this.#inFlight.begin()
+    file.ring.markInFlight(positions, sizeBytes)
+    file.writeFrame(frame, positions, isBlocking, (error) => {
       writer.buffers.release(frame)
       if (builder.isAhead) {
         for (const { log, segment, positionEnd } of logs)
@@ -311,13 +323,15 @@ export class Journal implements CommitJournal {
         this.#pendingStep = 'removal'
         // On a copy-on-write file system, even overwriting can run out of space.
         this.#isStopped ||= health.handleBackgroundError(error).code === 'NO_SPACE'
-      } else if (health.failure === null) {
+      }
+      this.#inFlight.end(inFlight, clock.monotonicMs() - startedMs, () => {
         // The frame counts as durable only while the log dir is online: after an I/O error on any
         // of its files, a successful fsync cannot be trusted.
+        if (this.#pendingStep !== null || health.failure !== null) return done(false)
         file.ring.markDurable(positions, sizeBytes)
         this.#markDurable(file, builder, startedMs)
-      }
-      done(error === null && health.failure === null)
+        done(health.failure === null)
+      })
     })
   }
 

@@ -21,17 +21,16 @@ export class JournalRing {
   /** A resize multiplies this by a whole number: see resize.ts. */
   ringBytes: number
   #head = 0
-  #previousPosition = -1
+  /** Where the newest frame begins and ends, which may still be in flight. */
+  #lastPosition = -1
+  #lastEnd = 0
   #replayStart = 0
 
   constructor(ringBytes: number) {
     this.ringBytes = ringBytes
   }
 
-  /**
-   * The logical position after the last durable frame. The next frame begins there, unless it must
-   * wrap around.
-   */
+  /** The logical position after the last durable frame. */
   get head(): number {
     return this.#head
   }
@@ -50,7 +49,7 @@ export class JournalRing {
 
   /**
    * Chooses the position for a frame of `bytes` (whole pages), or returns null if the ring is full.
-   * The space counts as used only after {@link markDurable}.
+   * The space counts as used only after {@link markInFlight}.
    *
    * @param replayStartPosition the logical position of the oldest needed frame, to record in the new frame
    * @param mayUseReserved the frame may use the reserved part of the ring
@@ -60,15 +59,17 @@ export class JournalRing {
     replayStartPosition: number | null,
     mayUseReserved: boolean,
   ): FramePositions | null {
-    const bytesToRingEnd = this.ringBytes - (this.#head % this.ringBytes)
-    const logicalPosition = bytes > bytesToRingEnd ? this.#head + bytesToRingEnd : this.#head
+    const lastEnd = this.#lastEnd
+    const bytesToRingEnd = this.ringBytes - (lastEnd % this.ringBytes)
+    const logicalPosition = bytes > bytesToRingEnd ? lastEnd + bytesToRingEnd : lastEnd
     const usableBytes = mayUseReserved
       ? this.ringBytes
       : this.ringBytes - Math.floor(this.ringBytes / RESERVED_FRACTION_DIVISOR)
     if (logicalPosition + bytes - this.#replayStart > usableBytes) return null
     return {
       logicalPosition,
-      previousPosition: this.#previousPosition,
+      previousPosition: this.#lastPosition,
+      overlapsPrevious: lastEnd > this.#head,
       replayStartPosition: replayStartPosition ?? logicalPosition,
     }
   }
@@ -81,8 +82,8 @@ export class JournalRing {
     { logicalPosition, replayStartPosition }: FramePositions,
     bytes: number,
   ): void {
-    const { ringBytes, head, replayStart } = this
-    assert(logicalPosition >= head, 'a journal frame follows the previous one')
+    const { ringBytes, replayStart } = this
+    assert(logicalPosition >= this.#lastEnd, 'a journal frame follows the previous one')
     assert(
       (logicalPosition % ringBytes) + bytes <= ringBytes,
       'a journal frame ends within the ring',
@@ -98,10 +99,15 @@ export class JournalRing {
     )
   }
 
-  /** Records that the frame is durable. Only then may the next frame be allocated. */
+  /** Records that the frame's write begins. Only then may the next frame be allocated. */
+  markInFlight({ logicalPosition }: FramePositions, bytes: number): void {
+    this.#lastPosition = logicalPosition
+    this.#lastEnd = logicalPosition + bytes
+  }
+
+  /** Records that the frame and all earlier ones are durable. */
   markDurable({ logicalPosition, replayStartPosition }: FramePositions, bytes: number): void {
     this.#head = logicalPosition + bytes
-    this.#previousPosition = logicalPosition
     this.#replayStart = Math.max(this.#replayStart, replayStartPosition)
   }
 }

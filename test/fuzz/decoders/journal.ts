@@ -69,7 +69,8 @@ function journalOf(prng: Prng, pages: number, frames: number): Buffer {
       file,
       filePositionOf(place.logicalPosition, ring.ringBytes),
     )
-    ring.markDurable(place, sizeBytes)
+    ring.markInFlight(place, sizeBytes)
+    if (count % 3 !== 1) ring.markDurable(place, sizeBytes)
     last = place.logicalPosition
   }
   return file
