@@ -3,7 +3,7 @@ import { present } from '../../../src/base/index.ts'
 import type { TopicPartition } from '../../../src/base/index.ts'
 import type { Message } from '../../../src/wire/index.ts'
 import { Trace, World } from '../../index.ts'
-import type { Machine } from '../../index.ts'
+import type { Machine, VolumeOptions } from '../../index.ts'
 import { Cluster } from '../cluster.ts'
 import type { ClusterNode } from '../cluster.ts'
 import { calmCluster, withDefaultTimeouts } from '../profile.ts'
@@ -23,6 +23,7 @@ export interface SceneOptions {
   readonly properties?: Readonly<Record<string, string>>
   /** No timeout is set, not even by `properties`. Default: false. */
   readonly hasDefaultTimeouts?: boolean
+  readonly disk?: VolumeOptions
   readonly topicConfigs?: Readonly<Record<string, string>>
 }
 
@@ -48,7 +49,7 @@ export class Scene {
     this.#machine = this.world.machine('clients')
     const plan = calmCluster(nodes, properties)
     const planned = hasDefaultTimeouts === true ? withDefaultTimeouts(plan.nodes) : plan.nodes
-    this.cluster = new Cluster(this.world, { ...plan, nodes: planned })
+    this.cluster = new Cluster(this.world, { nodes: planned, disk: options.disk ?? plan.disk })
     this.router = this.newRouter()
   }
 

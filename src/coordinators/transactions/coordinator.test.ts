@@ -22,6 +22,8 @@ const {
 } = errorCodes
 const TIMEOUT_MS = 60_000
 const CHECK_MS = 10_000
+/** The Complete record follows the markers within this time. */
+const COMPLETE_MS = 5
 const HOUR_MS = 3_600_000
 const NEW: Producer = { producerId: -1, producerEpoch: -1 }
 const at = (producerId: number, producerEpoch: number): Producer => ({ producerId, producerEpoch })
@@ -218,12 +220,41 @@ describe('AddPartitionsToTxn', () => {
   })
 })
 
+describe('the Complete record', () => {
+  async function marked(): Promise<Bench> {
+    const bench = await ongoing(0)
+    await bench.end(FIRST, 'commit')
+    await settle()
+    expect(bench.state).toBe('PrepareCommit')
+    return bench
+  }
+
+  it('follows the markers by itself, but not during a hold', async () => {
+    const bench = await marked()
+    bench.coordinator.options.hold.begin(100)
+    await bench.clock.advance(99)
+    expect(bench.state).toBe('PrepareCommit')
+    await bench.clock.advance(1)
+    expect(bench.state).toBe('CompleteCommit')
+  })
+
+  it('is written at once for a request that could tell the difference', async () => {
+    const complete = { state: 'CompleteCommit' }
+    const { describeTransaction, listTransactions } = transactionRequests
+    const [adding, describing, listing] = [await marked(), await marked(), await marked()]
+    expect(await adding.add(FIRST)).toEqual([0])
+    expect(await describing.coordinator.submit(describeTransaction, 'a')).toMatchObject(complete)
+    expect(await listing.coordinator.submit(listTransactions)).toMatchObject([['a', complete]])
+  })
+})
+
 describe('EndTxn', () => {
   it.each([0, 2])('can be repeated after a failover at level %i, as Flink does', async (level) => {
     const bench = await ongoing(level)
     for (let round = 0; round < 2; round++) {
       await bench.elect()
       expect(await bench.end(FIRST, 'commit')).toEqual(at(100, level / 2))
+      await bench.clock.advance(COMPLETE_MS)
     }
     expect(await bench.end(FIRST, 'abort')).toBe(INVALID_TXN_STATE)
     expect(bench.jobs).toHaveLength(1)
@@ -351,7 +382,7 @@ describe('time', () => {
       await bench.clock.advance(TIMEOUT_MS)
       expect(await bench.add(FIRST, [2])).toEqual([0])
       await bench.elect()
-      await bench.clock.advance(CHECK_MS)
+      await bench.clock.advance(CHECK_MS + COMPLETE_MS)
       expect(bench.state).toBe('CompleteAbort')
       expect(await bench.add(FIRST)).toEqual([PRODUCER_FENCED])
       expect(await bench.end(FIRST, 'commit')).toBe(PRODUCER_FENCED)
@@ -362,7 +393,7 @@ describe('time', () => {
   it('aborts a transaction even if the wall clock has stepped back', async () => {
     const bench = await ongoing(2)
     bench.clock.wallMs = () => 0
-    await bench.clock.advance(TIMEOUT_MS + 2 * CHECK_MS)
+    await bench.clock.advance(TIMEOUT_MS + 2 * CHECK_MS + COMPLETE_MS)
     expect(bench.state).toBe('CompleteAbort')
   })
 

@@ -6,6 +6,7 @@ import { awaitDecisions, onMarked } from './completion.ts'
 import { scheduleExpiry, scheduleTimeoutCheck } from './expiry.ts'
 import { TransactionHold } from './hold.ts'
 import { checkTransactions } from './invariants.ts'
+import { MarkerReports } from './marker-reports.ts'
 import { TransactionsState, TransactionStep } from './state.ts'
 import type {
   SendMarkers,
@@ -16,12 +17,14 @@ import type {
 import { isPrepared } from './transaction.ts'
 
 export function transactionCoordinator(
-  given: Omit<TransactionOptions, 'completedCounts' | 'hold'>,
+  given: Omit<TransactionOptions, 'completedCounts' | 'hold' | 'markerReports'>,
 ): TransactionCoordinator {
+  const hold = new TransactionHold(given.clock)
   const options = {
     ...given,
     completedCounts: { commit: 0, abort: 0 },
-    hold: new TransactionHold(given.clock),
+    hold,
+    markerReports: new MarkerReports(given.clock, hold),
   }
   return new Coordinator<TransactionStep, TransactionOptions>(
     {
@@ -73,12 +76,10 @@ function sendMarkers(
     partitions: txn.partitions,
     isWanted,
     done(partitions) {
-      const tell = (): void => {
+      options.markerReports.add(id, () => {
         if (isWanted()) shard.tell((step) => onMarked(step, id, partitions))
-      }
-      const { ended } = options.hold
-      if (ended === null) tell()
-      else void ended.then(tell)
+      })
+      if (shard.state?.parked.has(id) === true) options.markerReports.deliver(id)
     },
   })
 }

@@ -42,11 +42,12 @@ function ofProducer<Call extends TransactionalProducer>(
   ): Promise<Reply> => {
     const id = call.transactionalId
     if (id === '') return { errorCode: errorCodes.INVALID_REQUEST }
-    const { clock, hold } = transactions.options
+    const { clock, hold, markerReports } = transactions.options
     if (hold.ended !== null) await hold.ended
     const deadlineMs = clock.monotonicMs() + waitMsMax
     let freshProducerId = -1
     for (;;) {
+      markerReports.deliver(id)
       const waitMs = deadlineMs - clock.monotonicMs()
       const outcome = await transactions.handle<Reply | 'needsProducerId'>(
         id,
@@ -94,6 +95,7 @@ async function describeTransaction(
   id: string,
 ): Promise<Transaction | number> {
   if (id === '') return errorCodes.INVALID_REQUEST
+  transactions.options.markerReports.deliver(id)
   const outcome = await transactions.handle<Transaction | number>(id, (step, request) => {
     const txn = step.state.metadataById.get(id)
     const found = txn === undefined ? errorCodes.TRANSACTIONAL_ID_NOT_FOUND : shown(step, id, txn)
@@ -106,6 +108,7 @@ async function describeTransaction(
 async function listTransactions(
   transactions: TransactionCoordinator,
 ): Promise<Array<[id: string, txn: Transaction]> | number> {
+  transactions.options.markerReports.deliverAll()
   const outcome = await transactions.list<[string, Transaction]>((step) =>
     Array.from(step.state.metadataById, ([id, txn]) => [id, shown(step, id, txn)]),
   )

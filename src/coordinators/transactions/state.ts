@@ -9,6 +9,7 @@ import type { EndTransactionMarker } from '../../records/index.ts'
 import { Step } from '../runtime/index.ts'
 import type { Coordinator, CoordinatorOptions, LoggedRecord, RequestId } from '../runtime/index.ts'
 import type { TransactionHold } from './hold.ts'
+import type { MarkerReports } from './marker-reports.ts'
 import { readTransaction, readTransactionalId, transactionRecord } from './records.ts'
 import { assertSuccessor, EPOCH_LAST } from './transaction.ts'
 import type { Producer, Transaction } from './transaction.ts'
@@ -70,6 +71,7 @@ export interface TransactionOptions extends CoordinatorOptions {
   /** How many transactions this node has sent markers for, for metrics. */
   readonly completedCounts: { commit: number; abort: number }
   readonly hold: TransactionHold
+  readonly markerReports: MarkerReports
 }
 
 export type TransactionCoordinator = Coordinator<TransactionStep, TransactionOptions>
