@@ -49,6 +49,8 @@ export class Ledger {
   pausedMs = Infinity
   /** From when the queue is known to have rows. */
   rowsSinceMs: number
+  /** How often `cancel` may wrongly have said true of a job that was done, in a way that the limits name. */
+  wrongCancelCount = 0
   /** Also those whose process has died. */
   readonly running = new Set<Job<Entry>>()
   readonly #cancellations: Cancellations
@@ -162,6 +164,8 @@ export class Ledger {
     world.note(`operator: cancels ${entry.id}`)
     return (isCancelled) => {
       note(isCancelled)
+      const mayBeWrong = !entry.hasOwnId && entry.isDone && !this.isUndisturbed
+      if (isCancelled && mayBeWrong) this.wrongCancelCount += 1
       const known = entry.hasOwnId ? knownState(Number(isCancelled)) : null
       if (known !== null && isCancelled !== (known === 'delayed')) {
         throw new Violation('cancel', `it says ${isCancelled} of ${entry.id}, which is ${known}`)

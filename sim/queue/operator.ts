@@ -113,7 +113,7 @@ export class Operator {
     const shared = new SharedState(this.#client, LAYOUT)
     try {
       const summary = await shared.summary()
-      return summary?.waiting === 0 && summary.delayed === 0
+      return summary?.delayed === 0 && summary.waiting <= ledger.wrongCancelCount
         ? null
         : `counts subtracts ${JSON.stringify(summary)}`
     } catch (error) {

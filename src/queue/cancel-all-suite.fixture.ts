@@ -31,7 +31,8 @@ export const CANCEL_ALL_TESTS: Record<string, (site: Site) => Promise<void>> = {
     await until(site, async () => (await queue.counts()).delayed === 2)
     await site.sleep(1_000)
 
-    expect(await queue.cancelAll()).toBe(7)
+    // Apache Kafka lets the worker receive one job after the pause, and the next may count as taken.
+    expect((await site.client.any()).isHighwater ? [7] : [6, 7]).toContain(await queue.cancelAll())
     await expectCounts(queue, { waiting: 0, delayed: 0 })
     expect([await result, (await worker.get(`${HOUR_MS}`))?.state]).toEqual([
       'JOB_CANCELLED',
