@@ -40,8 +40,10 @@ import { initialRingBytes, GROWTH_FACTOR, JournalResize } from './resize.ts'
 import { JournaledSegments } from './journaled-segments.ts'
 
 /**
- * A log with more unflushed bytes than this bypasses the journal: an fsync of its segment then
- * takes less CPU time than writing the bytes twice.
+ * A log with more unflushed bytes than this bypasses the journal. Each log of a round costs the
+ * device either an fsync of its own or a second copy of its bytes, and the two are equal at about
+ * 100 KB. The limit is lower because small commits wait behind large frames: at 128 KiB, logs with
+ * 80 KB in a round gained less than a tenth on a local disk, and a neighbour's p99 rose by a third.
  */
 const ENTRY_BYTES_MAX = 64 * 1024
 /** The journal file is created lazily, after this many commits have fsynced their segments. */
@@ -58,7 +60,7 @@ const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
  * A segment with this many unsynced bytes is fsynced before the ring needs the space. Frames wait
  * behind all that an fsync writes, and half of a large ring takes a cloud's volume 250 ms.
  */
-const WRITE_BACK_BYTES = 1024 * 1024
+const WRITE_BACK_BYTES = 512 * 1024
 
 /**
  * `declined`: the frame was not written, for example because the ring is full, so the logs must

@@ -38,14 +38,14 @@ async function grown(seed = 1) {
   return scene
 }
 
-test('a busy segment is fsynced after about each MiB, long before the ring is half full', async () => {
+test('a busy segment is fsynced after about each half MiB, long before the ring is half full', async () => {
   const { commit, unsyncedBytes } = await grown()
   let mostBytes = 0
   for (let count = 0; count < 60; count++) {
     await commit()
     mostBytes = Math.max(mostBytes, unsyncedBytes())
   }
-  expect(Math.floor(mostBytes / MIB)).toBe(1)
+  expect(Math.floor(mostBytes / (MIB / 2))).toBe(1)
 })
 
 test.each(seeds(1, 4, 100))(
