@@ -182,12 +182,12 @@ public final class Calls {
             expect("The count of records", read, count);
         }
 
-        final Map<TopicPartition, OffsetAndMetadata> offsets() {
-            return Map.of(partition, new OffsetAndMetadata(calls + 1));
+        final Map<TopicPartition, OffsetAndMetadata> offsets(long offset) {
+            return Map.of(partition, new OffsetAndMetadata(offset));
         }
 
-        final void checkCommitted(KafkaConsumer<byte[], byte[]> consumer) {
-            expect("The committed offset", consumer.committed(Set.of(partition)).get(partition).offset(), calls);
+        final void checkCommitted(KafkaConsumer<byte[], byte[]> consumer, long offset) {
+            expect("The committed offset", consumer.committed(Set.of(partition)).get(partition).offset(), offset);
         }
 
         static void expect(String what, long found, long wanted) {
@@ -225,20 +225,25 @@ public final class Calls {
         }
     }
 
+    /** As a real consumer does, it commits offsets that the log has reached. */
     private static final class Commit extends Caller {
+        private static final int RECORDS = 1000;
         private final KafkaConsumer<byte[], byte[]> consumer;
 
         Commit(Clients clients) {
             super(clients);
+            try (var producer = clients.producer(false)) {
+                for (int count = 0; count < RECORDS; count++) producer.send(record());
+            }
             consumer = clients.consumer("read_uncommitted");
         }
 
         void call() {
-            consumer.commitSync(offsets());
+            consumer.commitSync(offsets(calls % RECORDS + 1));
         }
 
         void check() {
-            checkCommitted(consumer);
+            checkCommitted(consumer, (calls - 1) % RECORDS + 1);
         }
     }
 
@@ -274,13 +279,13 @@ public final class Calls {
         void call() {
             producer.beginTransaction();
             producer.send(record());
-            producer.sendOffsetsToTransaction(offsets(), consumer.groupMetadata());
+            producer.sendOffsetsToTransaction(offsets(calls + 1), consumer.groupMetadata());
             commit();
         }
 
         void check() {
             readUntil(calls, consumer::poll);
-            checkCommitted(consumer);
+            checkCommitted(consumer, calls);
         }
     }
 
