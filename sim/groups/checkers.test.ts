@@ -15,7 +15,8 @@ const KEY = 'orders:0'
 
 describe('owners', () => {
   const memberOf = (name: string, isSure = true) => {
-    return { name, memberId: name, epoch: 2, isSure, isClassic: false, instanceId: null }
+    const fixed = { isClassic: false, instanceId: null, coordinatorEpoch: 0 }
+    return { name, memberId: name, epoch: 2, isSure, ...fixed }
   }
 
   test('two members have one partition, once the leases of both last', () => {

@@ -135,8 +135,11 @@ export class Committer {
         `${what} is taken, after another member got the partition`,
       )
     }
+    // A deposed coordinator refuses from its old state. A real member does not go back to one.
+    const { leaderEpoch } = caller.leaderOf(groupShard(this.#group.groupId))
+    const isInformed = leaderEpoch >= owner.coordinatorEpoch
     // In a classic group, the generation of an owner may be out of date (KIP-1251 is for the others).
-    if (verdict !== 0 && verdict !== null && isCertain(holding) && !owner.isClassic) {
+    if (verdict !== 0 && verdict !== null && isInformed && isCertain(holding) && !owner.isClassic) {
       throw new Violation('owner refused', `${what} gets ${kafka.errorName(verdict)}`)
     }
     if (verdict === 0) caller.scene.count('commits')

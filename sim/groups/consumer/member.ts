@@ -58,6 +58,10 @@ export abstract class Member implements Owner {
     return this.caller.nowMs < this.leaseEndMs
   }
 
+  get coordinatorEpoch(): number {
+    return this.caller.leaderOf(groupShard(this.seat.groupId)).leaderEpoch
+  }
+
   get owned(): string[] {
     return this.seat.owners.heldBy(this).map(({ key }) => key)
   }

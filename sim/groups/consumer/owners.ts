@@ -19,6 +19,8 @@ export interface Owner {
   readonly epoch: number
   /** Its lease lasts: it cannot have been removed. */
   readonly isSure: boolean
+  /** The leader epoch of the coordinator that it talks to. */
+  readonly coordinatorEpoch: number
 }
 
 /** One member's time with one partition. */

@@ -17,6 +17,8 @@ const { errorCodes } = kafka
 const API = [kafka.ShareGroupHeartbeatRequest, kafka.ShareGroupHeartbeatResponse] as const
 export const COORDINATOR = groupShard(SHARE_GROUP)
 const LEAVE = -1
+/** A member whose connection has closed, or whose coordinator is new, may be removed after this. */
+const RECONNECT_MS = 2_000
 const FENCED: readonly number[] = [errorCodes.UNKNOWN_MEMBER_ID, errorCodes.FENCED_MEMBER_EPOCH]
 
 export class ShareMember {
@@ -79,7 +81,7 @@ export class ShareMember {
     }
     const { errorCode, memberEpoch, assignment } = answer
     expectOneOf('ShareGroupHeartbeat', errorCode, ...(this.#epoch === 0 ? [] : FENCED))
-    const isSure = caller.nowMs < this.heardMs + sessionMs * LEASE_SHARE
+    const isSure = caller.nowMs < this.heardMs + Math.min(sessionMs, RECONNECT_MS) * LEASE_SHARE
     if (
       errorCode !== 0 &&
       isSure &&
