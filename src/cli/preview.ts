@@ -23,10 +23,16 @@ export function noteRefusal(errorCode: number, action: string, detail?: string):
   noteMissing(new KafkaError(errorCode, action, detail))
 }
 
+/** Without `--execute` and `--dry-run`, a missing right fails nothing: scripts look offsets up that way. */
+export function onMissingRight(options: { execute?: boolean; dryRun?: boolean }) {
+  if (options.execute || options.dryRun) return noteMissing
+  return (error: Error): void => note(oneLine(`--execute would be refused: ${error.message}`))
+}
+
 /** Runs a check that throws MissingRightError. A check that gets no answer fails no preview. */
-export async function previewCheck(check: Promise<void>): Promise<void> {
+export async function previewCheck(check: Promise<void>, onMissing = noteMissing): Promise<void> {
   await nullOnError(check, (error) => {
-    if (error instanceof MissingRightError) noteMissing(error)
+    if (error instanceof MissingRightError) onMissing(error)
     else note(oneLine(`the rights were not checked: ${error.message}`))
   })
 }
@@ -40,13 +46,15 @@ export async function previewRights(
   client: ClusterClient,
   action: string,
   { cluster, topics, group }: Rights,
+  onMissing = noteMissing,
 ): Promise<void> {
-  if (cluster !== undefined) await previewCheck(checkClusterRights(client, action, cluster))
+  const preview = (check: Promise<void>) => previewCheck(check, onMissing)
+  if (cluster !== undefined) await preview(checkClusterRights(client, action, cluster))
   if (topics !== undefined && topics[0].length > 0) {
     const [names, ...rights] = topics
-    await previewCheck(checkTopicRights(client, action, [...new Set(names)], rights))
+    await preview(checkTopicRights(client, action, [...new Set(names)], rights))
   }
   // Asking for a coordinator would create the topic of the offsets.
   if (group !== undefined && !(await client.lacksCoordinatorTopicFor('group')))
-    await previewCheck(checkGroupRight(client, action, ...group))
+    await preview(checkGroupRight(client, action, ...group))
 }

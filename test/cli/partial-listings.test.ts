@@ -116,6 +116,5 @@ it('a user who may not read records gets a count of offsets, and is told so', as
   await ok('acl create --allow User:alice --operation Describe --topic sealed')
   const { code, stdout, stderr } = await teams.alice('topic trim sealed --before -1 --format json')
   expect(stderr).toContain('counting offsets')
-  const partitions = [{ newStart: 2, error: 'TOPIC_AUTHORIZATION_FAILED' }]
-  expect([code, JSON.parse(stdout)]).toMatchObject([1, { partitions }])
+  expect([code, JSON.parse(stdout)]).toMatchObject([0, { partitions: [{ newStart: 2 }] }])
 })

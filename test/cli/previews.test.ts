@@ -44,10 +44,23 @@ test.for([
 ] as const)(
   'the preview of a trim of %s has the result of its execution',
   async ([topic, user, error]) => {
-    for (const flags of ['', ' --execute --dry-run', ' --execute']) {
+    for (const flags of [
+      user === alice ? ' --dry-run' : '',
+      ' --execute --dry-run',
+      ' --execute',
+    ]) {
       const { code, stdout } = await user(`topic trim ${topic} -o end --format json${flags}`)
       expect([code, JSON.parse(stdout).partitions[0].error]).toEqual([error ? 1 : 0, error])
     }
+  },
+)
+
+test.for(['topic trim plain -o end', 'group reset-offsets g --to end'])(
+  'without --execute and --dry-run, a missing right is only a note: %s',
+  async (line) => {
+    const [looked, allowed] = [await alice(line), await admin(line)]
+    expect(looked).toMatchObject({ code: 0, stdout: allowed.stdout })
+    expect(looked.stderr).toContain('this user lacks')
   },
 )
 

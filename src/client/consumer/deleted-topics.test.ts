@@ -4,6 +4,7 @@ import { inWorld } from '../../queue/queue-world.fixture.ts'
 import type { QueueWorld } from '../../queue/queue-world.fixture.ts'
 import { alterConfigs, committedOffsets, createTopics, deleteTopics } from '../admin/index.ts'
 import { Producer } from '../producer/index.ts'
+import { findDeletions } from './deleted-topics.ts'
 import type { FetchLoopOptions } from './fetch-loop.ts'
 import * as consumer from './index.ts'
 
@@ -143,5 +144,15 @@ test(
     await sent
     expect(said).toEqual([expect.stringMatching(/^topic 't' was deleted; waiting/), AGAIN])
     expect(await world.countRecords('t')).toBe(1)
+  }),
+)
+
+test(
+  'a topic that the broker did not know at first has not been deleted',
+  inWorld(async (world) => {
+    const client = world.client()
+    const found = await consumer.withTopicIds(client, [{ topic: 't', partition: 0 }])
+    await create(world, 'a')
+    expect(await findDeletions(client, found)).toEqual([])
   }),
 )

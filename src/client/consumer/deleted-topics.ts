@@ -36,7 +36,9 @@ export async function withTopicIds(
 ): Promise<readonly IdentifiedPartition[]> {
   if (partitions.every(({ topicId }) => topicId !== undefined)) return partitions
   const { topics } = await client.metadata([...new Set(partitions.map(({ topic }) => topic))])
-  const ids = new Map(topics.map(({ name, topicId }) => [name, { topicId }]))
+  // A broker that does not know a new topic yet answers with a zero id.
+  const known = topics.filter(({ errorCode }) => errorCode === 0)
+  const ids = new Map(known.map(({ name, topicId }) => [name, { topicId }]))
   return partitions.map((it) => ({ ...it, ...ids.get(it.topic) }))
 }
 

@@ -79,7 +79,7 @@ async function importOffsets(
     await guardOwners(client, options, [{ action: 'change the offsets of', group, places: lines }])
     const found = await findGroup(client, group)
     if (executed) mustBeEmpty(found)
-    else await previewMoves(client, group, found, lines)
+    else await previewMoves(client, group, found, lines, options)
     const kind = chooseKind(found, options)
     plans.set(group, { group, kind, partitions: await planImport(client, found, lines) })
   }

@@ -6,7 +6,7 @@ import type { Move } from '../../../client/groups/index.ts'
 import { note } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
-import { previewRights } from '../../preview.ts'
+import { onMissingRight, previewRights } from '../../preview.ts'
 import type { Column } from '../../text/table.ts'
 
 export const MOVE_COLUMNS: readonly Column<Move>[] = [
@@ -36,11 +36,13 @@ export async function previewMoves(
   group: string,
   found: GroupDescription | null,
   moves: ReadonlyArray<{ readonly topic: string }>,
+  options: Parameters<typeof onMissingRight>[0],
 ): Promise<void> {
   const obstacle = obstacleIn(found)
   if (obstacle !== null) note(oneLine(obstacle))
   const names = moves.map(({ topic }) => topic)
-  await previewRights(client, 'move offsets', { group: [group, 'READ'], topics: [names, 'READ'] })
+  const rights = { group: [group, 'READ'], topics: [names, 'READ'] } as const
+  await previewRights(client, 'move offsets', rights, onMissingRight(options))
 }
 
 function obstacleIn(found: GroupDescription | null): string | null {

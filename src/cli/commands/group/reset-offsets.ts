@@ -91,7 +91,7 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
   }
   const checkOwners = options.execute ? guardOwners : noteOwners
   await checkOwners(client, options, [{ action: 'change the offsets of', group, places: planned }])
-  if (!executed) await previewMoves(client, group, found, planned)
+  if (!executed) await previewMoves(client, group, found, planned, options)
   if (executed) {
     mustBeEmpty(found)
     await askFirst(options, () => ({

@@ -10,7 +10,7 @@ import {
 import type { Cut } from '../../../client/admin/index.ts'
 import { nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { errorName } from '../../../protocol/index.ts'
+import { errorCodes, errorName } from '../../../protocol/index.ts'
 import {
   examples,
   failPartly,
@@ -81,7 +81,16 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
         : [],
     }))
   }
-  const answers = executes ? await trim(client, cuts) : await previewTrim(client, topic, cuts)
+  let answers = executes ? await trim(client, cuts) : await previewTrim(client, topic, cuts)
+  // Scripts count records with a bare preview, also as users who may not delete them.
+  const isOnlyLooking =
+    !options.execute &&
+    !options.dryRun &&
+    answers.some(({ errorCode }) => errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED)
+  if (isOnlyLooking) {
+    note(oneLine(`this user lacks DELETE on topic '${topic}'`))
+    answers = answers.map((it) => ({ ...it, errorCode: 0 }))
+  }
   const results = answers.map(({ errorCode, ...cut }) => ({
     ...cut,
     error: errorCode === 0 ? null : errorName(errorCode),
@@ -110,7 +119,7 @@ async function run(client: ClusterClient, topic: string, options: TrimOptions): 
     note(oneLine(`this needs --force, and the log may never open again: ${refusal}`))
   if (options.dryRun) note('nothing was deleted (--dry-run)')
   else if (!executes) {
-    const isRefused = results.some(({ error }) => error !== null)
+    const isRefused = isOnlyLooking || results.some(({ error }) => error !== null)
     note(
       `nothing was deleted${isRefused ? ', and --execute would fail' : ': add --execute to do it'}`,
     )
