@@ -1,9 +1,5 @@
 /** Decodes `__consumer_offsets`, `__transaction_state` and `__share_group_state` with the coordinators' own readers. Pure. */
-import {
-  readGroupMetadata,
-  readKey,
-  readOffsetCommit,
-} from '../../../coordinators/groups/index.ts'
+import { readGroupMetadata, readKey, readOffsetCommit } from '../../../coordinators/groups/index.ts'
 import { inspectGroupRecord } from '../../../coordinators/groups/inspect/index.ts'
 import { readStateRecord } from '../../../coordinators/share-state/index.ts'
 import { readTransaction, readTransactionalId } from '../../../coordinators/transactions/index.ts'
