@@ -147,25 +147,28 @@ test(
   }),
 )
 
-test(
-  'a job that runs during cancelAll runs again if its worker dies',
+test.for(['worker dies', 'worker and the broker die'])(
+  'a job that runs during cancelAll runs again if its %s',
   CI,
-  inWorld(async (world) => {
-    const queue = await world.open<string>('q')
-    await queue.add('plain', { delayMs: 200 })
-    await queue.add('row', { id: 'row', delayMs: 200 })
-    const { client, kill } = world.program()
-    let startedCount = 0
-    const dying = await world.open('q', {}, client)
-    dying.work(() => new Promise(() => (startedCount += 1)), { concurrency: 2 })
-    await world.until(() => startedCount === 2)
-    await fill(queue)
-    expect(await queue.cancelAll()).toBe(4)
-    kill()
-    const ran = workOn(await world.open('q'))
-    await world.sleep(100_000)
-    expect(ran.sort()).toEqual(['plain', 'row'])
-  }),
+  (fault) =>
+    inWorld(async (world) => {
+      const queue = await world.open<string>('q')
+      await queue.add('plain', { delayMs: 200 })
+      await queue.add('row', { id: 'row', delayMs: 200 })
+      const { client, kill } = world.program()
+      let startedCount = 0
+      const dying = await world.open('q', {}, client)
+      dying.work(() => new Promise(() => (startedCount += 1)), { concurrency: 2 })
+      await world.until(() => startedCount === 2)
+      await fill(queue)
+      expect(await queue.cancelAll()).toBe(4)
+      if (fault !== 'worker dies') world.node(1).process.kill()
+      kill()
+      if (fault !== 'worker dies') await world.start(1)
+      const ran = workOn(await world.open('q'))
+      await world.sleep(100_000)
+      expect(ran.sort()).toEqual(['plain', 'row'])
+    })(),
 )
 
 test(

@@ -7,7 +7,7 @@ import { partitionName, slices } from '../../base/index.ts'
 import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { isEmptied, lastMarksOf, settledKey, UNCOUNTED, wasRunning } from '../state/emptying.ts'
+import { lastMarksOf, mustDrop, settledKey, UNCOUNTED } from '../state/emptying.ts'
 import type { Mark } from '../state/emptying.ts'
 import { formatOf } from '../state/format.ts'
 import { discardKey, toJobRef } from '../state/machine.ts'
@@ -50,7 +50,7 @@ export async function settleMarkedJobs(
       if (signal?.aborted) return
       const state = shared.loaded
       const jobs = page.flatMap(({ job }) =>
-        hasEntry(state, job) && isEmptied(state, job) && !wasRunning(state, job) ? job : [],
+        hasEntry(state, job) && mustDrop(state, job) ? job : [],
       )
       await settle(shared, jobs)
       if (mark === undefined || client.nowMs() - notedMs < PROGRESS_MS) continue

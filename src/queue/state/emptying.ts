@@ -68,6 +68,11 @@ export function wasRunning(state: Readonly<RowState> | null, job: JobRecord): bo
   return deciding.length > 0 && deciding.every(({ from }) => (job.place?.offset ?? from) < from)
 }
 
+/** For a delivered job. After a broker's crash, a running one can come again as a first delivery. */
+export function mustDrop(state: Readonly<RowState> | null, job: JobRecord): boolean {
+  return isEmptied(state, job) && !wasRunning(state, job)
+}
+
 function marksOver(state: State, place: Place | undefined): Mark[] {
   if (place === undefined) return []
   const marks = marksOf(state).get(place.partition) ?? []

@@ -22,7 +22,7 @@ import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
-import { isEmptied, wasRunning } from './emptying.ts'
+import { mustDrop, wasRunning } from './emptying.ts'
 import { formatOf } from './format.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
@@ -157,7 +157,7 @@ export class AdmissionGate {
    */
   admit(job: JobRecord, position: DeliveryPosition): Verdict | Promise<Verdict> {
     // Records below `takenEnds` may be running, and so cannot be deleted.
-    if (!isEmptied(this.#sharedState.current, job)) this.#recordDelivery(position)
+    if (!mustDrop(this.#sharedState.current, job)) this.#recordDelivery(position)
     this.#renewMembership(position)
     const needsCheck =
       job.claim !== null || this.#sharedState.current?.asksForAll || this.#mustRefresh(position)
@@ -244,7 +244,7 @@ export class AdmissionGate {
       this.#reportSkippedDeduplication(job)
     if (state === null) return this.#isFresh() ? 'run' : null
     if (job.claim === null && !state.asksForAll) return 'run'
-    if (isEmptied(state, job)) return this.settle(job).then(() => 'drop')
+    if (mustDrop(state, job)) return this.settle(job).then(() => 'drop')
     const { index, outcome } = this.#admissionBatcher.add({
       ...toJobRef(job),
       attempts: job.attempts,
@@ -257,7 +257,7 @@ export class AdmissionGate {
     const isCancelled =
       current !== null &&
       ((job.claim === null && isDiscarded(current, job)) ||
-        (isEmptied(current, job) && rowOfJob(current, job) === null))
+        (mustDrop(current, job) && rowOfJob(current, job) === null))
     return verdict === 'run' && isCancelled ? null : verdict
   }
 

@@ -16,7 +16,7 @@ import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { observeAttempt } from '../instruments.ts'
-import { isEmptied } from '../state/emptying.ts'
+import { isEmptied, wasRunning } from '../state/emptying.ts'
 import { nextCopyOf } from '../state/erasure.ts'
 import { AdmissionGate } from '../state/gate.ts'
 import { LostJobs, originalOf } from '../state/lost-jobs.ts'
@@ -380,10 +380,8 @@ export class Worker<T> {
     }
     if (delivery.isLockLost) return
     if (verdict === 'drop') return this.#drop(task)
-    if (verdict === 'requeue') return void (await this.#requeue(task, job))
-    if (this.#context.stopping.aborted) {
-      // Its row says that it runs, so a `cancelAll` may have passed it over.
-      return void (await this.#requeue(task, job.claim === null ? job : withoutPlaces(job)))
+    if (verdict === 'requeue' || this.#context.stopping.aborted) {
+      return void (await this.#requeue(task, this.#unstartedCopyOf(job)))
     }
     assert(delivery.deliveryCount <= 1, 'A job runs only at the first delivery of its record')
     const { history, clock } = this.#options
@@ -443,8 +441,14 @@ export class Worker<T> {
     const { job, delivery } = task
     copies.reach(delivery.partition.partition, delivery.record.offset + 1)
     await this.#writeCheck.write(delivery, () => this.#gate.recordAcquired(delivery))
-    if (!isEmptied(this.#shared.current, job)) await this.#requeue(task, job)
+    const copy = this.#unstartedCopyOf(job)
+    if (!isEmptied(this.#shared.current, copy)) await this.#requeue(task, copy)
     else await this.#writeCheck.write(delivery, () => this.#gate.settle(job))
+  }
+
+  /** If its row says that it runs, a `cancelAll` may have passed it over. */
+  #unstartedCopyOf(job: JobRecord): JobRecord {
+    return job.claim !== null && wasRunning(this.#shared.current, job) ? withoutPlaces(job) : job
   }
 
   #useRateLimitPermit(delivery: Delivery): void {
