@@ -1,5 +1,4 @@
 import type { Prng } from '../../src/base/index.ts'
-import { JOURNAL_FILE } from '../../src/log/index.ts'
 import type { DiskOperation, World } from '../index.ts'
 import { spoilIndexes } from '../bad-indexes.ts'
 import type { ClusterOfOne } from './cluster-of-one.ts'
@@ -100,7 +99,7 @@ export class Nemesis {
     const { volume } = machine
     const prng = this.#prng
     const nth = prng.int(1, prng.pick([3, 20, 200]))
-    if (kind.startsWith('powerCut') && nth <= 10 && this.#aimAtSecondFrame()) return
+    if (this.#profile.faultKinds.includes('powerCutInCall')) this.#aimAtTwoFrames(nth)
     switch (kind) {
       case 'kill':
         return this.#cluster.kill()
@@ -145,22 +144,17 @@ export class Nemesis {
   }
 
   /**
-   * Delays the journal's next frame, and cuts the power when the one after it is on disk. If the two
-   * overlap, that leaves a torn frame before a whole one. Returns false if no frames can overlap.
+   * Delays a frame of the journal, and cuts the power when the one after it is on disk. If the two
+   * overlap, that leaves a torn frame before a whole one.
    */
-  #aimAtSecondFrame(): boolean {
-    const { machine, logDirs } = this.#cluster
-    const { volume } = machine
-    const journal = `${logDirs[0]}/${JOURNAL_FILE}`
-    const { flush, clients } = this.#profile
-    if (flush.kind !== 'beforeAck' || clients === 1) return false
-    if (!volume.hasDirectWrites || !volume.has(journal)) return false
-    const frames = { operations: ['sync'], path: new RegExp(`^${journal}$`) } as const
+  #aimAtTwoFrames(nth: number): void {
+    const { volume } = this.#cluster.machine
+    if (!volume.hasDirectWrites || this.#profile.clients === 1) return
+    const frames = { operations: ['sync'], path: /\.journal$/ } as const
     this.#undo.push(
-      volume.inject({ ...frames, effect: { kind: 'delay', delayMs: 300 } }),
-      volume.inject({ ...frames, nth: 2, effect: { kind: 'powerCut', when: 'after' } }),
+      volume.inject({ ...frames, nth, effect: { kind: 'delay', delayMs: 1_000 } }),
+      volume.inject({ ...frames, nth: nth + 1, effect: { kind: 'powerCut', when: 'after' } }),
     )
-    return true
   }
 
   #inject(

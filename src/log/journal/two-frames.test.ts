@@ -145,13 +145,15 @@ test.each([
   'if frame $nth of two fails with $code before the other has ended, both commits end $outcome',
   async ({ nth, code, outcome }) => {
     const { world, volume, logs, stagger, injectIntoFrame, ...scene } = await begin()
+    const journal = logs[0].state.env.journal as Journal
+    const { flushes } = journal.stats
     injectIntoFrame(nth, { kind: 'fail', code })
     injectIntoFrame(3 - nth, SLOW)
     const outcomes = await stagger(logs.slice(0, 2))
     expect(await world.settle(Promise.all(outcomes))).toEqual([outcome, outcome])
     if (outcome === 'FAILED') return
     // Neither frame has counted: the segments were synced.
-    expect(volume.has(JOURNAL)).toBe(false)
+    expect([journal.stats.flushes, volume.has(JOURNAL)]).toEqual([flushes, false])
     const ends = logs.map(({ logEnd }) => logEnd)
     scene.powerCut()
     expect(await scene.reopenedEnds()).toEqual(ends)
