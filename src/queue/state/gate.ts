@@ -27,7 +27,7 @@ import { formatOf } from './format.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
 import type { JobEvent, TakenJob } from './row-machine.ts'
-import { isDiscarded, rowOfJob } from './rows.ts'
+import { isDiscarded, isOpen, rowOfJob } from './rows.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** How often a worker checks whether the queue's shared state has been created. */
@@ -180,9 +180,9 @@ export class AdmissionGate {
   }
 
   /** For a job that is redelivered: true if no `cancelAll` so far applies to it. Never rejects. */
-  async wasRunning(job: JobRecord): Promise<boolean> {
+  async wasRunning(job: JobRecord, position: DeliveryPosition): Promise<boolean> {
     if (!this.#isFresh()) await this.#refreshFromAllBrokers().catch(() => {})
-    return wasRunning(this.#sharedState.current, job)
+    return wasRunning(this.#sharedState.current, job) || this.#hasStarted(job, position)
   }
 
   /** Updates the job's row, if it has one. Throws QueueError and the client's errors. */
@@ -259,6 +259,13 @@ export class AdmissionGate {
       ((job.claim === null && isDiscarded(current, job)) ||
         (mustDrop(current, job) && rowOfJob(current, job) === null))
     return verdict === 'run' && isCancelled ? null : verdict
+  }
+
+  /** True if this record has started its job, which may be waiting for a retry by now. */
+  #hasStarted(job: JobRecord, position: DeliveryPosition): boolean {
+    const state = this.#sharedState.current
+    const row = state && rowOfJob(state, job)?.row
+    return !!row && isOpen(row) && row.delivery === checksumOf(position)
   }
 
   #refreshIntervalMs(): number {

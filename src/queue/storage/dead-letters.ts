@@ -8,7 +8,14 @@ import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
 import { listStartAndEndOffsets, partitionsOf } from '../../client/offsets/index.ts'
-import { addedMsOf, failureOf, decodeJob, newDedupClaim, deadLetterOriginOf } from './job-record.ts'
+import {
+  addedMsOf,
+  failureOf,
+  decodeJob,
+  newDedupClaim,
+  deadLetterOriginOf,
+  withoutPlaces,
+} from './job-record.ts'
 import type { JobFailure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
 import type { QueueLayout } from './layout.ts'
@@ -101,7 +108,14 @@ export async function removeDeadLetters(
     const claim =
       lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
     // `interruptions` counts the deliveries that a worker never acknowledged, as after a crash.
-    const retried = { ...job, attempts: 0, interruptions: 0, claim, addedMs: addedMsOf(job) }
+    // A letter that a broker wrote may name the job's first record, which `cancelAll` may have marked.
+    const retried = {
+      ...withoutPlaces(job),
+      attempts: 0,
+      interruptions: 0,
+      claim,
+      addedMs: addedMsOf(job),
+    }
     if ((await store.requeue(retried)) === null) await record(retried, 'stored')
     else refusedCount += 1
   }

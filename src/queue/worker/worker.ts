@@ -517,7 +517,9 @@ export class Worker<T> {
     if (isPoisonSuspect(task) && (await this.#gate.isCompletionPublished(task.job)))
       return this.#record(task, 'done')
     const job = {
-      ...((await this.#gate.wasRunning(task.job)) ? withoutPlaces(task.job) : task.job),
+      ...((await this.#gate.wasRunning(task.job, task.delivery))
+        ? withoutPlaces(task.job)
+        : task.job),
       interruptions: task.job.interruptions + (countsAsInterruption ? 1 : 0),
     }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
