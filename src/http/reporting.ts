@@ -160,19 +160,20 @@ export function* listJson(items: Iterable<unknown>): Generator<string> {
 
 /** These events name no topic and no group. */
 const ABOUT_NODES = /^(broker|controller|quorum)\./
+/** These say who has asked for something, so they need a login on loopback too. */
+const NAME_PRINCIPALS = /^(change|topic)\./
 
 /** Other events may name anything in their text, so only those who administer the cluster see them. */
 export function seesEvent(visitor: HttpCaller | null, { event, fields }: NodeEvent): boolean {
-  if (event.startsWith('change.')) {
+  if (NAME_PRINCIPALS.test(event)) {
     const right = rightToSee(event, fields)
     return (
       visitor?.login !== 'missing' && visitor?.access?.isAuthorizedUnaudited(...right) !== false
     )
   }
   if (ABOUT_NODES.test(event) || visitor?.login !== undefined) return true
-  const { partition, resource } = fields
+  const { partition } = fields
   if (typeof partition === 'string') return seesTopic(visitor, partition.replace(/-\d+$/, ''))
-  if (event.startsWith('topic.')) return seesTopic(visitor, String(resource))
   return visitor?.access?.isAuthorizedUnaudited('ALTER', 'CLUSTER') !== false
 }
 

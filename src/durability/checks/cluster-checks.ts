@@ -56,13 +56,22 @@ function uncreatableTopics({ uncreatable = [] }: ClusterFacts): Finding[] {
   const isNeeded = unused.some(({ topic }) => topic === OFFSETS_TOPIC || topic === SCHEMAS_TOPIC)
   return [
     ...findingOf(
-      uncreatable.filter(({ isWanted }) => isWanted).map(({ reason }) => reason),
+      uncreatable.filter((it) => it.isWanted && it.lacksBrokers).map(({ reason }) => reason),
       {
         check: 'topics-not-created',
         severity: 'critical',
         problem:
           'In the last ten minutes the brokers needed these topics, and could not create them',
         advice: "Do what each line says. A setting in a node's file needs a restart of that node",
+      },
+    ),
+    ...findingOf(
+      uncreatable.filter(({ lacksBrokers }) => !lacksBrokers).map(({ reason }) => reason),
+      {
+        check: 'topics-refused-lately',
+        severity: 'note',
+        problem: 'These topics were refused in the last ten minutes, but the cause may be gone',
+        advice: 'If a client still waits for one, do what its line says',
       },
     ),
     ...findingOf(

@@ -48,8 +48,10 @@ export interface Uncreatable {
   readonly topic: string
   /** Names the topic and the setting. */
   readonly reason: string
-  /** A broker has tried lately. Otherwise only its settings show that it would fail. */
+  /** A broker has tried lately. */
   readonly isWanted: boolean
+  /** The brokers' settings show that it would fail now. */
+  readonly lacksBrokers: boolean
 }
 
 /** The input of the doctor's checks. */

@@ -4,7 +4,7 @@ import { readEvents } from '../../client/http/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { INTERNAL_TOPICS, SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { attempt } from './attempt.ts'
-import type { ClusterFacts, Uncreatable } from './cluster-facts.ts'
+import type { BrokerFacts, ClusterFacts, Uncreatable } from './cluster-facts.ts'
 import { settingText } from './topic-facts.ts'
 
 const REGISTRY_LISTENER = 'schema.registry.listener'
@@ -14,6 +14,7 @@ const RECENT_MS = 600_000
 /** The brokers' settings that {@link gatherUncreatable} reads. */
 export const INTERNAL_TOPIC_KEYS: readonly string[] = [
   ...new Set(INTERNAL_TOPICS.map(({ replicationKey }) => replicationKey)),
+  'default.replication.factor',
   REGISTRY_LISTENER,
 ]
 
@@ -23,7 +24,9 @@ export async function gatherUncreatable(
   unknown: string[],
 ): Promise<Uncreatable[]> {
   const refused = await refusedLately(client, facts, unknown)
-  const foreseen = tooFewBrokers(facts).filter((it) => !refused.some((r) => r.topic === it.topic))
+  const foreseen = tooFewBrokers(facts).filter(
+    (it) => !refused.some((r) => r.topic === it.topic && r.lacksBrokers),
+  )
   const suspects = [...refused, ...foreseen]
   if (suspects.length === 0) return []
   // A list of all topics would not tell a missing one from one that the user may not describe.
@@ -37,24 +40,33 @@ export async function gatherUncreatable(
 function tooFewBrokers({ brokers }: Pick<ClusterFacts, 'brokers'>): Uncreatable[] {
   return INTERNAL_TOPICS.flatMap(({ name: topic, feature, replicationKey }) =>
     brokers.flatMap(({ id, settings }) => {
-      const factor = settings?.get(replicationKey)
-      if (factor === undefined || Number(factor.value) <= brokers.length) return []
+      const factor = unreachableFactor(brokers, id, replicationKey)
+      if (factor === null) return []
       if (topic === SCHEMAS_TOPIC && !settings?.get(REGISTRY_LISTENER)?.value) return []
       const reason = `${topic}, for ${feature}: broker ${id} has ${settingText(factor)}, and the cluster has ${brokers.length} broker(s)`
-      return [{ topic, reason, isWanted: false }]
+      return [{ topic, reason, isWanted: false, lacksBrokers: true }]
     }),
   )
+}
+
+/** The broker's setting, if it asks for more replicas than there are brokers. */
+function unreachableFactor(brokers: readonly BrokerFacts[], id: number, key: string) {
+  const factor = brokers.find((it) => it.id === id)?.settings?.get(key)
+  return factor !== undefined && Number(factor.value) > brokers.length ? factor : null
 }
 
 /** The last refusal of each topic, whatever its cause. */
 async function refusedLately(
   { io, timeoutMs }: ClusterClient,
-  { nodes }: Pick<ClusterFacts, 'nodes'>,
+  { brokers, nodes }: Pick<ClusterFacts, 'brokers' | 'nodes'>,
   unknown: string[],
 ): Promise<Uncreatable[]> {
   const asked = Array.from(nodes.found, async ([id, { address, report }]) => {
-    const events = await attempt(`Refused topics of broker ${id}`, unknown, () =>
-      readEvents(io.fetchJson, address, timeoutMs),
+    const what = `Refused topics of broker ${id}`
+    const events = await attempt(what, unknown, () =>
+      readEvents(io.fetchJson, address, timeoutMs, ({ message }) =>
+        unknown.push(`${what}: ${message}`),
+      ),
     )
     return (events ?? [])
       .filter(
@@ -64,7 +76,12 @@ async function refusedLately(
         topic: String(fields['resource']),
         reason: `broker ${id}: ${message}`,
         isWanted: true,
+        lacksBrokers: unreachableFactor(brokers, id, String(fields['setting'])) !== null,
       }))
   })
-  return [...new Map((await Promise.all(asked)).flat().map((it) => [it.topic, it])).values()]
+  // Brokers may differ in their settings. One whose cause lasts counts.
+  const all = (await Promise.all(asked))
+    .flat()
+    .sort((a, b) => Number(a.lacksBrokers) - Number(b.lacksBrokers))
+  return [...new Map(all.map((it) => [it.topic, it])).values()]
 }
