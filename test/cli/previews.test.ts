@@ -3,7 +3,7 @@
  *
  * @module-tag ci
  */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { startTeams } from '../harness/teams.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
@@ -71,7 +71,6 @@ test('the preview of a refused trim says why, and does not advise --execute', as
 })
 
 test.for([
-  'topic delete plain',
   'topic erase plain',
   'topic elect-leaders plain',
   'group delete g',
@@ -124,4 +123,25 @@ test('a preview names the members and the owner that stand in the way, and passe
   await expect.poll(async () => (await admin('group describe busy')).stdout).toContain('Stable')
   await admin('produce awaited', 'a\n')
   await member
+})
+
+test('the dry run of a deletion passes for a user who has only DELETE on the cluster', async () => {
+  const own = await startTeams()
+  onTestFinished(() => own.stop())
+  for (const line of [
+    'topic create seen',
+    'topic create hidden',
+    'acl create --allow User:alice --operation delete --cluster',
+    'acl create --allow User:alice --operation describe --topic seen',
+  ])
+    expect(await own.admin(line), line).toMatchObject({ code: 0 })
+  await vi.waitUntil(async () => (await own.alice('topic list')).stdout.includes('seen'), WAIT_MS)
+  for (const topic of ['seen', 'hidden']) {
+    expect(await own.alice(`topic delete ${topic} --dry-run`)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`Would delete topic '${topic}'`),
+      stderr: expect.stringContaining('DELETE on the cluster'),
+    })
+    expect(await own.alice(`topic delete ${topic}`)).toMatchObject({ code: 0 })
+  }
 })

@@ -1,18 +1,24 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
-import { deleteTopics, describeConfigs, topicLosses } from '../../../client/admin/index.ts'
+import {
+  checkTopicRights,
+  deleteTopics,
+  describeConfigs,
+  topicLosses,
+} from '../../../client/admin/index.ts'
 import { KafkaError, nullOnError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { afterDeletion, gatherBackup } from '../../../durability/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { examples, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, note, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
+import { oneLine } from '../../output.ts'
 import { guardOwners, withForce } from '../../owner-guard.ts'
 import type { ForceOptions } from '../../owner-guard.ts'
-import { noteRefusal, previewRights } from '../../preview.ts'
+import { noteRefusal } from '../../preview.ts'
 
 interface DeleteOptions extends CommonOptions, ConfirmOptions, ForceOptions {
   readonly ifExists?: true
@@ -83,16 +89,15 @@ async function lossOf(
   const { topics } = await client.metadata(names)
   const existing = topics.filter(({ partitions }) => partitions.length > 0)
   const missing = topics.filter(({ partitions }) => partitions.length === 0)
+  const hidden: string[] = []
   // Without a dry run, the deletion itself tells of the others.
   for (const { name, errorCode } of dryRun ? missing : []) {
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION && ifExists) continue
-    noteMissing(new KafkaError(errorCode, `delete topic '${name ?? ''}'`))
+    if (errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) hidden.push(name ?? '')
+    else noteMissing(new KafkaError(errorCode, `delete topic '${name ?? ''}'`))
   }
-  if (dryRun && existing.length > 0)
-    await previewDeletion(
-      client,
-      existing.map(({ name }) => name ?? ''),
-    )
+  const previewed = [...existing.map(({ name }) => name ?? ''), ...hidden]
+  if (dryRun && previewed.length > 0) await previewDeletion(client, previewed)
   const [losses, { backup, unarchived }] = await Promise.all([
     topicLosses(client, existing),
     gatherBackup(
@@ -108,13 +113,25 @@ async function lossOf(
     afterDeletion(backup, ids.get(name) ?? '', unarchivedOf.get(name))
   return {
     question: `Delete ${counted(losses.length, 'topic')}?`,
-    lines: losses.map(({ sentence, facts }) => `${sentence}. ${restoreOf(facts.name)}`),
+    lines: [
+      ...losses.map(({ sentence, facts }) => `${sentence}. ${restoreOf(facts.name)}`),
+      ...hidden.map(
+        (name) => `Would delete topic '${name}', if it exists. This user may not describe it`,
+      ),
+    ],
     details: { topics: losses.map(({ facts }) => facts) },
   }
 }
 
 async function previewDeletion(client: ClusterClient, names: readonly string[]): Promise<void> {
-  await previewRights(client, 'delete', { topics: [names, 'DELETE'] })
+  // DELETE on the cluster is enough too, and it is not among the operations that a broker lists (KIP-430).
+  await nullOnError(checkTopicRights(client, 'delete', names, ['DELETE']), ({ message }) =>
+    note(
+      oneLine(
+        `the deletion may need DELETE on the cluster, which a dry run cannot check: ${message}`,
+      ),
+    ),
+  )
   const { controllerId } = await client.metadata([])
   const broker = { kind: 'broker', name: String(controllerId) } as const
   const settings = await nullOnError(describeConfigs(client, broker), () => {})
