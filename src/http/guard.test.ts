@@ -21,6 +21,7 @@ const USERS: GuardOptions['users'] = {
 function guardWith(changes: Partial<GuardOptions>): HttpGuard {
   return new HttpGuard({
     io: nodeIo({ telemetry: { write: () => {} } }),
+    clusterId: 'ours',
     boundHost: '0.0.0.0',
     ownNames: ['node.example'],
     authorizer: allowsAll,
@@ -64,6 +65,14 @@ test.each([
   [UNSECURED, '//other.example/metrics', 'open'],
 ])('with %j, %s without credentials gives %s', async (changes, path, expected) => {
   expect(await outcome(changes, path)).toBe(expected)
+})
+
+test('a request for a login names the cluster, but only to a caller on this machine', async () => {
+  const handle = guardWith({}).inFrontOf(() => new Response())
+  const answerTo = async (host: string) =>
+    (await handle(new Request('http://node.example/api/node'), { ...REMOTE, host })).json()
+  expect(await answerTo('127.0.0.1')).toHaveProperty('clusterId', 'ours')
+  expect(await answerTo(REMOTE.host)).not.toHaveProperty('clusterId')
 })
 
 test('a token counts only over TLS or loopback, and not from another site', async () => {

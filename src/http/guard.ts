@@ -23,6 +23,7 @@ import { ROUTES } from './routes.ts'
 
 export interface GuardOptions extends HostRules {
   readonly io: Pick<Io, 'clock' | 'telemetry'>
+  readonly clusterId: string
   readonly users: Users
   readonly authorizer: Authorizer | null
   /** Host and Origin are checked on `/metrics` and `/api` too, and not only in the console. */
@@ -116,7 +117,7 @@ export class HttpGuard {
     const mayEnter = admitsAnonymous && !this.#isLocked && !LOGIN_PATHS.includes(path)
     if (mayEnter && visitor.access?.isAuthorizedUnaudited('DESCRIBE', 'CLUSTER') !== false)
       return visitor
-    return challenge(peer, "log in with a user's password, token or client certificate")
+    return this.#challenge(peer, "log in with a user's password, token or client certificate")
   }
 
   async #fail(peer: HttpPeer): Promise<Response> {
@@ -124,7 +125,7 @@ export class HttpGuard {
     this.#failures += 1
     this.#log.log('warn', 'http.login_failed', `Refused an HTTP login from ${host}`, { host }, host)
     await this.#delay()
-    return challenge(peer, 'the credentials are wrong or have expired')
+    return this.#challenge(peer, 'the credentials are wrong or have expired')
   }
 
   async #putOff({ host }: HttpPeer, header: string | null): Promise<Response> {
@@ -143,6 +144,21 @@ export class HttpGuard {
     return refuse(`${reason}; try again`, 503, { 'Retry-After': '1' })
   }
 
+  /** Never makes a browser ask for a password that would travel in the clear. */
+  #challenge(peer: HttpPeer, reason: string): Response {
+    if (!isPrivate(peer))
+      return refuse(
+        'it needs a login, and a login needs HTTPS: set http.listener=https://host:port',
+      )
+    // A command that tries a port of its own machine must know whose password is wanted.
+    const cluster = isLoopback(peer.host) && { clusterId: this.#options.clusterId }
+    const headers = { 'WWW-Authenticate': 'Basic realm="Highwater", charset="UTF-8"' }
+    return Response.json(
+      { error: `Cannot serve the request: ${reason}`, ...cluster },
+      { status: 401, headers },
+    )
+  }
+
   #delay(): Promise<void> {
     const { io, failureDelayMs } = this.#options
     return sleep(io.clock, failureDelayMs)
@@ -151,13 +167,6 @@ export class HttpGuard {
 
 function pathsFor(who: Who): string[] {
   return ROUTES.filter((route) => route.who.includes(who)).map(({ path }) => path)
-}
-
-/** Never makes a browser ask for a password that would travel in the clear. */
-function challenge(peer: HttpPeer, reason: string): Response {
-  if (!isPrivate(peer))
-    return refuse('it needs a login, and a login needs HTTPS: set http.listener=https://host:port')
-  return refuse(reason, 401, { 'WWW-Authenticate': 'Basic realm="Highwater", charset="UTF-8"' })
 }
 
 function refuseUser(reason: string): Response {

@@ -6,6 +6,7 @@
  * it as `status`, and the response's JSON, if any, as `answer`.
  *
  * @param body is sent as JSON, and follows no redirect
+ * @param mayLogIn gets the JSON of a 401, if any, and says whether that server may have the password or token. Default: yes
  */
 export type FetchJson = (
   url: string,
@@ -14,6 +15,7 @@ export type FetchJson = (
   redirect?: 'follow' | 'error',
   headers?: Readonly<Record<string, string>>,
   body?: object,
+  mayLogIn?: (answer: unknown) => boolean,
 ) => Promise<unknown>
 
 export interface WebRequest {

@@ -77,6 +77,7 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
       {
         ...hostRules(core, await opening),
         io,
+        clusterId: core.identity.clusterId,
         authorizer,
         users: usersOf(core, tls),
         checksHost: authorizer !== null || settings.get('http.allowed.hosts').length > 0,

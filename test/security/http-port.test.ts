@@ -144,7 +144,7 @@ const message = { topic: 'topic', partition: 0, acks: '1', key: null, value: '',
 test('health is open, and the other routes need a user who may describe the cluster', async () => {
   expect(await call({}, '/health/ready')).toMatch(/^200/)
   for (const path of ['/metrics', '/api/node', '/console/node/sizes']) {
-    expect(await call({}, path)).toMatch(/^401/)
+    expect(await call({}, path)).toMatch(/^401.*"clusterId":"MkU3OEVBNTcwNTJENDM2Qk"/)
     expect(await call({ auth: 'reader:wrong' }, path)).toMatch(/^401/)
     expect(await call({ auth: 'nobody:a:b' }, path)).toMatch(/^403.*no right to DESCRIBE/)
     expect(await call(reader, path)).toMatch(/^200/)

@@ -4,6 +4,7 @@
  * identifies the node that sent it.
  */
 import type { NodeEvent, NodeReport } from '../../http/index.ts'
+import { isLoopback } from '../../io/index.ts'
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
@@ -72,6 +73,12 @@ export async function findHttpNodes(
   const targets =
     addresses?.map((address) => ({ address, brokerIds: brokers.map(({ id }) => id) })) ??
     (await configuredTargets(client, brokers, missing))
+  // The loopback address of a broker on another machine leads to whatever runs on this one.
+  const mayBeStranger = ({ address, brokerIds }: HttpTarget): boolean =>
+    addresses === null &&
+    isLoopback(address.host) &&
+    address.isTls !== true &&
+    !brokers.some(({ id, host }) => brokerIds.includes(id) && isLoopback(host))
   const found = new Map<number, HttpNode>()
   await Promise.all(
     targets.map(async ({ address, brokerIds }) => {
@@ -82,6 +89,7 @@ export async function findHttpNodes(
           address,
           '/api/node',
           timeoutMs,
+          (answer) => !mayBeStranger({ address, brokerIds }) || namesCluster(answer, clusterId),
         )) as NodeReport
         const clockAheadMs = report.nowMs - (startedMs + client.io.clock.wallMs()) / 2
         if (report.clusterId === clusterId) {
@@ -102,6 +110,11 @@ export async function findHttpNodes(
     else if (!missing.has(id)) missing.set(id, reason)
   }
   return { found, missing }
+}
+
+/** True if a node's answer, which may be a request for a login, says that it belongs to the cluster. */
+export function namesCluster(answer: unknown, clusterId: string | null): boolean {
+  return clusterId !== null && (answer as Partial<NodeReport> | null)?.clusterId === clusterId
 }
 
 /** The addresses in the brokers' `http.listener`. Adds the brokers that have none to `missing`. */
@@ -190,10 +203,11 @@ export async function getJson(
   address: HttpAddress,
   path: string,
   timeoutMs: number,
+  mayLogIn?: (answer: unknown) => boolean,
 ): Promise<unknown> {
   const url = httpUrl(address, path)
   try {
-    return await fetchJson(url, timeoutMs)
+    return await fetchJson(url, timeoutMs, 'GET', 'follow', {}, undefined, mayLogIn)
   } catch (error) {
     throw new UnreachableError(`Cannot read ${url}: ${(error as Error).message}`, { cause: error })
   }

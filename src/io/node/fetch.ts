@@ -42,7 +42,15 @@ function withBody<R extends Call>(request: R, type: string, text: string): R {
 
 /** Sends a password or token only when the server asks for it, and only over HTTPS or loopback. */
 export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
-  return async (address, timeoutMs, method = 'GET', redirect = 'follow', given = {}, body) => {
+  return async (
+    address,
+    timeoutMs,
+    method = 'GET',
+    redirect = 'follow',
+    given = {},
+    body,
+    mayLogIn = () => true,
+  ) => {
     const deadlineMs = performance.now() + timeoutMs
     const send = (request: Call): Promise<HttpAnswer> =>
       sendHttp({
@@ -55,7 +63,12 @@ export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
     const call = body ? withBody(bare, 'application/json', JSON.stringify(body)) : bare
     let answer = await send(call)
     if (redirect === 'follow' && !body) answer = await followRedirects(call, answer, send)
-    if (answer.status === 401 && sasl && isPrivateUrl(call.url)) {
+    if (
+      answer.status === 401 &&
+      sasl &&
+      isPrivateUrl(call.url) &&
+      mayLogIn(jsonOrNull(textOf(answer)))
+    ) {
       const headers = { ...call.headers, Authorization: await sasl.httpAuthorization() }
       answer = await send({ ...call, headers })
     }

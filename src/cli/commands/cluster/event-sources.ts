@@ -1,6 +1,6 @@
 /** Which HTTP ports `cluster events` asks, if the user gives none. */
 import { listBrokers, tryQuorum } from '../../../client/admin/index.ts'
-import { findHttpNodes, getJson } from '../../../client/http/index.ts'
+import { findHttpNodes, getJson, namesCluster } from '../../../client/http/index.ts'
 import type { HttpAddress } from '../../../client/http/index.ts'
 import { KafkaError, parseBootstrap, UnreachableError } from '../../../client/index.ts'
 import type { Address, ClusterClient } from '../../../client/index.ts'
@@ -17,23 +17,25 @@ export interface EventSources {
  * The nodes of the client's cluster, and of no other. Rejects if the cluster does not answer.
  *
  * @param local where a node of this machine may listen. It counts if it belongs to the cluster.
+ * @param isTrusted `local` may have the password before it has said which cluster it belongs to
  */
 export async function sourcesOf(
   client: ClusterClient,
   local: HttpAddress | null,
+  isTrusted = false,
 ): Promise<EventSources> {
   const { clusterId } = await client.metadata([])
   const brokers = await listBrokers(client)
   const configured = await findHttpNodes(client, clusterId, brokers, null)
-  const found = new Map(configured.found)
+  const found = new Map(Array.from(configured.found, ([id, { address }]) => [id, address]))
   const isWhole = async (): Promise<boolean> =>
     configured.missing.size === 0 && (await votersOf(client)).every((id) => found.has(id))
   if (local !== null && !(await isWhole())) {
-    const here = await findHttpNodes(client, clusterId, [], [local])
-    for (const [id, node] of here.found) if (!found.has(id)) found.set(id, node)
+    const here = await reportAt(client, local, (it) => isTrusted || namesCluster(it, clusterId))
+    if (here?.clusterId === clusterId && !found.has(here.nodeId)) found.set(here.nodeId, local)
   }
   return {
-    addresses: [...found.values()].map(({ address }) => address),
+    addresses: [...found.values()],
     missing: [...configured.missing]
       .filter(([id]) => !found.has(id))
       .map(([id, why]) => `Cannot ask node ${id}: ${why}`),
@@ -53,13 +55,24 @@ async function votersOf(client: ClusterClient): Promise<number[]> {
 export async function reportAt(
   { io, timeoutMs }: ClusterClient,
   address: HttpAddress,
+  mayLogIn: (answer: unknown) => boolean,
 ): Promise<NodeReport | null> {
   try {
-    return (await getJson(io.fetchJson, address, '/api/node', timeoutMs)) as NodeReport | null
+    return (await getJson(
+      io.fetchJson,
+      address,
+      '/api/node',
+      timeoutMs,
+      mayLogIn,
+    )) as NodeReport | null
   } catch (error) {
     if (error instanceof UnreachableError) return null
     throw error
   }
+}
+
+export function isOnLoopback(bootstrap: string): boolean {
+  return parseBootstrap(bootstrap).every(({ host }) => isLoopback(host))
 }
 
 /**
@@ -71,7 +84,7 @@ export async function isBootstrapServer(
   bootstrap: string,
   local: HttpAddress,
 ): Promise<boolean> {
-  const { advertised = [] } = (await reportAt(client, local)) ?? {}
+  const { advertised = [] } = (await reportAt(client, local, () => isOnLoopback(bootstrap))) ?? {}
   const isSame = (a: Address, b: Address): boolean =>
     a.port === b.port && (a.host === b.host || (isLoopback(a.host) && isLoopback(b.host)))
   return parseBootstrap(bootstrap).some((server) => advertised.some((it) => isSame(it, server)))

@@ -28,7 +28,7 @@ import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { chooseCluster, contextFiles, isNamed } from '../../profile.ts'
 import type { ChosenCluster } from '../../profile.ts'
-import { isBootstrapServer, reportAt, sourcesOf } from './event-sources.ts'
+import { isBootstrapServer, isOnLoopback, reportAt, sourcesOf } from './event-sources.ts'
 import type { EventSources } from './event-sources.ts'
 
 interface EventsOptions extends FormatOptions {
@@ -151,7 +151,7 @@ async function namedSources(
   { bootstrap }: ChosenCluster,
 ): Promise<EventSources> {
   try {
-    return await sourcesOf(client, LOCAL)
+    return await sourcesOf(client, LOCAL, isOnLoopback(bootstrap))
   } catch (error) {
     if (!isNoAnswer(error)) throw error
     if (await isBootstrapServer(client, bootstrap, LOCAL))
@@ -164,9 +164,9 @@ async function namedSources(
 /** The user has named no cluster: it is that of the local node, or else of the default Kafka port. */
 async function localSources(client: ClusterClient): Promise<EventSources> {
   try {
-    const report = await reportAt(client, LOCAL)
+    const report = await reportAt(client, LOCAL, () => true)
     const isSame = report === null || (await client.metadata([])).clusterId === report.clusterId
-    const sources = isSame ? await sourcesOf(client, LOCAL) : null
+    const sources = isSame ? await sourcesOf(client, LOCAL, true) : null
     if (sources !== null && sources.addresses.length > 0) return sources
   } catch (error) {
     if (!isNoAnswer(error)) throw error
