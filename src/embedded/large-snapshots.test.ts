@@ -6,6 +6,8 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  renameSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -49,6 +51,15 @@ test('an obsolete snapshot shrinks before it goes', async () => {
 test('a hard link keeps all its bytes', async () => {
   await prepare(await open())
   linkSync(`${path}/${nameOf(1)}`, `${path}/kept`)
+  await save(log)
+  expect(LARGE.equals(decodeSnapshot(readFileSync(`${path}/kept`), 1)!.data)).toBe(true)
+  expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])
+})
+
+test('the target of a symbolic link keeps all its bytes', async () => {
+  await prepare(await open())
+  renameSync(`${path}/${nameOf(1)}`, `${path}/kept`)
+  symlinkSync('kept', `${path}/${nameOf(1)}`)
   await save(log)
   expect(LARGE.equals(decodeSnapshot(readFileSync(`${path}/kept`), 1)!.data)).toBe(true)
   expect(snapshotNames()).toEqual([nameOf(2), nameOf(3)])

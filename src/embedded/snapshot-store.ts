@@ -341,7 +341,10 @@ export class SnapshotStore {
       name = temporary
       // A power cut must not bring a shortened file back under a snapshot's name.
       await this.sync()
-      if (this.uploads.count === 0) await shrinkInSteps(disk, temporary)
+      const isLink = disk
+        .list(this.#path)
+        .some((entry) => entry.isLink === true && temporary.endsWith(entry.name))
+      if (this.uploads.count === 0 && !isLink) await shrinkInSteps(disk, temporary)
     }
     // The steps only spare the commits a wait. The file must go without them too, as on a full disk.
     const remove = () => disk.removeAsync(name)

@@ -150,6 +150,8 @@ export interface FileStat {
 export interface DirectoryEntry {
   readonly name: string
   readonly kind: 'file' | 'directory' | 'other'
+  /** It is a symbolic link, and `kind` is that of its target. */
+  readonly isLink?: true
 }
 
 export type DiskErrorCode =

@@ -125,15 +125,18 @@ async function listAsync(path: string): Promise<DirectoryEntry[]> {
   )
   const entries: DirectoryEntry[] = []
   for (const entry of found) {
-    const target = entry.isSymbolicLink() ? await statAsync(join(path, entry.name), 'list') : null
-    entries.push({ name: entry.name, kind: target?.kind ?? kindOf(entry) })
+    const { name } = entry
+    if (entry.isSymbolicLink()) {
+      const target = await statAsync(join(path, name), 'list')
+      entries.push({ name, kind: target?.kind ?? 'other', isLink: true })
+    } else entries.push({ name, kind: kindOf(entry) })
   }
   return entries
 }
 
 function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
   if (!entry.isSymbolicLink()) return { name: entry.name, kind: kindOf(entry) }
-  return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other' }
+  return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other', isLink: true }
 }
 
 /**
