@@ -253,6 +253,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Retention or other background work failed on one log. The other logs go on.',
     CHECK_DISK,
   ],
+  'log.journal.torn': [
+    'Of the last two writes to the commit journal, which overlapped, the first is not whole. A power cut during them leaves that, and loses nothing acknowledged.',
+    'Nothing, unless the disk reports errors: it may then have damaged an acknowledged write.',
+  ],
   'log.journal.damaged': [
     'Flushed frames of the commit journal are damaged, so their records may be missing after this crash.',
     'Check the disk, and run `highwater log verify`. Followers copy what they lack.',

@@ -341,6 +341,8 @@ export interface ReplayPlan {
   readonly writes: ReadonlyMap<string, readonly DataEntry[]>
   /** How many needed frames were written durably, but are now corrupt and cannot be decoded. */
   readonly missingFrameCount: number
+  /** The last frame is whole, and the one that it overlapped is not: a power cut can leave that. */
+  readonly hasTornOverlap: boolean
   /** The logical position of the oldest frame that a replay reads. */
   readonly replayStartPosition: number
 }
@@ -359,12 +361,13 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
   const neededPositions = new Set(neededFrames.map(({ logicalPosition }) => logicalPosition))
   // At most two frames are in flight. So a power cut can have torn a frame's predecessor only if
   // the two overlapped, and no third has begun. Any other missing predecessor was corrupted later.
-  const missingFrameCount = neededFrames.filter(
-    ({ previousPosition, overlapsPrevious }, index) =>
-      previousPosition >= replayStartPosition &&
-      !neededPositions.has(previousPosition) &&
-      !(overlapsPrevious && index === neededFrames.length - 1),
-  ).length
+  const afterGaps = neededFrames.filter(
+    ({ previousPosition }) =>
+      previousPosition >= replayStartPosition && !neededPositions.has(previousPosition),
+  )
+  const last = neededFrames.at(-1)
+  const hasTornOverlap = last?.overlapsPrevious === true && afterGaps.includes(last)
+  const missingFrameCount = afterGaps.length - Number(hasTornOverlap)
   const writes = new Map<string, DataEntry[]>()
   for (const { entries } of neededFrames) {
     for (const entry of entries) {
@@ -374,5 +377,5 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
       else partitionWrites.push(entry)
     }
   }
-  return { writes, missingFrameCount, replayStartPosition }
+  return { writes, missingFrameCount, hasTornOverlap, replayStartPosition }
 }

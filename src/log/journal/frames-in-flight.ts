@@ -17,6 +17,7 @@ import { assert } from '../../base/index.ts'
 const SLOW_FRAME_MS = 0.5
 
 interface FrameInFlight {
+  readonly mayBeFollowed: boolean
   /** Set when the write has ended. */
   finish: (() => void) | null
 }
@@ -28,14 +29,15 @@ export class FramesInFlight {
 
   /** True if one frame is in flight, and a second one is worth its cost. */
   get wantsSecond(): boolean {
-    return this.#frames.length === 1 && this.#lastWriteMs >= SLOW_FRAME_MS
+    if (this.#frames.length !== 1 || this.#lastWriteMs < SLOW_FRAME_MS) return false
+    return this.#frames[0]?.mayBeFollowed === true
   }
 
   /** Pass the result to {@link end}. */
-  begin(): FrameInFlight {
+  begin(mayBeFollowed: boolean): FrameInFlight {
     // A replay relies on it to tell a torn frame from a damaged one: see `planReplay`.
     assert(this.#frames.length < 2, 'at most two journal frames are in flight')
-    const frame = { finish: null }
+    const frame = { mayBeFollowed, finish: null }
     this.#frames.push(frame)
     return frame
   }

@@ -27,6 +27,7 @@
  *   unknown.
  */
 import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
+import type { Timer } from '../../io/index.ts'
 import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogDirContext, LogState } from '../log-state.ts'
@@ -61,6 +62,8 @@ const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
  * behind all that an fsync writes, and half of a large ring takes a cloud's volume 250 ms.
  */
 const WRITE_BACK_BYTES = 512 * 1024
+/** How often the journal looks whether it has come to rest after two frames that overlapped. */
+const REST_CHECK_MS = 50
 
 /**
  * `declined`: the frame was not written, for example because the ring is full, so the logs must
@@ -105,6 +108,7 @@ export class Journal implements CommitJournal {
    */
   #isStopped = false
   #isErasing = false
+  #restTimer: Timer | null = null
   /** How many commits have fsynced their segments because there was no file. */
   #bypassCount = 0
   /**
@@ -263,6 +267,8 @@ export class Journal implements CommitJournal {
   }
 
   close(): void {
+    this.#restTimer?.cancel()
+    this.#restTimer = null
     this.#file?.close()
     this.#file = null
   }
@@ -313,7 +319,8 @@ export class Journal implements CommitJournal {
       this.#lastFrameByPartition.set(log.name, positions.logicalPosition)
     }
     const startedMs = clock.monotonicMs()
-    const inFlight = this.#inFlight.begin()
+    // Until a frame that is ahead of its segment has ended, a second could not tell that it is needed.
+    const inFlight = this.#inFlight.begin(!builder.isAhead)
     file.ring.markInFlight(positions, sizeBytes)
     file.writeFrame(frame, positions, isBlocking, (error) => {
       writer.buffers.release(frame)
@@ -363,6 +370,26 @@ export class Journal implements CommitJournal {
     }
     this.#reclaimSpaceIfHalfFull(file)
     if (ring.ringBytes > SMALL_RING_BYTES) this.#writeBackLargest(logs)
+    this.#watchForRest(file)
+  }
+
+  /**
+   * If two frames overlapped and none follows, a replay cannot tell whether the first was torn or
+   * has been damaged since. So an empty frame follows them once the commits pause.
+   */
+  #watchForRest(file: JournalFile): void {
+    if (!file.ring.endsWithOverlap || this.#restTimer !== null) return
+    const { head } = file.ring
+    const { clock, health } = this.#logDir
+    this.#restTimer = clock.after(REST_CHECK_MS, () => {
+      this.#restTimer = null
+      if (this.#isStopped || file !== this.#file || health.failure !== null) return
+      if (file.ring.head !== head || !this.#fileLock.isFree) return this.#watchForRest(file)
+      if (!file.ring.endsWithOverlap) return
+      this.#runExclusively(() => this.#finishPendingWork()).catch(
+        (error: unknown) => void health.handleBackgroundError(error),
+      )
+    })
   }
 
   /** Fsyncs the segment with the most unsynced bytes, if they are many. One such fsync runs at a time. */
@@ -399,7 +426,7 @@ export class Journal implements CommitJournal {
     const invalidatedNames = [...this.#pendingInvalidations]
     const canFreeSpace = this.#segments.oldestNeededFrame() !== file.ring.replayStart
     const isJournalUsable =
-      invalidatedNames.length > 0 || canFreeSpace
+      invalidatedNames.length > 0 || canFreeSpace || file.ring.endsWithOverlap
         ? await new Promise((done) =>
             this.#writeFrame(file, new FrameBuilder(invalidatedNames), false, done),
           )

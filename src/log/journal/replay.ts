@@ -45,6 +45,10 @@ export async function replayJournal(
     const message = `${path}: ${plan.missingFrameCount} frames that were flushed are damaged; their records may be missing from the segments`
     telemetry.log('error', 'log.journal.damaged', message, { frames: plan.missingFrameCount })
   }
+  if (plan.hasTornOverlap) {
+    const message = `${path}: the last but one frame is not whole. Either the power went while it was written, and nobody was told of it, or the disk has damaged it`
+    telemetry.log('warn', 'log.journal.torn', message)
+  }
   let bytes = 0
   for (const [name, entries] of plan.writes) {
     bytes += await replayPartition(disk, `${dirPath}/${name}`, entries, telemetry, isOnlyWriter)

@@ -25,6 +25,8 @@ export class JournalRing {
   #lastPosition = -1
   #lastEnd = 0
   #replayStart = 0
+  /** The newest frame began while the one before was in flight. */
+  endsWithOverlap = false
 
   constructor(ringBytes: number) {
     this.ringBytes = ringBytes
@@ -100,7 +102,8 @@ export class JournalRing {
   }
 
   /** Records that the frame's write begins. Only then may the next frame be allocated. */
-  markInFlight({ logicalPosition }: FramePositions, bytes: number): void {
+  markInFlight({ logicalPosition, overlapsPrevious }: FramePositions, bytes: number): void {
+    this.endsWithOverlap = overlapsPrevious
     this.#lastPosition = logicalPosition
     this.#lastEnd = logicalPosition + bytes
   }

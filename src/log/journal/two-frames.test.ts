@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { seeds } from '../../../test/harness/depth.ts'
 import type { LogError } from '../errors.ts'
+import { syncSegments } from '../flush/log-flush.ts'
 import { LogManager } from '../log-manager.ts'
 import { batch, EPOCH, recordingTelemetry, SMALL } from '../logs.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -66,6 +67,7 @@ async function begin({ seed = 1, hasDirectWrites = true } = {}) {
     frames: () => readJournal(volume.durableBytes(JOURNAL)).frames,
     unflushed: () => logs.map(({ logEnd, durableEnd }) => logEnd - durableEnd),
     errors: () => telemetry.lines.filter(({ level }) => level === 'error').map((it) => it.event),
+    warnings: () => telemetry.lines.filter(({ level }) => level === 'warn').map((it) => it.event),
     injectIntoFrame: (nth: number, effect: Parameters<typeof volume.inject>[0]['effect']) =>
       volume.inject({ operations: ['sync'], path: /journal$/, nth, effect }),
     powerCut: () => {
@@ -134,6 +136,36 @@ test.each([0, 1])('damage in frame %i of two that overlapped is reported', async
   volume.overwrite(JOURNAL, position + 100, Buffer.from('rot'))
   await scene.reopenedEnds()
   expect(scene.errors()).toContain('log.journal.damaged')
+})
+
+test.each([
+  { restMs: 0, event: 'log.journal.torn' },
+  { restMs: 110, event: 'log.journal.damaged' },
+])(
+  '$restMs ms after a last pair, damage in its first frame is $event',
+  async ({ restMs, event }) => {
+    const { world, volume, logs, stagger, frames, ...scene } = await begin()
+    await world.settle(Promise.all(await stagger(logs.slice(0, 2))))
+    const [first, second] = frames().slice(-2)
+    expect(second?.overlapsPrevious).toBe(true)
+    await world.run({ forMs: restMs })
+    scene.powerCut()
+    const position = filePositionOf(first?.logicalPosition as number, 240 * 1024)
+    volume.overwrite(JOURNAL, position + 100, Buffer.from('rot'))
+    await scene.reopenedEnds()
+    expect([...scene.errors(), ...scene.warnings()]).toContain(event)
+  },
+)
+
+test('a frame that is ahead of its segment stays needed when another follows', async () => {
+  const { world, logs, stagger, frames } = await begin()
+  await world.settle(Promise.all(logs.map((log) => syncSegments(log.state))))
+  const { buffer } = batch({ valueBytes: 3000 })
+  logs[0].appendLeaderBatches([buffer], { ...EPOCH, beginsFlush: true })
+  const first = logs[0].flush()
+  await world.run({ forMs: 0.2 })
+  await world.settle(Promise.all([first, ...(await stagger([logs[1]]))]))
+  expect(frames().at(-2)).toMatchObject({ isNeeded: true, entries: [{ name: 't-0' }] })
 })
 
 test.each([

@@ -102,15 +102,22 @@ export class SimDiskFile implements DiskFile, Owned {
       const sizeBytes = Math.ceil(bytes.length / DIRECT_PAGE_BYTES) * DIRECT_PAGE_BYTES
       return [Buffer.concat([bytes], sizeBytes)]
     }
+    let isWriting = false
     return {
       write: (bytes, position) => {
         file.write(pages(bytes, position), position)
         file.#syncNow(() => image.completeWrite(image.mark))
       },
       writeAsync: async (bytes, position) => {
-        await file.writeAsync(pages(bytes, position), position)
-        const { mark } = image
-        await file.#syncLater(mark, false, () => image.completeWrite(mark))
+        assert(!isWriting, 'a direct file has one write at a time')
+        isWriting = true
+        try {
+          await file.writeAsync(pages(bytes, position), position)
+          const { mark } = image
+          await file.#syncLater(mark, false, () => image.completeWrite(mark))
+        } finally {
+          isWriting = false
+        }
       },
       close: () => file.close(),
     }
