@@ -6,7 +6,7 @@ import { slices } from '../../base/index.ts'
 import { findGroup } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
-import { isEmptied, lastMarksOf } from '../state/emptying.ts'
+import { isEmptied, lastMarksOf, UNCOUNTED } from '../state/emptying.ts'
 import type { Mark } from '../state/emptying.ts'
 import { formatOf } from '../state/format.ts'
 import { discardKey, toJobRef } from '../state/machine.ts'
@@ -90,7 +90,7 @@ export class Canceller {
     const shared = this.#sharedState
     const candidates = [...byId(allCopies)].flatMap(([id, all]) => {
       const copies = all.filter(({ job }) => !this.#isDiscarded(job))
-      const duplicates = refsOf(all.filter((it) => !copies.includes(it)))
+      const duplicates = all.filter((it) => !copies.includes(it))
       return copies.length === 0 ? [] : { id, copies, duplicates }
     })
     if (candidates.length === 0) return []
@@ -104,10 +104,13 @@ export class Canceller {
       await shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
     // From now on no worker starts a copy. Check whether one was started before that commit.
     const waitingIds = await this.#findStillWaiting(copies)
+    // A `cancelAll` may have come meanwhile, and then no worker will receive these records.
+    const toRef = ({ job }: StoredJob): JobRef =>
+      toJobRef(isEmptied(shared.current, job) ? { ...job, dueMs: UNCOUNTED } : job)
     return commitEach(candidates, ({ id, copies, duplicates }) =>
       shared.commit('endCancel', {
-        jobs: refsOf(copies),
-        duplicates,
+        jobs: copies.map(toRef),
+        duplicates: duplicates.map(toRef),
         isWaiting: waitingIds.has(id),
       }),
     )
