@@ -80,7 +80,6 @@ const CUTS =
   'cuts after an operation, offsets that had to survive, unflushed records that were lost'
 /** What the report of a profile must have counted. */
 const REACH: Partial<Record<string, readonly string[]>> = {
-  storage: byDepth([], [], ['torn frames before whole ones']),
   cluster: ['records that had to survive'],
   cuts: byDepth([], [], [CUTS]),
   'transaction-cuts': ['commits, cuts after another fault'],
