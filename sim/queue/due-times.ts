@@ -8,11 +8,13 @@ import type { Scene } from './scene.ts'
 export const SCHEDULE = 'tick'
 
 export class DueTimes {
+  /** A `cancelAll` may have cancelled the jobs up to this due time. */
+  emptiedUntilMs = -Infinity
   readonly #scene: Scene
   /** By the id of a job that has started or is a dead letter. */
   readonly #values = new Map<string, number>()
-  /** The ids of the jobs that the schedule has reported as added. */
-  readonly #confirmed = new Set<string>()
+  /** The due times of the jobs that the schedule has reported as added. */
+  readonly #confirmed = new Set<number>()
 
   constructor(scene: Scene) {
     this.#scene = scene
@@ -39,12 +41,15 @@ export class DueTimes {
   }
 
   confirmed(dueMs: number): void {
-    this.#confirmed.add(idOf(dueMs))
+    this.#confirmed.add(dueMs)
   }
 
   /** Call it when the queue is empty. */
   checkEnd(): void {
-    for (const id of this.#confirmed) {
+    for (const dueMs of this.#confirmed) {
+      if (dueMs <= this.emptiedUntilMs) continue
+      if (this.emptiedUntilMs > -Infinity) this.#scene.count('due times after an emptying')
+      const id = idOf(dueMs)
       if (!this.#values.has(id)) throw new Violation('lost job', `${id} has never started`)
     }
   }

@@ -32,6 +32,10 @@ export class Emptyings {
     return this.#calls.length
   }
 
+  get haveEnded(): boolean {
+    return this.#calls.every((it) => it.endedMs < Infinity)
+  }
+
   /** Returns the function that takes the call's end: null for a failure, or what is known then. */
   begin(): (end: Pick<Call, 'cancelled' | 'unstarted' | 'takenMax'> | null) => void {
     const call: Call = {

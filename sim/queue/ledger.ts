@@ -187,6 +187,7 @@ export class Ledger {
     const { world, profile } = this.#scene
     const stored = this.#entries.filter((it) => it.confirmedMs < Infinity && !this.#records.has(it))
     const note = this.#emptyings.begin()
+    this.dueTimes.emptiedUntilMs = Infinity
     world.note('operator: cancels all jobs')
     return (count) => {
       world.note(`operator: cancelAll says ${count}`)
@@ -206,6 +207,18 @@ export class Ledger {
       })
       this.#scene.count('emptyings')
       this.#scene.count('emptied jobs', cancelled.length)
+    }
+  }
+
+  /**
+   * Call it right before `schedules`. Returns the function that takes the next due time. Its job may be
+   * stored already, but the later ones come after each `cancelAll` that has ended by now.
+   */
+  readingSchedule(): (nextDueMs: number) => void {
+    const { count, haveEnded } = this.#emptyings
+    return (nextDueMs) => {
+      if (!haveEnded || count !== this.#emptyings.count) return
+      this.dueTimes.emptiedUntilMs = Math.min(this.dueTimes.emptiedUntilMs, nextDueMs)
     }
   }
 
@@ -368,8 +381,7 @@ export class Ledger {
   checkEnd(letters: readonly StoredDeadLetter[]): void {
     const dead = new Set(letters.map((letter) => this.checkLetter(letter)))
     this.#scene.count('dead letters', letters.length)
-    // Any job of the schedule may have waited during a `cancelAll`.
-    if (this.#emptyings.count === 0) this.dueTimes.checkEnd()
+    this.dueTimes.checkEnd()
     for (const entry of this.#entries) {
       const hasBegun = entry.confirmedMs < Infinity || entry.isJob
       if (!hasBegun || entry.isDone || dead.has(entry)) continue

@@ -227,8 +227,10 @@ export class Operator {
   }
 
   async #readSchedules() {
+    const onNextDue = this.#ledger.readingSchedule()
     const schedules = (await this.#anyProgram()?.call((queue) => queue.schedules())) ?? null
-    for (const { lastDueMs } of schedules ?? []) {
+    for (const { lastDueMs, nextDueMs } of schedules ?? []) {
+      if (nextDueMs !== null) onNextDue(nextDueMs)
       if (lastDueMs !== null) this.#ledger.dueTimes.confirmed(lastDueMs)
     }
     return schedules
