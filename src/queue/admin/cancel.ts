@@ -38,6 +38,8 @@ const COMMITS_AT_ONCE = 1_000
 type Ids = ReadonlySet<string>
 
 export class Canceller {
+  /** The ids whose jobs are cancelled, also if {@link cancel} has failed for others. */
+  readonly cancelled = new Set<string>()
   readonly #client: ClusterClient
   readonly #sharedState: SharedState
 
@@ -46,22 +48,24 @@ export class Canceller {
     this.#sharedState = sharedState
   }
 
-  /** Returns the ids that it has cancelled. Refresh the state first. Throws QueueError and the client's errors. */
-  async cancel(ids: Ids): Promise<Set<string>> {
+  /** Refresh the state first. Throws QueueError and the client's errors. */
+  async cancel(ids: Ids): Promise<void> {
     const hadState = this.#sharedState.current !== null
     const copies =
       hadState && !this.#mayLackRow(ids)
         ? await this.#findCopiesWithoutRow(ids)
         : await this.#findUnstartedCopies(ids)
-    if (!hadState && this.#sharedState.current === null)
-      return new Set(await this.#cancelCopies(copies))
+    if (!hadState && this.#sharedState.current === null) return this.#cancelCopies(copies)
     const format = formatOf(this.#sharedState.loaded)
     const withRow = copies.filter(({ job }) => format.givesRowTo(job))
     const others = copies.filter(({ job }) => !format.givesRowTo(job))
-    return new Set([
-      ...(await this.#cancelRows(ids, withRow)),
-      ...(await this.#cancelCopies(others)),
-    ])
+    // An id may have jobs of both kinds, and then both steps must succeed.
+    const [otherIds, halfDone] = [idsOf(others), new Set<string>()]
+    await this.#cancelRows(ids, withRow, (id) =>
+      (otherIds.has(id) ? halfDone : this.cancelled).add(id),
+    )
+    await this.#cancelCopies(others)
+    for (const id of halfDone) this.cancelled.add(id)
   }
 
   #mayLackRow(ids: Ids): boolean {
@@ -69,7 +73,11 @@ export class Canceller {
     return [...ids].some((id) => formatOf(state).mayLackRow(state, id))
   }
 
-  async #cancelRows(ids: Ids, copies: readonly StoredJob[]): Promise<string[]> {
+  async #cancelRows(
+    ids: Ids,
+    copies: readonly StoredJob[],
+    onCancelled: (id: string) => void,
+  ): Promise<void> {
     const shared = this.#sharedState
     await shared.recordStored(copies.map(({ job }) => job))
     const [state, copiesById] = [shared.loaded, byId(copies)]
@@ -80,20 +88,24 @@ export class Canceller {
       )
       return jobs.length === 0 ? [] : { id, jobs }
     })
-    if (waiting.length === 0) return []
+    if (waiting.length === 0) return
     await this.#awaitWorkers()
     const nowMs = this.#client.io.clock.wallMs()
-    return commitEach(waiting, ({ jobs }) => shared.commitToRows('cancel', { jobs, nowMs }))
+    return commitEach(
+      waiting,
+      ({ jobs }) => shared.commitToRows('cancel', { jobs, nowMs }),
+      onCancelled,
+    )
   }
 
-  async #cancelCopies(allCopies: readonly StoredJob[]): Promise<string[]> {
+  async #cancelCopies(allCopies: readonly StoredJob[]): Promise<void> {
     const shared = this.#sharedState
     const candidates = [...byId(allCopies)].flatMap(([id, all]) => {
       const copies = all.filter(({ job }) => !this.#isDiscarded(job))
       const duplicates = all.filter((it) => !copies.includes(it))
       return copies.length === 0 ? [] : { id, copies, duplicates }
     })
-    if (candidates.length === 0) return []
+    if (candidates.length === 0) return
     const copies = candidates.flatMap((it) => it.copies)
     // By default, workers check the shared state only before jobs with a deduplication key. The
     // command `askForAll` makes them check before every job, so they see the cancellation.
@@ -107,12 +119,15 @@ export class Canceller {
     // A `cancelAll` may have come meanwhile, and then no worker will receive these records.
     const toRef = ({ job }: StoredJob): JobRef =>
       toJobRef(isEmptied(shared.current, job) ? { ...job, dueMs: UNCOUNTED } : job)
-    return commitEach(candidates, ({ id, copies, duplicates }) =>
-      shared.commit('endCancel', {
-        jobs: copies.map(toRef),
-        duplicates: duplicates.map(toRef),
-        isWaiting: waitingIds.has(id),
-      }),
+    return commitEach(
+      candidates,
+      ({ id, copies, duplicates }) =>
+        shared.commit('endCancel', {
+          jobs: copies.map(toRef),
+          duplicates: duplicates.map(toRef),
+          isWaiting: waitingIds.has(id),
+        }),
+      (id) => this.cancelled.add(id),
     )
   }
 
@@ -213,17 +228,19 @@ function refsOf(copies: readonly StoredJob[]): JobRef[] {
   return copies.map(({ job }) => toJobRef(job))
 }
 
-/** Returns the ids for which `commit` has resolved with true. Each needs its own answer. */
+/** Reports each id for which `commit` resolves with true, even if another commit fails. */
 async function commitEach<Item extends { readonly id: string }>(
   items: readonly Item[],
   commit: (item: Item) => Promise<boolean>,
-): Promise<string[]> {
-  const ids: string[] = []
+  onTrue: (id: string) => void,
+): Promise<void> {
   for (const some of slices(items, COMMITS_AT_ONCE)) {
-    const answers = await Promise.all(some.map(commit))
-    ids.push(...some.filter((_, at) => answers[at]).map(({ id }) => id))
+    const commits = some.map(async (item) => {
+      if (await commit(item)) onTrue(item.id)
+    })
+    for (const it of await Promise.allSettled(commits))
+      if (it.status === 'rejected') throw it.reason
   }
-  return ids
 }
 
 /**

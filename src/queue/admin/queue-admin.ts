@@ -31,7 +31,7 @@ import { countBacklog, readJobs } from '../storage/backlog.ts'
 import type { JobState, StoredJob } from '../storage/backlog.ts'
 import { countDeadLetters } from '../storage/dead-letters.ts'
 import { JobHistory } from '../storage/history.ts'
-import { newScheduledJob } from '../storage/job-record.ts'
+import { isGeneratedId, newScheduledJob } from '../storage/job-record.ts'
 import { JobStore } from '../storage/job-store.ts'
 import type { QueueLayout } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
@@ -39,6 +39,12 @@ import { awaitWorkerRegistration, Canceller, findUnacquiredRanges } from './canc
 import { cancelAll, checkMayCancelAll, countUnstarted } from './cancel-all.ts'
 import { countJobs, withoutMarked } from './counts.ts'
 import { checkQueueExists } from './queues.ts'
+
+interface CancelledBatch {
+  readonly cancelled: Set<string>
+  /** For the other ids. */
+  readonly failure: Error | null
+}
 
 /** A field is null if it could not be read. Cancelled jobs and duplicates are not counted. */
 export interface QueueStatus {
@@ -71,7 +77,8 @@ export class QueueAdmin {
   readonly #sharedState: SharedState
   readonly #history: JobHistory
   readonly #savesMemory: boolean
-  readonly #cancellations: SerialBatcher<string, Set<string>>
+  /** Apart, so that a job with a row does not start while a scan looks for another. */
+  readonly #cancellations: Record<'byRow' | 'byScan', SerialBatcher<string, CancelledBatch>>
   readonly #emptyings: SerialBatcher<null, number>
 
   /**
@@ -91,7 +98,11 @@ export class QueueAdmin {
     this.#layout = layout
     this.#sharedState = sharedState
     this.#history = new JobHistory(client, layout)
-    this.#cancellations = new SerialBatcher(client.io.clock, (ids) => this.#cancel(new Set(ids)))
+    const cancel = (ids: readonly string[]) => this.#cancel(new Set(ids))
+    this.#cancellations = {
+      byRow: new SerialBatcher(client.io.clock, cancel),
+      byScan: new SerialBatcher(client.io.clock, cancel),
+    }
     this.#emptyings = new SerialBatcher(client.io.clock, async () => {
       await checkQueueExists(client, layout)
       await this.readSharedState()
@@ -205,13 +216,23 @@ export class QueueAdmin {
 
   /** Resolves with true if the job was waiting or delayed, and will not start. */
   async cancel(id: string): Promise<boolean> {
+    const state = this.#sharedState.current
+    const mayScan = state === null ? isGeneratedId(id) : formatOf(state).mayLackRow(state, id)
+    const { cancelled, failure } = await this.#cancellations[mayScan ? 'byScan' : 'byRow'].add(id)
     // Of several calls with one id, only the first has cancelled the job.
-    return (await this.#cancellations.add(id)).delete(id)
+    if (cancelled.delete(id)) return true
+    if (failure !== null) throw failure
+    return false
   }
 
-  async #cancel(ids: ReadonlySet<string>): Promise<Set<string>> {
+  async #cancel(ids: ReadonlySet<string>): Promise<CancelledBatch> {
     await this.readSharedState()
-    const cancelled = await new Canceller(this.#client, this.#sharedState).cancel(ids)
+    const canceller = new Canceller(this.#client, this.#sharedState)
+    const failure = await canceller.cancel(ids).then(
+      () => null,
+      (error: Error) => error,
+    )
+    const { cancelled } = canceller
     const addToHistory = async (): Promise<void> => {
       if (cancelled.size === 0 || !(await this.#history.exists())) return
       await Promise.all(
@@ -220,7 +241,7 @@ export class QueueAdmin {
     }
     // The jobs are cancelled, also if this caller may not write the history.
     await nullOnError(addToHistory(), () => {})
-    return cancelled
+    return { cancelled, failure }
   }
 
   /** Cancels all waiting and delayed jobs, and resolves with their number. */
