@@ -8,10 +8,11 @@ import { patternTypes } from '../metadata/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import type { Queue } from './api.ts'
 import { CANCEL_ALL_TESTS } from './cancel-all-suite.fixture.ts'
+import { QueueError } from './errors.ts'
 import { failureOf, inWorld } from './queue-world.fixture.ts'
 import type { QueueWorld } from './queue-world.fixture.ts'
 import { expectCounts } from './rows-suite.fixture.ts'
-import { entryOf } from './state/emptying.ts'
+import { entryOf, takenKey } from './state/emptying.ts'
 import { MEMBER_ID_PREFIX } from './state/members.ts'
 import { SharedState } from './state/shared-state.ts'
 import { findBacklogs } from './storage/backlog.ts'
@@ -179,7 +180,7 @@ test(
     await queue.add('old')
     await queue.pause()
     const partition = `${(await findBacklogs(client, layout, 'waiting'))[0]?.topicUuid}-0`
-    const ends = [entryOf({ number: 1, partition, leaderEpoch: 0, from: 0, end: 50 })]
+    const ends = [entryOf({ number: 1, partition, leaderEpoch: 0, from: 0, fromEpoch: 0, end: 50 })]
     await new SharedState(client, layout).commit('enrol', { members: [], asksForAll: true, ends })
     world.node(1).process.kill()
     await world.start(1)
@@ -250,5 +251,51 @@ test(
     const timers = vi.spyOn(client.io.clock, 'after')
     await fill(queue, 500)
     expect(timers.mock.calls.length).toBeLessThan(500)
+  }),
+)
+
+test.for([0, 1])(
+  'after a log has lost jobs that workers had taken, and %i more have run, those at their offsets are cancelled',
+  CI,
+  (ranCount) =>
+    inWorld(async (world) => {
+      const queue = await world.open<string>('q', { partitions: 1 })
+      const [client, layout] = [world.client(), layoutOf('q')]
+      await queue.pause()
+      const partition = `${(await findBacklogs(client, layout, 'waiting'))[0]?.topicUuid}-0`
+      const ends = [partition, takenKey(partition, 0)].map((key) => [key, 50] as const)
+      await new SharedState(client, layout).commit('enrol', { members: [], asksForAll: true, ends })
+      world.node(1).process.kill()
+      await world.start(1)
+      const ran = workOn(queue)
+      await queue.resume()
+      if (ranCount > 0) await queue.add('new')
+      await world.until(() => ran.length === ranCount)
+      await queue.pause()
+      await world.sleep(5_000)
+      await fill(queue, 3)
+      await queue.cancelAll()
+      await queue.resume()
+      await queue.add('new')
+      await world.sleep(100_000)
+      expect(ran).toEqual(Array.from({ length: ranCount + 1 }, () => 'new'))
+    })(),
+)
+
+test(
+  'the cancel of an own id neither waits for that of a generated id, nor fails with any other',
+  inWorld(async (world) => {
+    const queue = await world.open<string>('q')
+    const [, , generated = ''] = await fill(queue)
+    const gate = Promise.withResolvers<never>()
+    const scans = vi.spyOn(SharedState.prototype, 'commit').mockReturnValue(gate.promise)
+    const slow = failureOf(queue.cancel(generated))
+    await world.until(() => scans.mock.calls.length > 0)
+    const error = new QueueError('UNAVAILABLE', 'No answer')
+    vi.spyOn(SharedState.prototype, 'commitToRows').mockRejectedValueOnce(error)
+    const answers = Promise.all([failureOf(queue.cancel('id 0')), queue.cancel('id 1')])
+    expect(await Promise.race([answers, world.sleep(5_000)])).toEqual([error, true])
+    gate.reject(error)
+    expect(await slow).toBe(error)
   }),
 )

@@ -7,7 +7,7 @@ import { checkTopicRights } from '../../client/admin/index.ts'
 import { KafkaError, withRetries } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
-import { entryOf, lastMarksOf } from '../state/emptying.ts'
+import { entryOf, lastMarksOf, lastTakenOf } from '../state/emptying.ts'
 import type { Mark } from '../state/emptying.ts'
 import { findWorkers, knowsMarks } from '../state/members.ts'
 import type { SharedState } from '../state/shared-state.ts'
@@ -74,7 +74,7 @@ async function planMarks(client: ClusterClient, shared: SharedState): Promise<Ma
   const ends = await readEnds(client, backlogs)
   await shared.refresh()
   const state = shared.loaded
-  const earlier = lastMarksOf(state)
+  const [earlier, taken] = [lastMarksOf(state), lastTakenOf(state)]
   const number = Math.max(0, ...earlier.map((it) => it.number)) + 1
   return backlogs.flatMap((backlog) => {
     const partition = partitionName(backlog.topicUuid, backlog.partition)
@@ -84,8 +84,8 @@ async function planMarks(client: ClusterClient, shared: SharedState): Promise<Ma
     )
     const last = earlier.find((it) => it.partition === partition)
     if (end === 0 || (last?.leaderEpoch === leaderEpoch && last.end >= end)) return []
-    const from = Math.min(state.takenEnds.get(partition) ?? 0, end)
-    return { number, partition, leaderEpoch, from, end }
+    const { from = 0, fromEpoch = -1 } = taken.get(partition) ?? {}
+    return { number, partition, leaderEpoch, from, fromEpoch, end }
   })
 }
 

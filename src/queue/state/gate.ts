@@ -22,7 +22,7 @@ import type { JobRecord } from '../storage/job-record.ts'
 import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
-import { mustDrop, wasRunning } from './emptying.ts'
+import { mustDrop, takenKey, wasRunning } from './emptying.ts'
 import { formatOf } from './format.ts'
 import { toFinishedJobRef, isFinished, toJobRef } from './machine.ts'
 import type { AcquiredEndOffsets, Verdict } from './machine.ts'
@@ -55,7 +55,7 @@ const MEMBERSHIP_LEASE_MS = 1_800
 
 interface DeliveryPosition {
   readonly partition: AssignedPartition
-  readonly record: { readonly offset: number }
+  readonly record: { readonly offset: number; readonly leaderEpoch: number }
 }
 
 export class AdmissionGate {
@@ -70,11 +70,12 @@ export class AdmissionGate {
   /** The worker's current share group member for each topic. */
   readonly #members = new Map<string, Membership>()
   /**
-   * By partition of the queue's own topic: the offset after the last job that this worker received.
+   * By partition of the queue's own topic: the offset after the last job that this worker received,
+   * and the same in the latest leader epoch.
    */
   readonly #deliveredEndOffsets = new Map<
     number,
-    { readonly topicId: AssignedPartition['topicId']; end: number }
+    { readonly topicId: AssignedPartition['topicId']; end: number; epoch: number; epochEnd: number }
   >()
   /** When the last successful refresh began. */
   #refreshedAtMs = -Infinity
@@ -369,19 +370,33 @@ export class AdmissionGate {
 
   #recordDelivery({
     partition: { topic, topicId, partition },
-    record: { offset },
+    record: { offset, leaderEpoch: epoch },
   }: DeliveryPosition): void {
     if (topic !== this.#sharedState.layout.name) return
     const delivered = this.#deliveredEndOffsets.get(partition)
-    if (delivered?.topicId === topicId) delivered.end = Math.max(delivered.end, offset + 1)
-    else this.#deliveredEndOffsets.set(partition, { topicId, end: offset + 1 })
+    const end = offset + 1
+    if (delivered?.topicId !== topicId) {
+      this.#deliveredEndOffsets.set(partition, { topicId, end, epoch, epochEnd: end })
+      return
+    }
+    delivered.end = Math.max(delivered.end, end)
+    if ((epoch - delivered.epoch || end - delivered.epochEnd) <= 0) return
+    delivered.epoch = epoch
+    delivered.epochEnd = end
   }
 
   #listDeliveredEndOffsets(): AcquiredEndOffsets {
-    return Array.from(this.#deliveredEndOffsets, ([index, it]) => [
-      partitionName(it.topicId, index),
-      it.end,
-    ])
+    const state = this.#sharedState.current
+    const ends: Array<[string, number]> = []
+    for (const [index, { topicId, end, epoch, epochEnd }] of this.#deliveredEndOffsets) {
+      const partition = partitionName(topicId, index)
+      ends.push([partition, end])
+      // Only `cancelAll` reads this entry, and it first makes the workers ask for all jobs.
+      if (!state?.asksForAll) continue
+      const key = takenKey(partition, epoch)
+      if (epochEnd > (state.takenEnds.get(key) ?? 0)) ends.push([key, epochEnd])
+    }
+    return ends
   }
 
   #reportSkippedDeduplication({ id: jobId }: JobRecord): void {
