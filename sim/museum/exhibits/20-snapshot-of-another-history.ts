@@ -9,7 +9,7 @@ export const snapshotOfAnotherHistory: Exhibit = {
   profile: 'embedded',
   needs: (run) => run.machine === null && hasMany(run, 'killInCall', 'powerCutInCall'),
   complaint: /^snapshot:/,
-  seeds: 300,
+  seeds: 2000,
   patches: [
     {
       file: 'src/embedded/losses/inspect.ts',
