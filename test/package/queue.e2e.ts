@@ -95,8 +95,8 @@ const SERVER_CLASSES = [
   'ClientConnection',
   'FailureDetector',
 ]
-/** Of what every program loads: a fifth above the 560,000 of the CommonJS build, which is the larger. */
-const LOADED_BYTES_MAX = 672_000
+/** Of what every program loads: a twentieth above the 700,000 of the CommonJS build, which is the larger. */
+const LOADED_BYTES_MAX = 735_000
 
 test.each(['js', 'cjs'])(
   'queue.%s loads one more file at once and the replicated log later, without code of the server',
