@@ -89,6 +89,8 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
   await erased.commit('item')
   const erasedQueue = await world.openQueue(client(), 'erased-jobs')
   await erasedQueue.add('job', { id: 'id' })
+  const emptied = await world.openQueue(client(), 'emptied')
+  await emptied.add('job')
 
   const answering = await world.openQueue(client(), 'answers', HISTORY)
   await answering.add('job', { id: 'id' })
@@ -116,6 +118,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     counts: queue.counts(),
     jobs: queue.jobs('delayed').next(),
     cancel: queue.cancel(later),
+    cancelAll: emptied.cancelAll().then(() => emptied.counts()),
     pause: queue.pause(),
     resume: queue.resume(),
     isPaused: queue.isPaused(),
@@ -174,6 +177,7 @@ async function callAllDuringTakeover(world: ClientWorld, afterMs: number): Promi
     upgrade: { state: 'waiting' },
     runSchedule: expect.any(String),
     cancel: true,
+    cancelAll: { waiting: 0 },
     removeSchedule: true,
     retryDeadLetters: 1,
     deleteDeadLetters: 1,

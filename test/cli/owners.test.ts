@@ -141,7 +141,7 @@ const ACTIONS: Readonly<Record<keyof Changes, (Attempt & { query?: object }) | n
   runSchedule: { ...OF_QUEUE, query: { name: 'spare' } },
   removeSchedule: { ...OF_QUEUE, query: { name: 'spare' } },
   cancelJob: { ...OF_QUEUE, query: { id: 'second' } },
-  cancelAllJobs: OF_QUEUE,
+  cancelAllJobs: { on: allBut('mails') },
   retryLetters: { ...OF_QUEUE, query: { id: null, ends: [0] } },
   deleteLetters: { ...OF_QUEUE, query: { id: null, ends: [0] } },
   deleteQueue: { on: allBut('mails') },
@@ -274,6 +274,7 @@ test('no command or console action breaks a log or a queue', { tags: 'ci' }, asy
   }
   await expectOwnersIntact(brokers)
 
+  await call('cancelAllJobs', { queue: 'mails' })
   await call('deleteGroup', { group: 'mails.delayed', force: true })
   await ok('topic delete dlq.mails --force')
   await ok('queue delete mails')

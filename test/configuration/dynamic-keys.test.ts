@@ -27,6 +27,7 @@ const NOT_NEEDED_HERE = [
   'backup.archive.stamps',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
+  'group.streams.assignment.interval.ms',
   'max.broker.share.groups',
   'errors.deadletterqueue.topic.name.prefix',
   'errors.deadletterqueue.auto.create.topics.enable',

@@ -70,7 +70,9 @@ function journalOf(prng: Prng, pages: number, frames: number): Buffer {
       filePositionOf(place.logicalPosition, ring.ringBytes),
     )
     ring.markInFlight(place, sizeBytes)
-    if (count % 3 !== 1) ring.markDurable(place, sizeBytes)
+    // Some frames overlap the one before, if the ring has room for that.
+    const hasRoom = ring.allocate(2 * PAGE_BYTES, last, true) !== null
+    if (count % 3 !== 1 || !hasRoom) ring.markDurable(place, sizeBytes)
     last = place.logicalPosition
   }
   return file
