@@ -7,8 +7,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { startTeams } from '../harness/teams.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 
-const teams = await startTeams({ 'delete.topic.enable': 'false' })
-const { admin, alice } = teams
+type Teams = Awaited<ReturnType<typeof startTeams>>
+let teams: Teams
+const admin: Teams['admin'] = (...args) => teams.admin(...args)
+const alice: Teams['alice'] = (...args) => teams.alice(...args)
 afterAll(() => teams.stop())
 
 const planFor = (broker: number, logDir = 'any'): string =>
@@ -17,6 +19,7 @@ const planFor = (broker: number, logDir = 'any'): string =>
   })
 
 beforeAll(async () => {
+  teams = await startTeams({ 'delete.topic.enable': 'false' })
   const look = '--allow User:alice --operation describe --operation describe-configs'
   for (const line of [
     'topic create plain',
