@@ -6,7 +6,7 @@ import { projectRoot, runOk } from '../../test/harness/processes.ts'
 import { cachedFolder } from '../../test/harness/shared-folders.ts'
 import type { Checkout } from './setting.ts'
 
-export const LAST_RELEASE = { name: 'version 0.5', commit: 'fce4ee0b' }
+export const LAST_RELEASE = { name: 'version 0.6', commit: '2b389f6c' }
 /** The last one that never checked whether it still held its lock. */
 export const UNCHECKED_RELEASE = { name: 'version 0.4', commit: '31dded0b' }
 

@@ -139,7 +139,7 @@ function callsRows(ours: number, tuned = 200, warm = 'yes (0.02)'): Row[] {
 }
 
 function volumeRows(Highwater: number, kafka = 50): Row[] {
-  const ours = { Highwater, 'version 0.5': 90 }
+  const ours = { Highwater, 'version 0.6': 90 }
   return [
     {
       load: 'embedded',
