@@ -157,6 +157,29 @@ describe.each([
   )
 })
 
+describe('if damage lies between a record and an abort that no index lists, the only replica', () => {
+  const cases = [
+    { damaged: 'a commit', second: () => commit(1), hasIndex: true, answer: 'corrupt' },
+    { damaged: 'an abort', second: () => abort(1), hasIndex: true, answer: [1] },
+    { damaged: 'another record', second: () => keyed('b=1'), hasIndex: false, answer: 'corrupt' },
+  ]
+  for (const { damaged, second, hasIndex, answer } of cases)
+    test(
+      `does not guess the outcome: ${damaged} is damaged`,
+      withRig(PLAIN, async (rig) => {
+        // A transaction may add a partition, and abort before it writes there.
+        const batches = [inTransaction('a=1', 1), second(), abort(1)]
+        rig.segment(...batches)
+        await restart(rig, () => {
+          flipLastBit(rig, FIRST_LOG, batches.slice(0, 2))
+          const { disk } = rig.machine.process('operator').io
+          if (!hasIndex) disk.removeFile(FIRST_LOG.replace('.log', '.txnindex'))
+        })
+        expect(await abortedAt(rig, 0)).toEqual(answer)
+      }),
+    )
+})
+
 test(
   'a reader finds the aborts in the part of a corrupt range that was repaired',
   withRig(PLAIN, async (rig) => {

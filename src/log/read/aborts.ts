@@ -112,17 +112,24 @@ function damageAt(log: LogState, offset: number): OffsetRange | null {
 /**
  * Without another replica, only the indexes know the markers in a corrupt range. They list its
  * aborts. A commit in it shows in that the producer's next aborted transaction begins later than the scan has assumed.
+ * Throws if they list neither: the index may be lost, or the later abort may have had no records here.
  */
 function* completeFromIndexes(
   log: LogState,
   aborted: readonly AbortedTxn[],
   damage: OffsetRange,
 ): ReadSteps<AbortedTxn[]> {
-  const completed = yield* indexedAborts(log, damage.offset, damage.offsetEnd)
+  const hidden = yield* indexedAborts(log, damage.offset, damage.offsetEnd)
+  const completed = [...hidden]
   for (const txn of aborted) {
     const { producerId, firstOffset, lastOffset } = txn
     const spansDamage = firstOffset < damage.offset && damage.offset < lastOffset
     const [indexed] = spansDamage ? yield* indexedAborts(log, lastOffset, lastOffset + 1) : []
+    if (spansDamage && indexed === undefined) {
+      if (hidden.some((it) => it.producerId === producerId)) continue
+      const message = `Cannot tell the outcome of the transaction at offset ${firstOffset}: the damage at offset ${damage.offset} may hide its marker`
+      throw new LogError('UNREADABLE', message)
+    }
     const beginsLater = indexed?.producerId === producerId && indexed.firstOffset > damage.offset
     completed.push(beginsLater ? indexed : txn)
   }
