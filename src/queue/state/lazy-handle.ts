@@ -26,6 +26,7 @@ export class LazyHandle<T extends Closable> {
   /** A separate client, because closing it is the only way to abort all calls in flight. */
   #client: ClusterClient | null = null
   #opening: Promise<T> | null = null
+  #isClosing = false
 
   constructor(
     parent: ClusterClient,
@@ -55,12 +56,14 @@ export class LazyHandle<T extends Closable> {
   drop(value: T): void {
     if (this.value !== value) return
     this.value = null
-    void this.#client?.end()
+    // A machine that closes is dropped too, and still needs its client to finish a snapshot.
+    if (!this.#isClosing) void this.#client?.end()
     void value.close()
     this.#onChange?.()
   }
 
   async close(graceMs: number): Promise<void> {
+    this.#isClosing = true
     const client = this.#client
     if (this.value !== null) await within(this.#parent.io.clock, graceMs, this.value.close())
     void client?.end()
