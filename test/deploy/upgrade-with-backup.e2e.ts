@@ -6,8 +6,9 @@
  *
  * With 0.1, each side of `protocol/extensions/legacy-encodings.ts` meets the real other. With 0.2, a job queue and
  * the schema registry are under load too, and from 0.3 on a state machine and a queue with shared state.
+ * From 0.6 on there is also a store.
  *
- * Below the depth `long` only 0.5 runs, without the way back and the restores of topics.
+ * Below the depth `long` only 0.6 runs, without the way back and the restores of topics.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
@@ -32,6 +33,7 @@ import { installCommit, startEarlier } from './earlier-version.ts'
 import { JobWorkload, TRIMMED_TOPICS } from './job-workload.ts'
 import { MachineWorkload } from './machine-workload.ts'
 import { SchemaWorkload } from './schema-workload.ts'
+import { StoreWorkload } from './store-workload.ts'
 import { Repeater } from './workload.ts'
 import type { Workload } from './workload.ts'
 
@@ -67,7 +69,17 @@ const RELEASES: readonly Release[] = [
   },
   withMachineAndQueue('b0ed1216', ['long']),
   withMachineAndQueue('31dded0b', ['long']),
-  withMachineAndQueue('fce4ee0b', []),
+  withMachineAndQueue('fce4ee0b', ['long']),
+  {
+    commit: '2b389f6c',
+    what: 'a store, a state machine, a queue and a backup',
+    tags: [],
+    workloadsOf: ({ bootstrap }, earlier) => [
+      new StoreWorkload(bootstrap, earlier),
+      new MachineWorkload(bootstrap, earlier),
+      new JobWorkload(bootstrap, earlier, true),
+    ],
+  },
 ]
 
 function withMachineAndQueue(commit: string, tags: string[]): Release {
