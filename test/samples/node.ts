@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 
+import type { Disk } from '../../src/io/index.ts'
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
 import type { Settings } from '../harness/broker.ts'
 import { callHere } from '../harness/cli.ts'
@@ -13,6 +14,8 @@ export interface SampleNode {
   readonly brokers: string
   readonly ports: readonly number[]
   readonly schemaRegistryUrl: string | null
+  /** The names of the events that it has logged so far. */
+  readonly events: readonly string[]
   /** Today's client and command, whatever the node's version. Arguments have no spaces. */
   readonly client: TestClient
   readonly cli: (line: string, stdin?: string) => Promise<string>
@@ -36,14 +39,17 @@ export async function withNode<T>(
   scene: Scene,
   settings: Settings,
   work: (node: SampleNode) => Promise<T>,
-  { hasFixedId = false } = {},
+  { hasFixedId = false, wrapDisk = (disk: Disk): Disk => disk } = {},
 ): Promise<T> {
   const { nodeIo, MetricRegistry } = await load(scene, 'io')
   const { fromCommandLine, startNode } = await load(scene, 'node')
   const all = { ...SETTINGS, 'log.dirs': join(scene.folder, 'data'), ...settings }
   const source = fromCommandLine(Object.entries(all).map((pair) => pair.join('=')))
-  const telemetry = { log: () => {}, metrics: new MetricRegistry() }
-  const node = await startNode({ ...nodeIo(), hasThreads: false, telemetry }, [
+  const events: string[] = []
+  const log = (_level: string, event: string): void => void events.push(event)
+  const telemetry = { log, metrics: new MetricRegistry() }
+  const io = nodeIo()
+  const node = await startNode({ ...io, disk: wrapDisk(io.disk), hasThreads: false, telemetry }, [
     { ...source, ...(hasFixedId && { clusterId: CLUSTER_ID }) },
   ])
   const ports = node.kafka.map(({ port }) => port)
@@ -55,7 +61,8 @@ export async function withNode<T>(
     return stdout.trim()
   }
   try {
-    return await work({ brokers, ports, schemaRegistryUrl: node.schemaRegistryUrl, client, cli })
+    const { schemaRegistryUrl } = node
+    return await work({ brokers, ports, schemaRegistryUrl, events, client, cli })
   } finally {
     await client.close()
     await node.stop()

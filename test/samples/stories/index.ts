@@ -2,11 +2,15 @@ import type { Story } from '../release.ts'
 import { addressFile } from './address-file.ts'
 import { clusterBackup, logBackup } from './backups.ts'
 import { killedNode, stoppedNode } from './broker.ts'
+import { emptiedQueue } from './emptied-queue.ts'
 import { closedLog, killedLog, replicatedLog } from './logs.ts'
 import { embeddedMachine, replicatedMachine } from './machines.ts'
+import { embeddedOutboxes, replicatedOutboxes } from './outboxes.ts'
+import { overlappingFrames } from './overlapping-frames.ts'
 import { jobQueue } from './queue.ts'
 import { schemaRegistry } from './registry.ts'
 import { embeddedStore, replicatedStore } from './stores.ts'
+import { streamsGroups } from './streams.ts'
 
 /** The titles are the keys in `stored/`. */
 export const STORIES: Readonly<Record<string, Story>> = {
@@ -17,11 +21,16 @@ export const STORIES: Readonly<Record<string, Story>> = {
   'a replicated state machine': replicatedMachine,
   'an embedded store': embeddedStore,
   'a replicated store': replicatedStore,
+  'embedded stores with outboxes': embeddedOutboxes,
+  'replicated stores with outboxes': replicatedOutboxes,
   'a stopped node': stoppedNode,
   'a node after a power cut': killedNode,
+  'a journal with overlapping frames': overlappingFrames,
+  'a node with streams groups': streamsGroups,
   'a backup of a log': logBackup,
   'a backup of a cluster': clusterBackup,
   'a job queue': jobQueue,
+  'an emptied job queue': emptiedQueue,
   'a schema registry': schemaRegistry,
   'an address file': addressFile,
 }

@@ -72,18 +72,42 @@ async function write(scene: Scene, brokers: string, name: Name): Promise<Queue> 
   return queue
 }
 
-/** A queue stores a snapshot only after megabytes of changes, so this asks its machine for one. */
-async function writeWithSnapshot(scene: Scene, brokers: string): Promise<void> {
+export interface QueueMachine {
+  commit(change: unknown, options?: object): Promise<unknown>
+  snapshot(): Promise<unknown>
+}
+
+/** Calls `onOpen` with the machine of each shared state that a queue opens during `work`. */
+export async function watchingMachines<T>(
+  scene: Scene,
+  onOpen: (machine: QueueMachine) => void,
+  work: () => Promise<T>,
+): Promise<T> {
+  type Open = (...args: unknown[]) => Promise<QueueMachine>
   const { ReplicatedMachine } = await load(scene, 'replicated/client')
-  const openMachine = ReplicatedMachine.open.bind(ReplicatedMachine)
-  const machines: Array<{ snapshot(): Promise<unknown> }> = []
-  ReplicatedMachine.open = async (...args) => {
-    const machine = await openMachine(...args)
-    machines.push(machine)
+  const openers = ReplicatedMachine as unknown as Record<'open' | 'openBuiltIn', Open>
+  const name = scene.format >= 9 ? 'openBuiltIn' : 'open'
+  const openMachine = openers[name]
+  openers[name] = async (...args) => {
+    const machine = await openMachine.apply(ReplicatedMachine, args)
+    onOpen(machine)
     return machine
   }
-  const queue = await write(scene, brokers, 'snapshotted')
-  ReplicatedMachine.open = openMachine
+  try {
+    return await work()
+  } finally {
+    openers[name] = openMachine
+  }
+}
+
+/** A queue stores a snapshot only after megabytes of changes, so this asks its machine for one. */
+async function writeWithSnapshot(scene: Scene, brokers: string): Promise<void> {
+  const machines: QueueMachine[] = []
+  const queue = await watchingMachines(
+    scene,
+    (machine) => machines.push(machine),
+    () => write(scene, brokers, 'snapshotted'),
+  )
   await present(machines.at(-1), 'The queue has opened its state').snapshot()
   await queue.close()
 }
