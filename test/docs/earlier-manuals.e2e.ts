@@ -17,6 +17,7 @@ import { typeErrorsOfExamples } from './type-check.ts'
 const RELEASES = [
   { version: '0.4.0', commit: '31dded0b' },
   { version: '0.5.0', commit: 'fce4ee0b' },
+  { version: '0.6.0', commit: '2b389f6c' },
 ]
 
 const git = (...args: string[]): string =>
