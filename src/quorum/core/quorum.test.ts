@@ -401,6 +401,42 @@ describe('an election', () => {
   )
 })
 
+describe('a report of a second leader in one epoch', () => {
+  const STRANGER = 9
+  const voters = [own, second, third]
+  const told = (state: QuorumState, leaderId: number): Step => {
+    const leaderInfo = { ...NO_LEADER, epoch: state.epoch, leaderId }
+    return run(state, { kind: 'beginEpochAnswered', leaderInfo })
+  }
+  const following = (leaderId: number, options: Options = {}): QuorumState => {
+    const request = { epoch: 1, leaderId, voter: self, endpoints: [endpoint] }
+    const asked = { kind: 'beginEpochAsked', token: 1, request } as const
+    return run(replica({ voters, ...options }), fresh, asked).state
+  }
+
+  it('stops a replica if both are voters, or if it has records of the first', () => {
+    const fetched = following(STRANGER, { log: withBatch(emptyLog, 1, 5) })
+    for (const state of [leading(), following(2), fetched])
+      expect(kindsOf(told(state, 3).effects)).toContain('fail')
+  })
+
+  it('is ignored if it names no voter', () => {
+    for (const state of [leading(), following(2), following(STRANGER + 1)]) {
+      const after = told(state, STRANGER)
+      expect(kindsOf(after.effects)).not.toContain('fail')
+      expect(after.state).toMatchObject({ epoch: state.epoch, leader: state.leader })
+    }
+  })
+
+  it('makes a voter that has believed a stranger begin the next epoch, and an observer wait', () => {
+    const voter = told(following(STRANGER), 2)
+    const observer = told(following(STRANGER, { voters: [second, third] }), 2)
+    expect(kindsOf([...voter.effects, ...observer.effects])).not.toContain('fail')
+    expect(voter.state).toMatchObject({ epoch: 2, leader: null })
+    expect(observer.state.epoch).toBe(1)
+  })
+})
+
 describe('the leader of three voters', () => {
   it('commits what a second voter has fetched, and ignores observers and other directory ids', () => {
     const leader = leading()

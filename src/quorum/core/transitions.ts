@@ -288,10 +288,7 @@ export function observe(context: StepContext, leaderInfo: Omit<LeaderAndEpoch, '
   if (epoch > state.epoch || state.leader === null) {
     return becomeFollower(context, epoch, leaderId, leaderEndpoint)
   }
-  if (state.leader.id !== leaderId) {
-    const message = `Cannot go on: epoch ${epoch} has two leaders, ${state.leader.id} and ${leaderId}`
-    return context.do({ kind: 'fail', message })
-  }
+  if (state.leader.id !== leaderId) return onSecondLeader(context, state.leader.id, leaderId)
   if (state.role.name === 'unattached') {
     becomeFollower(context, epoch, leaderId, leaderEndpoint)
     // This node just gave up on that leader, and the peers know no other yet. Pause briefly.
@@ -300,6 +297,24 @@ export function observe(context: StepContext, leaderInfo: Omit<LeaderAndEpoch, '
   if (leaderEndpoint !== null && state.leader.endpoint === null) {
     context.set({ leader: { id: leaderId, endpoint: leaderEndpoint } })
   }
+}
+
+/**
+ * A replica believes any node that claims to lead, since it may not know the newest voters. So one
+ * false request can give an epoch a second leader by name, which must stop nobody. Two that really
+ * lead write different records under one epoch, which no replica could tell apart later.
+ */
+function onSecondLeader(context: StepContext, knownId: number, reportedId: number): void {
+  const { state } = context
+  const { epoch, voters, log } = state
+  const isAmongVoters = (nodeId: number): boolean => voters.some(({ id }) => id === nodeId)
+  if (!isAmongVoters(reportedId)) return
+  if (isAmongVoters(knownId) || lastEpochOf(log) === epoch) {
+    const message = `Cannot go on: epoch ${epoch} has two leaders, ${knownId} and ${reportedId}`
+    return context.do({ kind: 'fail', message })
+  }
+  // The stored leader of an epoch never changes, so only an election brings this replica back.
+  if (isVoterNow(state)) becomeUnattached(context, epoch + 1)
 }
 
 // Checks for requests that only the leader may answer.
