@@ -9,6 +9,7 @@ import type { CorruptRange, LogDamage } from '../results.ts'
 import { checkAndReindex } from './check-segment.ts'
 import { activeSegment, mayHaveGapsIn, captureLogVersion } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
+import { restoringEpochs } from './hidden-epochs.ts'
 import { fetchRangeIfSameSize, replaceLogFromReplica } from './recopy.ts'
 import { validateReplacement, REPAIR_FETCH_BYTES, withoutErasedRecords } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
@@ -44,7 +45,8 @@ export async function repairDamage(
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.offsets.logStart) {
     return { kind: 'obsolete' }
   }
-  const fetch = withoutErasedRecords(fetchFromReplica, log.segments[0]?.baseOffset ?? 0)
+  const firstOffset = log.segments[0]?.baseOffset ?? 0
+  const fetch = restoringEpochs(log, withoutErasedRecords(fetchFromReplica, firstOffset))
   const repair = new Repair(log, segment, damage)
   let problem: string | null = null
   if (!mayHaveGapsIn(log)) problem = await repair.overwriteRange(fetch)
