@@ -163,11 +163,15 @@ function rowOf(results: Results, headline: Headline): string[] {
   ]
 }
 
-/** A ratio alone does not say it: more is better for a rate, and worse for a time. */
+/**
+ * A ratio alone does not say it: more is better for a rate, and worse for a time. It is a tie unless
+ * all three runs agree.
+ */
 function verdictOf(results: Results, headline: Headline): string {
-  const ratio = Number(ratioText(ratioOf(sortedRuns(results, headline).pairs[1])))
-  if (ratio === 1) return 'tie'
-  const hasMore = ratio > 1
+  const { pairs } = sortedRuns(results, headline)
+  const ratios = pairs.map((pair) => Number(ratioText(ratioOf(pair))))
+  const hasMore = ratios.every((ratio) => ratio > 1)
+  if (!hasMore && !ratios.every((ratio) => ratio < 1)) return 'tie'
   return hasMore === headline.unit.endsWith('/s') ? 'win' : 'lose'
 }
 

@@ -261,6 +261,11 @@ test("the README wins with more records and loses with more time, and has the vo
   expect(rowsOnlyInReadme(pages)).toEqual([])
 })
 
+test('the README calls it a tie if one run wins and another loses', () => {
+  const { readme } = pagesFrom({ ...ROWS, 'volume.2': volumeRows(25) })
+  expect(readme).toContain('| 100 records/s | Apache Kafka: 50 | 2.00 (0.50 to 2.00) | tie |')
+})
+
 test('a row of calls has the median run under each of the settings', () => {
   const page = pageOf({
     calls: callsRows(300),
