@@ -86,6 +86,15 @@ export function isDiscarded(state: Readonly<RowState>, job: JobRef): boolean {
   return found === null ? common.isDiscarded(state, job) : mustNotRun(found.row)
 }
 
+/**
+ * True if the job has started under version 1, which records no ends, and nothing is known of it since.
+ * A new row for it might wait for ever. The command `record` would make one, so its callers ask first.
+ */
+export function mayHaveEndedWithoutRow(state: Readonly<RowState>, job: JobRef): boolean {
+  if ((common.dedupEntryOf(state, job)?.forgetMs ?? null) === null) return false
+  return rowOfJob(state, job) === null && !state.discards.has(common.discardKey(job))
+}
+
 /** True while a schedule with `overlap: false` must add no job. */
 export function awaitsLastRun(state: Readonly<RowState>, schedule: StoredSchedule): boolean {
   const { overlap, lastRunId } = schedule

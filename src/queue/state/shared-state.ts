@@ -37,7 +37,7 @@ import type {
   JobEvent,
   QueueCommand,
 } from './row-machine.ts'
-import { isOpen, rowOfJob } from './rows.ts'
+import { isOpen, mayHaveEndedWithoutRow, rowOfJob } from './rows.ts'
 import type { RowState, SeenJob } from './rows.ts'
 import { ROW_SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { readSummary, summarize, SUMMARY_OFFSET_MIN, toStoredSummary } from './summary.ts'
@@ -297,16 +297,20 @@ export class SharedState {
   /** Updates the job's row, if the state is loaded and has one for it. Throws QueueError. */
   async record(job: SeenJob, event: JobEvent['event'], delivery?: number): Promise<void> {
     const state = this.current
-    if (state === null || !formatOf(state).tracks(state, job)) return
-    const { attempts = 0 } = job
-    await this.#eventBatcher.add({ ...toJobRef(job), attempts, event, delivery }).outcome
+    if (state === null) return
+    // These two follow the write of a record, so its job may be done by now.
+    if ((event === 'moved' || event === 'stored') && mayHaveEndedWithoutRow(state, job)) return
+    await this.#commitEvent(state, job, event, delivery)
   }
 
   /** Gives those jobs a row that were found in a topic, and lack one. Throws QueueError. */
   async recordStored(jobs: readonly SeenJob[]): Promise<void> {
     const state = this.loaded
-    const unknown = jobs.filter((job) => rowOfJob(state, job) === null)
-    await Promise.all(unknown.map((job) => this.record(job, 'stored')))
+    // A job starts only after its first delay. That record stays until the mover commits its offset.
+    const isLeftOver = (job: SeenJob): boolean =>
+      job.dueMs > 0 && !job.attempts && mayHaveEndedWithoutRow(state, job)
+    const unknown = jobs.filter((job) => rowOfJob(state, job) === null && !isLeftOver(job))
+    await Promise.all(unknown.map((job) => this.#commitEvent(state, job, 'stored')))
   }
 
   /** For a command that the old format lacks, and that would stop it. It is never sent twice. Throws QueueError. */
@@ -407,6 +411,17 @@ export class SharedState {
     const state = this.current
     if (state !== null) this.#lastFormat = formatOf(state)
     for (const listener of this.listeners) listener()
+  }
+
+  async #commitEvent(
+    state: Readonly<RowState>,
+    job: SeenJob,
+    event: JobEvent['event'],
+    delivery?: number,
+  ): Promise<void> {
+    if (!formatOf(state).tracks(state, job)) return
+    const { attempts = 0 } = job
+    await this.#eventBatcher.add({ ...toJobRef(job), attempts, event, delivery }).outcome
   }
 
   async #updatePart(log: ReplicatedLog, id?: string): Promise<RowState | null> {
