@@ -30,7 +30,7 @@ export class Backup {
   readonly #prng: Prng
   readonly #lastReading: Reading = { settledIds: new Set(), newIdCount: 0 }
 
-  /** Call it before the nodes start. They lose no record, so every error of the backup is false. */
+  /** Call it before the nodes start. They lose no record, so only expiry excuses an error. */
   constructor(scene: Scene, ledger: Ledger) {
     const { world, cluster, profile } = scene
     const { clock } = world.machine('store').process('store').io
@@ -49,7 +49,9 @@ export class Backup {
       io.telemetry.log(level, event, message, fields)
       if (process.isDead || !event.startsWith('backup.')) return
       if (event === 'backup.working') scene.count('working backups')
-      if (level === 'error') scene.world.fail(new Violation('false alarm', `${event}: ${message}`))
+      if (level !== 'error') return
+      if (isGapByExpiry(message, scene.expiringTopic)) scene.count('gaps in an expired history')
+      else scene.world.fail(new Violation('false alarm', `${event}: ${message}`))
     }
     return {
       ...io,
@@ -93,4 +95,14 @@ export class Backup {
     const point = operation === 'put' ? parsePointKey(key.slice(key.indexOf('/') + 1)) : null
     if (point !== null) this.readings.set(summaryOf(point).id, { ...this.#lastReading })
   }
+}
+
+/**
+ * The short history of `results.ts` is kept for no longer than the time between two points. So
+ * retention may remove an entry that no point has, and the backup is right to report that gap.
+ */
+function isGapByExpiry(message: string, expiringTopic: string | null): boolean {
+  return (
+    / of (\S+)-\d+ were removed before they were archived$/.exec(message)?.[1] === expiringTopic
+  )
 }

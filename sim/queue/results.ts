@@ -4,7 +4,7 @@
  */
 import type { Prng } from '../../src/base/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { FinalError, JobQueue, QueueError } from '../../src/queue/index.ts'
+import { FinalError, JobQueue, layoutOf, QueueError } from '../../src/queue/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { hasFaults, mayJumpNodeClocks } from './profile.ts'
@@ -12,6 +12,7 @@ import type { Scene } from './scene.ts'
 
 /** A `final` job succeeds as a retried dead letter. The result of a `large` one is not kept. */
 const KINDS = ['quick', 'quick', 'slow', 'flaky', 'final', 'final', 'large'] as const
+const NAME = 'answers'
 const ANSWER_MS_MAX = 300_000
 /** A history that expires during the run. */
 const SHORT_MS = 1_000
@@ -42,6 +43,7 @@ export class Results {
     this.#machine = scene.world.machine('asker')
     this.#prng = scene.world.prng('results')
     this.#keepHistoryMs = this.#prng.pick([SHORT_MS, 3_600_000])
+    if (this.#keepHistoryMs === SHORT_MS) scene.expiringTopic = layoutOf(NAME).history
   }
 
   /**
@@ -70,7 +72,7 @@ export class Results {
     const options = { keepHistoryMs: this.#keepHistoryMs, report: () => {} }
     for (;;) {
       const client = this.#scene.clientOn(process)
-      const queue = await JobQueue.open<number>(client, 'answers', options).catch(this.#excuse)
+      const queue = await JobQueue.open<number>(client, NAME, options).catch(this.#excuse)
       if (queue !== null) return queue
       await sleep(process.io.clock, 500)
     }

@@ -23,6 +23,8 @@ export class Scene extends ClusterScene<QueueProfile> {
   isCalm = false
   /** The backlog of a seed with aimed power cuts is complete, so nobody adds jobs. */
   isFilled = false
+  /** The topic whose retention is so short that its records expire during the run. */
+  expiringTopic: string | null = null
   /** Called when the cluster has confirmed a job. */
   onConfirmed: () => void = () => {}
   /** Called when a handler is about to return or throw. */
