@@ -406,7 +406,7 @@ describe('a report of a second leader in one epoch', () => {
   const voters = [own, second, third]
   const told = (state: QuorumState, leaderId: number): Step => {
     const leaderInfo = { ...NO_LEADER, epoch: state.epoch, leaderId }
-    return run(state, { kind: 'beginEpochAnswered', leaderInfo })
+    return run(state, { kind: 'beginEpochAnswered', from: 3, leaderInfo })
   }
   const following = (leaderId: number, options: Options = {}): QuorumState => {
     const request = { epoch: 1, leaderId, voter: self, endpoints: [endpoint] }
