@@ -20,6 +20,7 @@ import { BYSTANDER, DEAD_LETTERS, SHARE_GROUP, TOPICS } from './scene.ts'
 import type { Scene } from './scene.ts'
 
 const [SET, DELETE] = [0, 1]
+const UNCLEAN = 1
 const { BROKER, GROUP } = configResourceTypes
 /** The id of the ordinary clients' group and transaction, and the name of their new topic. */
 const ORDINARY = 'ordinary'
@@ -84,6 +85,7 @@ export class Operator {
       if (nodeIds.includes(brokerId)) continue
       await this.#tell(kafka.UnregisterBrokerRequest, kafka.UnregisterBrokerResponse, { brokerId })
     }
+    await this.#replaceStrangers()
     await this.#createTopics()
   }
 
@@ -104,6 +106,35 @@ export class Operator {
     for (const [topic, value] of Object.entries({ [BYSTANDER]: 'before', [ORDINARY]: 'after' })) {
       const { values } = await readCommitted(router, { topic, partition: 0 })
       if (!values.includes(value)) throw new Violation('service', `${topic} has lost its record`)
+    }
+  }
+
+  /**
+   * A broker that exists only in the requests gets replicas of new topics like any other. Once it is
+   * gone, their partitions rightly lack a leader or enough replicas in sync: the controller cannot
+   * know that it had no records. So this moves them to the nodes. It accepts a loss only where no
+   * node is known to have all records; elsewhere the controller must find a leader by itself.
+   */
+  async #replaceStrangers(): Promise<void> {
+    const { image, nodeIds } = this.#scene
+    const isNode = (id: number): boolean => nodeIds.includes(id)
+    for (const { name, partitions } of image.topics) {
+      const moved = partitions.filter(({ replicas }) => !replicas.every(isNode))
+      if (moved.length === 0) continue
+      const targets = moved.map(({ index }) => ({ partitionIndex: index, replicas: nodeIds }))
+      await this.#tell(
+        kafka.AlterPartitionReassignmentsRequest,
+        kafka.AlterPartitionReassignmentsResponse,
+        { topics: [{ name, partitions: targets }] },
+      )
+      const lost = moved.filter(
+        ({ isr, elr, lastKnownElr }) => ![...isr, ...elr, ...lastKnownElr].some(isNode),
+      )
+      if (lost.length === 0) continue
+      await this.#tell(kafka.ElectLeadersRequest, kafka.ElectLeadersResponse, {
+        electionType: UNCLEAN,
+        topicPartitions: [{ topic: name, partitions: lost.map(({ index }) => index) }],
+      })
     }
   }
 
