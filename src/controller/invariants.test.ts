@@ -133,13 +133,15 @@ const create: Step = ({ image, context }, { a, b }) => {
   return createTopics(image, request, context).records
 }
 
-const register: Step = (world, { a, b }) => {
+const register: Step = (world, { a, b, c }) => {
   const { image, context } = world
   const brokerId = brokerOf(a)
+  // At times the same process registers again, after one of its directories has failed.
+  const same = c % 3 === 0 ? image.cluster.broker(brokerId) : undefined
   const request = {
     brokerId,
     clusterId: CLUSTER_ID,
-    incarnationId: world.newIncarnation(),
+    incarnationId: same?.incarnationId ?? world.newIncarnation(),
     listeners: [],
     features: [
       { name: 'metadata.version', minSupportedVersion: 7, maxSupportedVersion: 30 },
@@ -147,7 +149,7 @@ const register: Step = (world, { a, b }) => {
     ],
     rack: null,
     isMigratingZkBroker: false,
-    logDirs: directoriesOf(brokerId),
+    logDirs: same?.directories.slice(-1) ?? directoriesOf(brokerId),
     previousBrokerEpoch: b % 2 === 0 ? (image.cluster.broker(brokerId)?.epoch ?? -1) : -1,
   }
   return registerBroker(image, request, context, () => false).records

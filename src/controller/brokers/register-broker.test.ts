@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { applyRecords, metadataRecord } from '../../metadata/index.ts'
+import { applyRecords, directoryIds, metadataRecord } from '../../metadata/index.ts'
 import type { BrokerImage, MetadataImage } from '../../metadata/index.ts'
 import { errorName } from '../../protocol/index.ts'
 import type { BrokerRegistrationRequest } from '../../protocol/index.ts'
@@ -14,6 +14,7 @@ import {
   withElr,
   withTopic,
 } from '../images.fixture.ts'
+import { checkImage } from '../invariants.ts'
 import { registerBroker } from './register-broker.ts'
 
 type Request = RequestOf<typeof BrokerRegistrationRequest>
@@ -160,6 +161,65 @@ describe('a second process with the same id', () => {
   it('is no second process when it has the same incarnation', () => {
     const { response } = register(clusterOf(2), { incarnationId: directoryOf(101) }, inSession)
     expect(response).toEqual({ errorCode: 0, brokerEpoch: 10 })
+  })
+})
+
+describe('the same incarnation, registering again', () => {
+  const [kept, failed] = [directoryOf(1), directoryOf(21)]
+  const again = { incarnationId: directoryOf(101), logDirs: [kept] }
+  /** Each partition has the directory of broker 1, and an ISR whose first member leads. */
+  function imageOf(count: number, logDirs: string[], ...partitions: [string, number[]][]) {
+    const cluster = applyRecords(clusterOf(count), [brokerRecord(1, { logDirs })])
+    const replicas = [1, 2].slice(0, count)
+    const states = partitions.map(([directory, isr]) => {
+      const directories = [directory, directoryOf(2)].slice(0, count)
+      return { replicas, directories, isr, leader: isr[0] ?? -1 }
+    })
+    return withTopic(cluster, 'orders', TOPIC_ID, states)
+  }
+  const statesOf = (after: MetadataImage) =>
+    after.topics.byName('orders')?.partitions.map(({ leader, isr }) => [leader, isr])
+
+  it('stops leading and being in sync only in a directory that it no longer names', () => {
+    const image = imageOf(
+      2,
+      [kept, failed],
+      [failed, [1, 2]],
+      [failed, [2, 1]],
+      [failed, [1]],
+      [kept, [1, 2]],
+      [directoryIds.UNASSIGNED, [1, 2]],
+    )
+    const { records, response, after } = register(image, again)
+    expect(statesOf(after)).toEqual([
+      [2, [2]],
+      [2, [2]],
+      [-1, [1]],
+      [1, [1, 2]],
+      [1, [1, 2]],
+    ])
+    expect(response.brokerEpoch).toBe(10)
+    expect(after.cluster.broker(1)).toMatchObject({ fenced: false, directories: [kept] })
+    // The records may be split into batches at any place.
+    for (const i of records.keys()) checkImage(applyRecords(image, records.slice(0, i + 1)))
+    expect(register(after, again).records).toHaveLength(1)
+  })
+
+  it('stops leading in such a directory even as the only broker', () => {
+    const { after } = register(imageOf(1, [kept, failed], [failed, [1]], [kept, [1]]), again)
+    expect(statesOf(after)).toEqual([
+      [-1, [1]],
+      [1, [1]],
+    ])
+  })
+
+  it('stops leading with a short log when it first names its directories', () => {
+    const { MISSING_RECORDS: short, MIGRATING: unknown } = directoryIds
+    const { after } = register(imageOf(2, [], [short, [1, 2]], [unknown, [1, 2]]), again)
+    expect(statesOf(after)).toEqual([
+      [2, [2]],
+      [1, [1, 2]],
+    ])
   })
 })
 

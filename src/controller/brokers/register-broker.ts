@@ -5,6 +5,7 @@
 import { uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import {
+  directoryIds,
   LOG_DIRECTORIES_SINCE,
   METADATA_VERSION,
   metadataRecord,
@@ -36,6 +37,8 @@ type RegistrationAnswer = ResponseOf<typeof BrokerRegistrationResponse>
 /**
  * Registers a broker process. Its epoch is the offset of the record, so that it grows with every
  * incarnation; a repeated request of the same incarnation keeps epoch and fencing (KAFKA-16952).
+ * If it no longer names a directory, the replicas there leave their ISRs. No heartbeat would do that
+ * later, because those count only for registered directories.
  *
  * A new incarnation is removed from every ISR that has another member, as if the old one had been
  * fenced. After an unclean stop (its previous epoch is not the one that the log has) it may have
@@ -60,8 +63,7 @@ export function registerBroker(
     !isRestart(known, request, nodeId, isBeating(known))
   const errorCode = registrationError(image, request, clusterId, isDuplicate)
   if (errorCode !== errorCodes.NONE) return { records: [], response: { errorCode } }
-  const ended =
-    known === undefined || isSame ? [] : [...endOfIncarnation(image, broker, known, request)]
+  const ended = known === undefined ? [] : [...endOfRegistration(image, broker, known, request)]
   const brokerEpoch = isSame ? known.epoch : nextOffset + ended.length
   const registered = registrationRecord(request, brokerEpoch, isSame ? known : undefined)
   return {
@@ -114,31 +116,37 @@ export function holdsDirectories({ directories }: BrokerImage, { logDirs }: Regi
   return directories.some((id) => logDirs.includes(id))
 }
 
-function* endOfIncarnation(
+/** The changes of partitions that must precede the record that replaces a registration. */
+function* endOfRegistration(
   image: MetadataImage,
   settings: BrokerSettings,
-  { id, epoch }: BrokerImage,
-  { previousBrokerEpoch, logDirs }: Registration,
+  { id, epoch, incarnationId: knownIncarnationId }: BrokerImage,
+  { previousBrokerEpoch, logDirs, incarnationId }: Registration,
 ): Generator<MetadataRecord> {
+  const isSame = incarnationId === knownIncarnationId
   const isClean = previousBrokerEpoch === epoch
-  if (isAlone(image, id)) {
+  if (isSame || isAlone(image, id)) {
     const isLost = (partition: PartitionImage): boolean => missesDirectory(partition, id, logDirs)
     yield* partitionChanges(image, settings, id, 'left', isLost)
-    if (!isClean) yield* leaderEpochBumps(image, id, isLost)
+    if (!isSame && !isClean) yield* leaderEpochBumps(image, id, isLost)
     return
   }
   const kind = isClean || !hasElr(image) ? 'left' : 'stopped uncleanly'
   yield* partitionChanges(image, settings, id, kind)
 }
 
-/** True if the replica's directory is gone. The broker must not keep leading with an empty log. */
+/**
+ * True if the replica's directory is offline once the broker has these log dirs. The broker must not
+ * keep leading with a failed or empty log.
+ */
 function missesDirectory(
   { replicas, directories }: PartitionImage,
   brokerId: number,
   logDirs: readonly Uuid[],
 ): boolean {
   const directory = directories[replicas.indexOf(brokerId)]
-  return directory !== undefined && !logDirs.includes(directory) && !isReserved(directory)
+  if (directory === directoryIds.MIGRATING || directory === directoryIds.UNASSIGNED) return false
+  return directory !== undefined && !logDirs.includes(directory)
 }
 
 /**
