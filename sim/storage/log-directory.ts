@@ -83,6 +83,8 @@ function checkPartition(
     end = (segment.at(-1)?.lastOffset ?? base - 1) + 1
   }
   for (const name of names) {
+    // This file stays on purpose. Its suffix makes Apache Kafka remove it.
+    if (name === '00000000000000000000-highwater.gaps.deleted') continue
     if (/\.(deleted|tmp|swap|cleaned)$/.test(name)) fail(path, `${name} was left behind`)
   }
   const logStart = Number(bases[0]?.slice(0, -4) ?? 0)

@@ -16,7 +16,7 @@ import type { DirectorySync } from './flush/directory-sync.ts'
 import type { LogOffsets, PageCacheEnd } from './log-offsets.ts'
 import type { KnownAborts } from './producers/known-aborts.ts'
 import type { ProducerExpiryContext } from './producers/stale-producers.ts'
-import type { ProducerStateManager } from './producers/producers.ts'
+import type { OffsetRange, ProducerStateManager } from './producers/producers.ts'
 import type { ProducerSnapshots } from './producers/snapshots.ts'
 import type { RecentlyWrittenRange } from './read/recently-written-range.ts'
 import type { ReadHints } from './read/read-hints.ts'
@@ -301,6 +301,13 @@ export class CompactionState {
    *   older copy of the log was restored.
    */
   firstDirtyOffset: number | null
+  /**
+   * The gaps between a segment's last batch and the next segment that are no damage, ascending
+   * (damage/end-gaps.ts). Null only during the recovery of a log that has no such list.
+   */
+  endGaps: readonly OffsetRange[] | null = null
+  /** The value of `endGaps` that its file has; null if there is no file. */
+  savedEndGaps: readonly OffsetRange[] | null = null
   /** The wall-clock time when the last round ended; null if there was none since the log opened. */
   cleanedAtMs: number | null = null
   /**

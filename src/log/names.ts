@@ -1,5 +1,5 @@
 /**
- * Names of files and directories. Those that begin with `highwater.` are our own. All others are
+ * Names of files and directories. Those with `highwater.` in them are our own. All others are
  * exactly Apache Kafka's (org.apache.kafka.storage.internals.log.LogFileUtils, kafka.log.LocalLog).
  */
 
@@ -54,6 +54,13 @@ export const PROBE_FILE = 'highwater.probe'
  * have.
  */
 export const LOST_MARKER_FILE = 'highwater.lost'
+/**
+ * In a partition's directory: lists where a segment may end before the next one begins
+ * (damage/end-gaps.ts). Apache Kafka and Highwater 0.6 make such gaps without listing them. So the
+ * file has a name that both remove when they open the log
+ * (`LogLoader.removeTempFilesAndCollectSwapFiles`).
+ */
+export const END_GAPS_FILE = '00000000000000000000-highwater.gaps.deleted'
 /**
  * Written at the start of a restore from a backup. A node refuses to start on a log dir that has
  * it.

@@ -14,7 +14,7 @@ import { deleteBefore, retentionDeletedEndOf, deleteRecordsForClient } from './w
 import { LogError } from './errors.ts'
 import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
-import { whenDurable } from './flush/log-flush.ts'
+import { scheduleFullFlush, whenDurable } from './flush/log-flush.ts'
 import { activeSegment, unusableError } from './log-state.ts'
 import type { LogDirContext, LogState } from './log-state.ts'
 import type { MovePause } from './moves/relocate.ts'
@@ -23,6 +23,7 @@ import { rebuildProducerState, needsProducerStateRebuild } from './damage/rescan
 import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import type { CachedReadOptions } from './read/read-cache.ts'
+import { hasUnsavedEndGaps } from './damage/end-gaps.ts'
 import { repairDamage } from './damage/repair.ts'
 import type { FetchBatches } from './damage/replacement.ts'
 import type { RepairOutcome } from './damage/repair.ts'
@@ -126,6 +127,7 @@ export class PartitionLog {
   configure(config: LogConfig): void {
     this.#configOf = null
     this.#state.config = config
+    if (this.isUsable && hasUnsavedEndGaps(this.#state)) scheduleFullFlush(this.#state)
   }
 
   get logStart(): number {

@@ -15,5 +15,10 @@ export const lostTailTakenForAGap: Exhibit = {
       find: 'return !isContiguous ||',
       replace: 'return true ||',
     },
+    {
+      file: 'src/log/damage/end-gaps.ts',
+      find: 'if (endGaps === null || !mayHaveGapsIn(log) ||',
+      replace: 'if (true ||',
+    },
   ],
 }

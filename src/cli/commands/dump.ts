@@ -64,7 +64,7 @@ const HELP = `
 Files: segments (.log), .index, .timeindex, .txnindex, producer snapshots (.snapshot), metadata snapshots
   (.checkpoint), leader-epoch and offset checkpoints, partition.metadata, meta.properties, quorum-state,
   the commit journal (highwater.journal), highwater.contiguous, highwater.flushed, highwater.lost,
-  highwater.reserve, a restore's marker.
+  highwater.reserve, a compacted log's list of gaps, a restore's marker.
 Every CRC is checked, and every entry of an offset index against its segment. Problems are lines of their own; with
 any, the exit code is 1. With --format json every line is an object with the name of its file.
 ${examples(
@@ -124,6 +124,8 @@ function itemsOf(path: string, options: DumpOptions): Iterable<Item> {
       return dumpJournal(path)
     case 'contiguousMark':
       return [{ kind: 'mark', meaning: 'unflushed segments have no gaps between them' }]
+    case 'endGaps':
+      return [{ kind: 'mark', meaning: 'segments have no gaps between them but those listed here' }]
     case 'probe':
       return [{ kind: 'mark', meaning: 'is flushed to measure the disk' }]
     case 'reserve':

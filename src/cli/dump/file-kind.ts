@@ -16,6 +16,7 @@ export type FileKind =
   | 'json'
   | 'journal'
   | 'contiguousMark'
+  | 'endGaps'
   | 'probe'
   | 'reserve'
 
@@ -42,6 +43,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['highwater.flushed', 'json'],
   ['highwater.journal', 'journal'],
   ['highwater.contiguous', 'contiguousMark'],
+  ['00000000000000000000-highwater.gaps', 'endGaps'],
   ['highwater.probe', 'probe'],
   ['highwater.reserve', 'reserve'],
 ])

@@ -6,6 +6,7 @@ import { TimeSlice } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
+import { findLostEnd } from '../damage/end-gaps.ts'
 import { FileWindow } from '../disk/file-window.ts'
 import { runReadsAsync } from '../disk/read-steps.ts'
 import { CorruptLogError } from '../errors.ts'
@@ -49,7 +50,8 @@ export class SegmentReader {
 
   /**
    * Rejects with CorruptLogError at a corrupt batch. The cleaner must not copy such a batch: it
-   * would get a new CRC, which would hide the corruption.
+   * would get a new CRC, which would hide the corruption. The same holds for a segment that has
+   * lost its end: merged with the next one, it would look compacted.
    */
   async *chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for (const segment of segments) yield* this.#chunksOf(segment)
@@ -103,13 +105,16 @@ export class SegmentReader {
         headers.push(header)
         if (this.shouldYield(header.sizeBytes)) await this.yieldToEventLoop()
       }
-      if (problem !== undefined) {
-        // Scan the segment to record the corrupt range, which triggers its repair from another
-        // replica.
-        await runReadsAsync(checkAndReindex(this.#log, segment))
-        throw new CorruptLogError(walker.offsetEnd, walker.sizeBytes, problem)
-      }
+      if (problem !== undefined) await this.#rejectDamage(segment, walker, problem)
       yield { buffer, headers }
     }
+    const lostEnd = findLostEnd(this.#log, segment, { position: end, offsetEnd: walker.offsetEnd })
+    if (lostEnd !== null) await this.#rejectDamage(segment, walker, lostEnd.problem)
+  }
+
+  /** Scans the segment to record the corrupt range, which triggers its repair from another replica. */
+  async #rejectDamage(segment: Segment, walker: BatchWalker, problem: string): Promise<never> {
+    await runReadsAsync(checkAndReindex(this.#log, segment))
+    throw new CorruptLogError(walker.offsetEnd, walker.sizeBytes, problem)
   }
 }

@@ -93,7 +93,8 @@ export class RecordFilter {
    * Some batches are retained even without records (Kafka's RETAIN_EMPTY), because their headers
    * are needed:
    *
-   * - the last batch of a segment tells recovery which old segments a `.swap` file replaces;
+   * - the last batch of a segment tells recovery which old segments a `.swap` file replaces, and
+   *   shows that the segment has not lost its end (damage/end-gaps.ts);
    * - the first batch of a leader epoch tells a new follower where that epoch begins;
    * - the last batch of a producer tells a new follower the producer's epoch and sequence number;
    * - the batches of a producer whose state was evicted from memory let this log reload its

@@ -9,6 +9,7 @@
  */
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
+import { hasUnsavedEndGaps, saveEndGaps } from '../damage/end-gaps.ts'
 import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint, syncSegments } from '../flush/log-flush.ts'
 import { offsetEndOfSegment, captureLogVersion } from '../log-state.ts'
@@ -91,6 +92,8 @@ export class SegmentRewrite {
   async replace(oldSegments: readonly Segment[]): Promise<void> {
     const log = this.#log
     await this.#outputs.at(-1)?.finish()
+    // From the swap on, only this list can show that the disk has lost a part of the new files.
+    if (hasUnsavedEndGaps(log)) await this.#withLock('fullFlush', () => saveEndGaps(log))
     await this.#withLock('removeSegments', async () => {
       this.checkUnchanged(oldSegments)
       const newSegments: Segment[] = []

@@ -4,8 +4,10 @@
  * background check of all logs. The generators yield their file reads (`ReadSteps`), for the caller
  * to perform.
  */
+import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
+import { findLostEnd } from './end-gaps.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import { IndexVerifier } from './index-check.ts'
 import {
@@ -198,8 +200,15 @@ export function* scanAndRecordDamage(
     mayHaveGaps: mayHaveGapsIn(log),
     epochs: log.epochs,
   }
-  const damage = yield* scanForDamage(range, visit)
+  const scanned = { position: 0, offsetEnd: segment.baseOffset }
+  const damage = yield* scanForDamage(range, (header, position, buffer) => {
+    scanned.position = position + header.sizeBytes
+    scanned.offsetEnd = offsetEndOf(header)
+    visit(header, position, buffer)
+  })
   if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
+  const lostEnd = range.mayHaveGaps ? findLostEnd(log, segment, scanned) : null
+  if (lostEnd !== null) damage.push(lostEnd)
   segment.wasScannedForDamage = true
   replaceDamage(log, segment, damage)
   return true

@@ -11,6 +11,7 @@ import {
 } from '../../records/index.ts'
 import type { KnownEpochs } from '../../records/index.ts'
 import type { CorruptRange } from '../results.ts'
+import { RECORDS_MISSING_AT_END } from './end-gaps.ts'
 import type { FileWindow } from '../disk/file-window.ts'
 import { findNextBatch, scanBatches, createScanWindow } from '../segments/scan.ts'
 import type { ScanRange, BatchVisitor, BatchCallback } from '../segments/scan.ts'
@@ -26,9 +27,9 @@ export interface DamageScanRange {
   /** The offset after the last record that the range should hold. */
   readonly offsetEnd: number
   /**
-   * The log is compacted, so offsets may be missing at the end of the range too. An offset gap
-   * between batches is accepted in any log, provided that the batch after the gap does not overlap
-   * its successor.
+   * The log is compacted, so the caller must judge offsets that are missing at the end of the range
+   * (end-gaps.ts). An offset gap between batches is accepted in any log, provided that the batch
+   * after the gap does not overlap its successor.
    */
   readonly mayHaveGaps: boolean
   /** If absent, the scan does not compare leader epochs. */
@@ -71,7 +72,7 @@ export function* scanForDamage(
     remaining = yield* skipBadBatch({ ...wholeRange, from: position, offsetMin: offset }, window)
   }
   if (offset < range.offsetEnd && !range.mayHaveGaps) {
-    pendingDamage ??= { position: range.end, problem: 'records are missing at the end' }
+    pendingDamage ??= { position: range.end, problem: RECORDS_MISSING_AT_END }
   }
   endDamage(range.end, Math.max(range.offsetEnd, offset))
   return damage

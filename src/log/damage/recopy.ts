@@ -8,11 +8,13 @@
  * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
  * supply usable batches.
  */
+import { INT32_MAX } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'
 import {
   baseOffsetAt,
   BatchWalker,
   buildBatch,
+  lastOffsetOf,
   offsetEndOf,
   readBatchHeader,
 } from '../../records/index.ts'
@@ -26,6 +28,7 @@ import type { LogState } from '../log-state.ts'
 import type { CorruptRange } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 import { rollTo, segmentsBelow } from '../write/roll.ts'
+import { addEndGap, dropEndGaps, hasUnsavedEndGaps } from './end-gaps.ts'
 import { REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
@@ -46,6 +49,8 @@ export async function fetchRangeIfSameSize(
 ): Promise<Buffer | null> {
   const parts: Buffer[] = []
   let remainingBytes = damage.positionEnd - damage.position
+  // Of a segment that has lost its end, not even the size is known.
+  if (remainingBytes === 0) return null
   if (remainingBytes > IN_PLACE_BYTES_MAX || damage.offset < log.offsets.logStart) return null
   for await (const { buffer, headers } of fetchRange(log, damage.offset, damage.offsetEnd, fetch)) {
     remainingBytes -= buffer.length
@@ -66,9 +71,14 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
     let copiedEndOffset = (oldSegments[0] as Segment).baseOffset
     let output = await rewrite.addSegment(copiedEndOffset)
     let sizeBytes = 0
+    const oldEndGaps = new Set(log.compaction.endGaps)
     const add = async (buffer: Buffer, header: BatchHeader): Promise<void> => {
-      if (!output.canAppend(header, config.segmentBytes))
-        output = await rewrite.addSegment(header.baseOffset)
+      if (!output.canAppend(header, config.segmentBytes)) {
+        // As in an append, a gap lies inside the new segment unless its offsets would overflow.
+        const overflows = lastOffsetOf(header) - copiedEndOffset > INT32_MAX
+        if (overflows) addEndGap(log, { offset: copiedEndOffset, offsetEnd: header.baseOffset })
+        output = await rewrite.addSegment(overflows ? header.baseOffset : copiedEndOffset)
+      }
       output.add(buffer, header)
       copiedEndOffset = offsetEndOf(header)
     }
@@ -89,6 +99,8 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
     // tells recovery to accept offset gaps, and 0 makes the cleaner start from the beginning.
     await rewrite.saveFirstDirtyOffset(0)
     await rewrite.replace(oldSegments)
+    dropEndGaps(log, (gap) => oldEndGaps.has(gap) && gap.offsetEnd <= offsetEnd)
+    if (hasUnsavedEndGaps(log)) scheduleFullFlush(log)
     return sizeBytes
   })
 }

@@ -5,6 +5,7 @@
 import { DiskError, nextTurn } from '../../io/index.ts'
 import type { AsyncDisk, Clock } from '../../io/index.ts'
 import {
+  END_GAPS_FILE,
   LEADER_EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   offsetsOfFileNames,
@@ -54,6 +55,7 @@ async function isBlank(dir: ParentDir, path: string): Promise<boolean> {
 }
 
 function isFileOfLog(name: string): boolean {
+  if (name.startsWith(END_GAPS_FILE)) return true
   if (OFFSET_DIGITS.test(name))
     return [...SEGMENT_SUFFIXES, SNAPSHOT_SUFFIX].includes(name.replace(OFFSET_DIGITS, ''))
   return [PARTITION_METADATA, LEADER_EPOCH_CHECKPOINT_FILE].includes(name.replace(/\.tmp$/, ''))

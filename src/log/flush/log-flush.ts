@@ -9,6 +9,7 @@
  *
  * A "sealed" segment is any segment but the active one.
  */
+import { hasUnsavedEndGaps, saveEndGaps } from '../damage/end-gaps.ts'
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf, segmentsToSync } from '../sealed-segments.ts'
@@ -71,7 +72,8 @@ export async function flushForClose(log: LogState): Promise<void> {
     writePendingIndexEntries(log)
     const isFlushed =
       flushState.bytesSinceFullFlush === 0 && log.offsets.durableEnd === log.offsets.logEnd
-    if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable) await runFullFlush(log)
+    const hasStaleFile = log.epochFile.isStale || hasUnsavedEndGaps(log)
+    if (!isFlushed || hasStaleFile || !log.directorySync.isDurable) await runFullFlush(log)
     const active = activeSegment(log)
     // Otherwise a power cut could bring truncated batches back into a log that counts as clean.
     if (flushState.followsCrash && active.onDisk && !active.durability.isLengthSynced)
@@ -195,6 +197,7 @@ async function runFullFlush(log: LogState): Promise<void> {
   }
   writePendingIndexEntries(log)
   await saveEpochs(log)
+  if (hasUnsavedEndGaps(log)) await saveEndGaps(log)
   await syncRecords(log)
   await syncIndexes(log)
   await env.health.awaitOrTakeOffline(log.snapshots.sync())

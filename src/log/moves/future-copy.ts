@@ -17,9 +17,10 @@ import type { LogDir } from '../dirs/log-dir.ts'
 import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { LogFile } from '../disk/log-file.ts'
 import { LogError } from '../errors.ts'
-import { checkUsable, offsetEndOfSegment } from '../log-state.ts'
+import { checkUsable, mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import {
+  END_GAPS_FILE,
   LEADER_EPOCH_CHECKPOINT_FILE,
   offsetFileName,
   PARTITION_METADATA,
@@ -137,12 +138,13 @@ export class FutureCopy {
   }
 
   /**
-   * Copies `leader-epoch-checkpoint`, and fsyncs the directory. Call it after the last pass, when
-   * the source log is fully flushed.
+   * Copies `leader-epoch-checkpoint` and the list of end gaps, and fsyncs the directory. Call it
+   * after the last pass, when the source log is fully flushed.
    */
   async finish(): Promise<void> {
     const { disk, health } = this.#target
     await this.#copySmallFile(LEADER_EPOCH_CHECKPOINT_FILE)
+    if (mayHaveGapsIn(this.#log)) await this.#copySmallFile(END_GAPS_FILE)
     await health.awaitOrTakeOffline(disk.syncDirectory(this.path))
   }
 

@@ -15,6 +15,7 @@ import {
   segmentAt,
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { findLostEnd } from '../damage/end-gaps.ts'
 import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -93,10 +94,16 @@ export function* visitBatchesInRange(
     offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
     mayHaveGaps: mayHaveGapsIn(log),
   }
-  const { damage: corruptRanges } = yield* scanFlushedBatches(range, (header, position, buffer) => {
+  const scan = yield* scanFlushedBatches(range, (header, position, buffer) => {
     if (header.baseOffset >= offset) visit(header, position, buffer)
   })
-  return corruptRanges.filter((corruptRange) => corruptRange.offsetEnd > offset)
+  const corruptRanges = scan.damage.filter((corruptRange) => corruptRange.offsetEnd > offset)
+  const lostEnd = findLostEnd(log, segment, {
+    ...scan,
+    offsetEnd: Math.max(scan.offsetEnd, offset),
+  })
+  if (lostEnd !== null && lostEnd.offset < offsetEnd) corruptRanges.push(lostEnd)
+  return corruptRanges
 }
 
 /**

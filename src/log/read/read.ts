@@ -253,25 +253,24 @@ function* startFromIndex(
   inPageCache: boolean,
 ): ReadSteps<ReadStart | null> {
   for (;;) {
-    const first = segmentAt(log, offset)
-    let segment = first
+    let segment = segmentAt(log, offset)
     let batch: BatchLocation | null = null
+    const searched: Segment[] = []
     while (segment !== null) {
+      searched.push(segment)
       // With an offset below the segment, the search would pass over damage at its start.
       batch = yield* locateBatch(log, segment, Math.max(offset, segment.baseOffset), inPageCache)
       if (batch !== null) break
       // Compaction leaves gaps at the end of a segment.
       segment = segmentAfter(log, segment)
     }
-    if (segment === null || batch === null) return null
-    const isGap = batch.baseOffset > offset
-    // A gap in the offsets may come from a corrupt base offset, which the CRC does not cover. So
-    // accept a gap only after the segments around it were scanned for damage.
+    const isGap = batch === null || batch.baseOffset > offset
+    // A gap in the offsets may come from a corrupt base offset, which the CRC does not cover, or from
+    // a segment that has lost its end. So accept a gap only after its segments were scanned for damage.
     const unscanned =
-      isGap && !inPageCache
-        ? [first, segment].find((candidate) => candidate?.wasScannedForDamage === false)
-        : null
+      isGap && !inPageCache ? searched.find((candidate) => !candidate.wasScannedForDamage) : null
     if (!unscanned || unscanned.isRemoved || !(yield* checkAndReindex(log, unscanned))) {
+      if (segment === null || batch === null) return null
       const { position, previousEnd, sizeBytes } = batch
       return { segment, position, previousEnd, sizeBytes }
     }

@@ -7,6 +7,7 @@ import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
+import { findEndGaps, hasUnsavedEndGaps, readEndGaps } from '../damage/end-gaps.ts'
 import { hasContiguousMarker } from '../dirs/markers.ts'
 import { runReadsAsync, runReadsThrottled } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
@@ -102,9 +103,14 @@ export interface LoadedLog {
  */
 export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const { env, path } = request
-  const log = initialState(request, await readPartitionDir(env, path))
+  const files = await readPartitionDir(env, path)
+  const log = initialState(request, files)
   try {
+    const { compaction } = log
+    if (files.hasEndGapsFile)
+      compaction.endGaps = compaction.savedEndGaps = readEndGaps(env.disk, path)
     const { outcome, damagedSegments, endsInDamage } = await recoverRecords(log, request)
+    compaction.endGaps ??= await runReadsAsync(findEndGaps(log))
     invalidateSealedSegmentCache(log)
     await reconcileDerivedState(log, request, outcome)
     assertRecovered(log)
@@ -202,7 +208,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     recoveryPoint,
     // The metadata log needs no checkpoint: its recovery point is always 0, which is exact.
     hasRecoveryPointCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPointCheckpoint,
-    isContiguous: !isClean && hasValidContiguousMarker(log),
+    isContiguous: log.compaction.endGaps !== null || (!isClean && hasValidContiguousMarker(log)),
     quarantineDir,
     beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
     leaderEpochMax: request.leaderEpochMax ?? Infinity,
@@ -374,7 +380,8 @@ async function registerWithLogDir(log: LogState): Promise<void> {
   if (
     log.offsets.recoveryPoint === log.offsets.logEnd &&
     flushState.bytesSinceFullFlush === 0 &&
-    !log.epochFile.isStale
+    !log.epochFile.isStale &&
+    !hasUnsavedEndGaps(log)
   )
     return
   // Schedule a flush that advances the recovery point. Otherwise a process that crashes again and

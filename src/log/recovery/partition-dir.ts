@@ -9,6 +9,7 @@ import type { LogDirContext } from '../log-state.ts'
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
+  END_GAPS_FILE,
   LEADER_EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   LOST_MARKER_FILE,
@@ -25,7 +26,9 @@ import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */
 const TEMP_FILE_NAMES = new Set(
-  [LEADER_EPOCH_CHECKPOINT_FILE, LOST_MARKER_FILE, PARTITION_METADATA].map((name) => `${name}.tmp`),
+  [END_GAPS_FILE, LEADER_EPOCH_CHECKPOINT_FILE, LOST_MARKER_FILE, PARTITION_METADATA].map(
+    (name) => `${name}.tmp`,
+  ),
 )
 
 export interface PartitionFiles {
@@ -33,6 +36,7 @@ export interface PartitionFiles {
   readonly baseOffsets: readonly number[]
   /** Offsets of the producer snapshots. */
   readonly snapshots: readonly number[]
+  readonly hasEndGapsFile: boolean
 }
 
 /**
@@ -70,7 +74,8 @@ export async function readPartitionDir(
         await disk.removeAsync(`${path}/${offsetFileName(offset, suffix)}`)
     }
   }
-  return { baseOffsets, snapshots: offsetsOfFileNames(names, SNAPSHOT_SUFFIX) }
+  const snapshots = offsetsOfFileNames(names, SNAPSHOT_SUFFIX)
+  return { baseOffsets, snapshots, hasEndGapsFile: names.includes(END_GAPS_FILE) }
 }
 
 function namesIn(disk: AsyncDisk, path: string): string[] {
@@ -82,7 +87,7 @@ function namesIn(disk: AsyncDisk, path: string): string[] {
 
 /** Matches only a log's own files, and not a user's `notes.tmp`. */
 function isLeftover(name: string): boolean {
-  const belongsToLog = /^\d{20}[.-]/.test(name)
+  const belongsToLog = /^\d{20}[.-]/.test(name) && name !== END_GAPS_FILE
   const isTemporary = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
     name.endsWith(suffix),
   )

@@ -471,7 +471,7 @@ describe('recovery of files that Apache Kafka may leave', () => {
     expect(baseOffsets(await readAll(again))).toEqual([0, 15, 18, 21, 24, 27, 30, 33])
     expect(again.logEnd).toBe(36)
     expect(
-      realDisk.list(`${path}/t-0`).filter(({ name }) => /swap|cleaned|deleted/.test(name)),
+      realDisk.list(`${path}/t-0`).filter(({ name }) => /swap|cleaned|log\.deleted/.test(name)),
     ).toEqual([])
   })
 

@@ -23,6 +23,7 @@ import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { CorruptRange } from '../results.ts'
+import { addEndGap, findLostEnd, listsEndGap } from '../damage/end-gaps.ts'
 import { canContinueIndexes } from './check-indexes.ts'
 import { scanFlushedBatches } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
@@ -67,7 +68,7 @@ export interface RecoveryInput {
   readonly hasRecoveryPointCheckpoint: boolean
   /**
    * True if each unflushed segment is known to have begun where the previous segment ended, even in
-   * a compacted log.
+   * a compacted log, apart from the gaps that the log lists.
    */
   readonly isContiguous: boolean
   /**
@@ -176,6 +177,7 @@ class Recovery {
         first = 0
         offsetEnd = segment.baseOffset
       }
+      if (index > first) this.#judgeEndGap(log.segments[index - 1] as Segment, offsetEnd)
       this.endsInDamage = false
       offsetEnd = yield* this.#recoverSegment(segment)
     }
@@ -225,12 +227,28 @@ class Recovery {
    * the topic may have been compacted in the past.
    */
   #continuesPrevious(segment: Segment, offsetEnd: number): boolean {
-    const { hasRecoveryPointCheckpoint, isContiguous, recoveryPoint } = this.#input
+    const { hasRecoveryPointCheckpoint, isContiguous } = this.#input
     const gap = segment.baseOffset - offsetEnd
     if (gap <= 0 || !hasRecoveryPointCheckpoint) return gap >= 0
     if (!mayHaveGapsIn(this.#log)) return false
-    const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.firstDirtyOffset ?? 0)
-    return !isContiguous || segment.baseOffset <= flushedEnd || gap >= OFFSET_OVERFLOW_GAP
+    const endGaps = this.#log.compaction.endGaps ?? []
+    if (listsEndGap(endGaps, { offset: offsetEnd, offsetEnd: segment.baseOffset })) return true
+    return !isContiguous || segment.baseOffset <= this.#flushedEnd || gap >= OFFSET_OVERFLOW_GAP
+  }
+
+  get #flushedEnd(): number {
+    return Math.max(this.#input.recoveryPoint, this.#log.compaction.firstDirtyOffset ?? 0)
+  }
+
+  /** Reports a sealed segment that stays although it has lost its batches from `offsetEnd` on. */
+  #judgeEndGap(segment: Segment, offsetEnd: number): void {
+    const lost = findLostEnd(this.#log, segment, { position: segment.sizeBytes, offsetEnd })
+    if (lost === null) return
+    // Only the full flush after an overflow lists its gap.
+    const isOverflow =
+      lost.offsetEnd > this.#flushedEnd && lost.offsetEnd - lost.offset >= OFFSET_OVERFLOW_GAP
+    if (isOverflow) addEndGap(this.#log, lost)
+    else this.#reportDamage(segment, [lost])
   }
 
   #removeSegmentsFrom(index: number, offsetEnd: number, reason: string): void {
@@ -285,10 +303,12 @@ class Recovery {
       if (next === undefined || next.baseOffset <= replayFromOffset) continue
       const from = yield* positionOfOffset(log, segment, replayFromOffset)
       const range = this.#flushedRange(segment, from, end, next.baseOffset)
-      const { damage } = yield* scanFlushedBatches(range, (header, _, buffer) => {
+      const scan = yield* scanFlushedBatches(range, (header, _, buffer) => {
         this.#applyBatch(header, buffer)
       })
-      this.#reportDamage(segment, damage)
+      this.#reportDamage(segment, scan.damage)
+      if (scan.position === end)
+        this.#judgeEndGap(segment, Math.max(scan.offsetEnd, replayFromOffset))
     }
   }
 
@@ -374,7 +394,7 @@ class Recovery {
     const { position, offsetEnd } = flushed
     // If the last segment ends below the recovery point at a batch boundary, an older copy of the
     // log was restored, which is not damage. If an inactive segment ends that early, it has lost
-    // records, unless compaction or retention has removed them.
+    // records, unless retention has removed them. In a compacted log, `#judgeEndGap` decides.
     const isInactive = segmentAfter(this.#log, segment) !== null
     const endsBelowRecoveryPoint =
       offsetEnd < recoveryPoint && this.#log.offsets.logStart < recoveryPoint

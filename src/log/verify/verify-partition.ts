@@ -5,6 +5,7 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
+import { listsEndGap, readEndGaps, RECORDS_MISSING_AT_END } from '../damage/end-gaps.ts'
 import { TxnIndexCheck } from '../damage/txn-check.ts'
 import { decodeEpochCheckpoint, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochCache } from '../epochs/leader-epochs.ts'
@@ -22,6 +23,7 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { decodeSnapshot } from '../producers/producer-snapshot.ts'
 import { affectsTransactions } from '../producers/producers.ts'
+import type { OffsetRange } from '../producers/producers.ts'
 import type { VerifyFinding, VerifyTotals } from './verify-segment.ts'
 import { verifySegment } from './verify-segment.ts'
 
@@ -95,8 +97,25 @@ export async function* verifyPartition(
     if (verified === null) continue
     yield* verified.findings
     logEnd = Math.max(verified.offsetEnd, baseOffset)
+    const gap = { offset: logEnd, offsetEnd: segment.nextBaseOffset ?? logEnd }
+    const wasFlushed = gap.offset < segment.recoveryPoint && gap.offsetEnd > (offsets.logStart ?? 0)
+    if (isWhole && wasFlushed && isLostEnd(disk, dir, baseOffset, gap)) {
+      const file = `${dir}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
+      yield { severity: 'damage', file, message: RECORDS_MISSING_AT_END, ...gap }
+    }
   }
   yield* verifyCheckpointedOffsets(dir, offsets, baseOffsets[0] ?? 0, logEnd)
+}
+
+/** True if the log's list shows that the gap after this segment is no work of a cleaner. */
+function isLostEnd(disk: Disk, dir: string, baseOffset: number, gap: OffsetRange): boolean {
+  if (gap.offset >= gap.offsetEnd) return false
+  const endGaps = readEndGaps(disk, dir)
+  if (endGaps === null || listsEndGap(endGaps, gap)) return false
+  // A running node may have replaced segments since the listing, or may be doing so.
+  const names = disk.list(dir).map(({ name }) => name)
+  const next = offsetsOfFileNames(names, LOG_SUFFIX).find((offset) => offset > baseOffset)
+  return next === gap.offsetEnd && !names.some((name) => name.endsWith(SWAP_SUFFIX))
 }
 
 /** Returns null if a running node has compacted or deleted the file since the listing. */

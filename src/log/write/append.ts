@@ -12,6 +12,7 @@ import {
   stampBatch,
 } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
+import { addEndGap } from '../damage/end-gaps.ts'
 import { LogError } from '../errors.ts'
 import { activeSegment, producerExpiryContextOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -325,7 +326,10 @@ function prepareSegmentFor(log: LogState, nowMs: number, incoming: IncomingBatch
       const overflowsRelativeOffset = incoming.lastOffset - log.offsets.logEnd > INT32_MAX
       segment = rollTo(log, overflowsRelativeOffset ? incoming.baseOffset : log.offsets.logEnd)
       // Skip the gap now, or a failed write would leave the log ending before its active segment.
-      if (overflowsRelativeOffset) advanceLogEnd(log, incoming.baseOffset, incoming.baseOffset)
+      if (overflowsRelativeOffset) {
+        addEndGap(log, { offset: log.offsets.logEnd, offsetEnd: incoming.baseOffset })
+        advanceLogEnd(log, incoming.baseOffset, incoming.baseOffset)
+      }
     }
     if (incoming.baseOffset < Math.max(log.offsets.logEnd, segment.baseOffset)) {
       throw log.offsets.failAssertion(

@@ -10,6 +10,7 @@ import { findLogEndAfterTruncation, planSegmentTruncation } from './truncate-seg
 import type { SegmentTruncation } from './truncate-segment.ts'
 import { checkpointLogStart } from './log-start.ts'
 import { corruptRangeAt } from '../damage/damage.ts'
+import { dropEndGaps } from '../damage/end-gaps.ts'
 import { LogError } from '../errors.ts'
 import { lowerCleanerCheckpoint, saveEpochs } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, segmentAt, unsyncedBytesOf } from '../log-state.ts'
@@ -274,6 +275,7 @@ function truncateDerivedState(log: LogState, offset: number): void {
   log.pageCacheEnd.recordTruncation(offset)
   log.epochs.truncateFromEnd(offset)
   log.snapshots.remove((snapshot) => snapshot > offset)
+  dropEndGaps(log, (gap) => gap.offset >= offset)
 }
 
 /**
