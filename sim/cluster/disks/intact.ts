@@ -30,6 +30,12 @@ export function isEveryCopyIntact({ nodes }: Pick<Cluster, 'nodes'>): boolean {
   })
 }
 
+/** True if a running node knows of damage that it has not repaired yet. */
+export function isAnyLogDamaged({ nodes }: Pick<Cluster, 'nodes'>): boolean {
+  const logs = nodes.flatMap(({ running }) => [...(running?.parts.logs.opened() ?? [])])
+  return logs.some((log) => log.isUsable && log.damage.length > 0)
+}
+
 /** True if the voters have the same metadata log, so that one of them can lose its end. */
 export function doVotersAgree(voters: readonly RunningNode[]): boolean {
   return new Set(voters.map(({ parts }) => parts.quorum.nextOffset)).size === 1

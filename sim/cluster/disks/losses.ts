@@ -25,7 +25,7 @@ import type { Nemesis } from '../nemesis.ts'
 import { LOG_DIR } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'
 import type { ClusterScene } from '../scene.ts'
-import { doVotersAgree, isEveryCopyIntact } from './intact.ts'
+import { doVotersAgree, isAnyLogDamaged, isEveryCopyIntact } from './intact.ts'
 
 type LossKind = 'rollback' | 'dropped flushes' | 'older folder' | 'lost folder'
 /** Takes the records from a stopped node. */
@@ -84,6 +84,10 @@ export class DiskLosses {
     }
     this.#nemesis.rest()
     await this.#becomeWhole()
+    // The comparison after the last loss leaves out the compacted topics, whose replicas differ.
+    for (let ms = 0; ms < REPAIR_MS_MAX && isAnyLogDamaged(this.#cluster); ms += 500) {
+      await this.#client.sleep(500)
+    }
     const folders = victims.map((node) => this.#folderOf(node))
     if (kind === 'dropped flushes') {
       for (const { machine } of victims) machine.volume.liesAboutSyncs = this.#prng.pick(DROPPED)

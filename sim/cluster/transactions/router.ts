@@ -3,6 +3,7 @@ import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/metadata/index.ts'
 import {
   errorCodes,
+  FetchRequest,
   FindCoordinatorRequest,
   FindCoordinatorResponse,
   MetadataRequest,
@@ -54,6 +55,11 @@ export class Router {
   unansweredCount = 0
   /** How many requests were sent again. The earlier try may have had its effect, or have it later. */
   retryCount = 0
+  /**
+   * Set it if disks lose flushed records. A node rightly answers CORRUPT_MESSAGE for those until it
+   * has repaired them, so a fetch is sent again. One that never succeeds still fails the seed.
+   */
+  awaitsRepairs = false
   readonly #nodeIds: readonly number[]
   readonly #leaders = new Map<string, Leadership & { readonly topicId: string }>()
   #turn = 0
@@ -77,7 +83,7 @@ export class Router {
       const target = call.to === null ? 'any node' : `${call.to.topic}-${call.to.partition}`
       const outcome = `${call.api[0].name} for ${target} gets ${result?.errorCode ?? 'no answer'}`
       world.note(`${name}: ${outcome}`)
-      if (result && !isTrouble(result.errorCode) && !RETRIABLE.has(result.errorCode)) return result
+      if (result && !this.#isRetriable(call.api[0].name, result.errorCode)) return result
       if (world.nowMs > endMs) throw new Violation('liveness', outcome)
       this.retryCount += 1
       await this.client.sleep(pauseMs)
@@ -110,6 +116,11 @@ export class Router {
         if (found.leaderEpoch >= epochMin) this.#leaders.set(key, { ...found, topicId })
       }
     }
+  }
+
+  #isRetriable(request: string, errorCode: number): boolean {
+    const isDamage = request === FetchRequest.name && errorCode === errorCodes.CORRUPT_MESSAGE
+    return isTrouble(errorCode) || RETRIABLE.has(errorCode) || (isDamage && this.awaitsRepairs)
   }
 
   async #sendOnce<Q, A, R>(call: Call<Q, A, R>): Promise<R | undefined> {

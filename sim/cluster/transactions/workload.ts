@@ -60,6 +60,7 @@ export class TransactionWorkload {
       return new Router(client, nodeIds)
     }
     this.#reader = routerOf('reader')
+    this.#reader.awaitsRepairs = profile.diskLosses !== undefined
     this.#pipeline = new Pipeline(routerOf('pipeline'), this.ledger, world.prng('pipeline'), FIRST)
     this.witness = new OffsetWitness(routerOf('witness'), nodeIds)
     const shared = {
