@@ -137,6 +137,22 @@ test(
   }),
 )
 
+test(
+  'records that follow a truncation to a lost end survive a crash',
+  withRig({}, async (rig) => {
+    await fill(rig)
+    keepBatches(rig, 2, 1)
+    await rig.start()
+    expect(await scrubbedDamage(rig)).toEqual([[3, 4]])
+    await rig.log.truncateTo(4)
+    rig.append([keyed('g=1')], 0)
+    await rig.log.flush()
+    rig.machine.powerCut()
+    await rig.start()
+    expect([rig.log.logEnd, await scrubbedDamage(rig)]).toEqual([5, [[3, 4]]])
+  }),
+)
+
 describe('the gaps that Apache Kafka or an earlier release has left', () => {
   /** As their cleaner would, after they have removed the list. Offsets 1 to 3 are gone. */
   async function adopt(rig: Rig): Promise<void> {

@@ -58,9 +58,10 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
   // scan would stop at the damage, and the truncation would remove the valid batches after it.
   if (scan.problem !== null) yield* checkAndReindex(log, segment)
   // In a compacted log a gap may precede the truncation point, so the log ends where the last kept
-  // batch ends.
+  // batch ends. Records that the segment is known to have lost are no gap, and keep their offsets.
   const isScanOffsetEndValid = scan.problem === null && (range.from < range.end || range.end === 0)
-  const end = isScanOffsetEndValid && mayHaveGapsIn(log) ? scan.offsetEnd : firstRemoved?.baseOffset
+  const mayFollowGap = mayHaveGapsIn(log) && corruptRangeAt(segment, offset - 1) === null
+  const end = isScanOffsetEndValid && mayFollowGap ? scan.offsetEnd : firstRemoved?.baseOffset
   return Math.min(end ?? offset, offset)
 }
 
