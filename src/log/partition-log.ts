@@ -127,7 +127,13 @@ export class PartitionLog {
   configure(config: LogConfig): void {
     this.#configOf = null
     this.#state.config = config
-    if (this.isUsable && hasUnsavedEndGaps(this.#state)) scheduleFullFlush(this.#state)
+    this.#saveEndGapsSoon()
+  }
+
+  /** Not during the pause of a move, when the log's directory may have another name. */
+  #saveEndGapsSoon(): void {
+    if (this.#movePause === null && this.isUsable && hasUnsavedEndGaps(this.#state))
+      scheduleFullFlush(this.#state)
   }
 
   get logStart(): number {
@@ -540,6 +546,7 @@ export class PartitionLog {
     const pause = this.#movePause
     this.#movePause = null
     pause?.end()
+    this.#saveEndGapsSoon()
     // The move has closed the old files, which aborted any running repair or producer state
     // rebuild. Start them again.
     if (pause?.isRenaming !== true || !this.isUsable) return

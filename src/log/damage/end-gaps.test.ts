@@ -4,7 +4,7 @@ import { present } from '../../base/index.ts'
 import { inTransaction, keyed, Rig, withRig } from '../compaction/cleaned-log.fixture.ts'
 import { marker } from '../logs.fixture.ts'
 import { scrub } from '../maintenance.ts'
-import { CONFIG, Scene } from '../moves/moving.fixture.ts'
+import { CONFIG, Scene, withScene } from '../moves/moving.fixture.ts'
 import { END_GAPS_FILE, offsetFileName } from '../names.ts'
 import { verifyLogDir } from '../verify/verify-log-dir.ts'
 
@@ -267,13 +267,34 @@ test(
   }),
 )
 
-test('the list moves to another log dir with its log', () => {
-  const scene = new Scene()
-  const config = { ...CONFIG, cleanupCompact: true }
-  return scene.run(async () => {
-    await scene.start({ configOf: () => config })
-    scene.append(await scene.log(config), 9)
-    await scene.move('/b')
-    expect(scene.disk.exists(`/b/t-0/${END_GAPS_FILE}`)).toBe(true)
+describe('in a move to another log dir', () => {
+  const COMPACTED = { ...CONFIG, cleanupCompact: true }
+  const MOVED_LIST = `/b/t-0/${END_GAPS_FILE}`
+
+  test.each([true, false])('the list follows its log (still compacted: %s)', (cleanupCompact) => {
+    const scene = new Scene()
+    return scene.run(async () => {
+      await scene.start({ configOf: () => COMPACTED })
+      const log = await scene.log(COMPACTED)
+      scene.append(log, 9)
+      await scene.until(() => scene.disk.exists(`/a/t-0/${END_GAPS_FILE}`))
+      log.configure({ ...CONFIG, cleanupCompact })
+      await scene.move('/b')
+      expect(scene.disk.exists(MOVED_LIST)).toBe(true)
+    })
   })
+
+  test(
+    'a log that becomes compacted gets its list only after the renames',
+    withScene(async (scene, log, volume) => {
+      const effect = { kind: 'delay', delayMs: 2000 } as const
+      volume.inject({ operations: ['rename'], path: /-future$/, effect })
+      const moved = scene.move('/b')
+      await scene.until(() => log.logDir === '/b')
+      log.configure(COMPACTED)
+      await moved
+      await scene.until(() => scene.disk.exists(MOVED_LIST))
+      expect(scene.manager.dirs.map(({ failure }) => failure)).toEqual([null, null])
+    }),
+  )
 })

@@ -144,7 +144,9 @@ export class FutureCopy {
   async finish(): Promise<void> {
     const { disk, health } = this.#target
     await this.#copySmallFile(LEADER_EPOCH_CHECKPOINT_FILE)
-    if (mayHaveGapsIn(this.#log)) await this.#copySmallFile(END_GAPS_FILE)
+    // A log that is no longer compacted may still have its list.
+    if (mayHaveGapsIn(this.#log) || this.#log.compaction.savedEndGaps !== null)
+      await this.#copySmallFile(END_GAPS_FILE)
     await health.awaitOrTakeOffline(disk.syncDirectory(this.path))
   }
 
