@@ -2,7 +2,7 @@
  * One log directory, served in turn by Apache Kafka and Highwater: each opens what the other wrote, serves it,
  * continues it, and hands it back, after clean stops and after kill -9.
  */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'vitest'
 
@@ -28,6 +28,7 @@ import {
 } from './workload.ts'
 
 const prefix = 'exchange'
+const END_GAPS = `${prefix}-compacted-0/00000000000000000000-highwater.gaps.deleted`
 
 /** How each turn ends. Apache Kafka has the first turn. */
 const ENDINGS: ReadonlyArray<'stop' | 'kill'> = isLong
@@ -57,6 +58,9 @@ test('both brokers serve and continue one directory in turn', { tags: 'long' }, 
         expectEqual('topic configs that Apache Kafka describes in another way', differing, [])
       }
       await broker[ending]()
+      // Apache Kafka must remove the list, which its cleaner would outdate.
+      const hasList = existsSync(join(apache.logDir, END_GAPS))
+      expectEqual('the list of end gaps exists', hasList, !testsApache && broker === peer)
     })
   }
   await step('DumpLogSegments reads every file that both have written', async () => {

@@ -13,7 +13,9 @@ export async function createTopics(tools: Tools, prefix: string): Promise<void> 
   for (const codec of codecs) await tools.createTopic(`${prefix}-${codec}`, 2, SMALL_SEGMENTS)
   const gzip = { ...SMALL_SEGMENTS, 'compression.type': 'gzip' }
   await tools.createTopic(`${prefix}-recompressed`, 1, gzip)
-  await tools.createTopic(`${prefix}-compacted`, 1, { 'cleanup.policy': 'compact' })
+  // Each round begins a segment. No cleaner may change what the next broker has to serve.
+  const uncleaned = { 'segment.ms': '1000', 'min.compaction.lag.ms': '86400000' }
+  await tools.createTopic(`${prefix}-compacted`, 1, { 'cleanup.policy': 'compact', ...uncleaned })
   const appendTime = { 'message.timestamp.type': 'LogAppendTime' }
   await tools.createTopic(`${prefix}-append-time`, 1, appendTime)
 }
