@@ -1,4 +1,9 @@
-/** The registers of `replicated-log.ts`, in a state machine or in a store. */
+/**
+ * The registers of `replicated-log.ts`, in a state machine or in a store. As a program, it checks a
+ * store's bookings:
+ *
+ *     node test/soak/replicated-log-registers.ts BROKERS LOG
+ */
 import { deepStrictEqual } from 'node:assert/strict'
 
 import { LogError, openStateMachine, openStore } from '../../src/replicated/package/index.ts'
@@ -77,7 +82,7 @@ function openRegisters(brokers: string, log: string) {
 }
 
 /** Handles what is left, and throws unless each write was booked once. Returns what to say. */
-export async function checkBookings(brokers: string, log: string): Promise<string> {
+async function checkBookings(brokers: string, log: string): Promise<string> {
   await using store = await eventually(
     'the store to open',
     () => openRegisters(brokers, log),
@@ -123,4 +128,9 @@ async function inStore({ brokers, log }: RegisterOptions): Promise<Registers> {
     },
     close: () => store.close(),
   }
+}
+
+if (import.meta.main) {
+  const [brokers = '', log = ''] = process.argv.slice(2)
+  console.log(await checkBookings(brokers, log))
 }

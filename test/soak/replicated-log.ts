@@ -18,12 +18,11 @@ import { present } from '../../src/base/index.ts'
 import { installPorcupine } from '../clients/install.ts'
 import { describeError, eventually } from '../harness/eventually.ts'
 import { required } from '../harness/install.ts'
-import { Child, temporaryFolder } from '../harness/processes.ts'
+import { Child, runOk, temporaryFolder } from '../harness/processes.ts'
 import { randomNumbers } from '../harness/random.ts'
 import { choiceOf, countOf, numberFlag } from './flags.ts'
 import type { CopyOptions } from './replicated-log-copy.ts'
 import { judgeHistory } from './replicated-log-history.ts'
-import { checkBookings } from './replicated-log-registers.ts'
 import { COPY_COUNT, LOG_NAME, SITES } from './replicated-log-sites.ts'
 import type { Site } from './replicated-log-sites.ts'
 import type { Note } from './rounds.ts'
@@ -41,6 +40,7 @@ export interface ReplicatedLogOptions {
 }
 
 const COPY = join(import.meta.dirname, 'replicated-log-copy.ts')
+const REGISTERS = join(import.meta.dirname, 'replicated-log-registers.ts')
 const CALLERS = 8
 /** The callers pause so that their operations last through the faults. */
 const ROUND_MS = 40_000
@@ -68,7 +68,7 @@ export async function replicatedLog(options: ReplicatedLogOptions, note: Note): 
     await copies.reach(operations)
     await copies.finish()
     note(await judgeHistory(porcupine, copies.files, random))
-    if (subject === 'store') note(await checkBookings(site.brokers, LOG_NAME))
+    if (subject === 'store') note(await checkBookings(site))
     await site.check?.()
   } catch (error) {
     const words = [describeError(error), copies.lastWords(), site.lastWords()]
@@ -77,6 +77,13 @@ export async function replicatedLog(options: ReplicatedLogOptions, note: Note): 
     await copies.close()
     await site.close()
   }
+}
+
+/** In a process of its own, because only the site's hosts reach its nodes. */
+async function checkBookings({ brokers, withinOf }: Site): Promise<string> {
+  const [program, ...args] = [...withinOf(0), process.execPath, REGISTERS, brokers, LOG_NAME]
+  const { stdout } = await runOk(program, args, { timeoutMs: 3 * PATIENCE_MS })
+  return stdout.trim()
 }
 
 /** Each resolves when its victims run again. */
