@@ -13,6 +13,7 @@
  * |---|---|
  * | the log and a future | not committed: the move restarts |
  * | a future and its renamed source | committed: the future becomes the log |
+ * | the same, but the log's name is taken in the future's log dir | both stay as they are |
  * | the log and a renamed source | finished: the node reports the new log dir to the controller |
  * | only a future or a renamed source | the log is in a missing log dir: both stay as they are |
  * | a future in the log's own log dir, or without topic id and records | obsolete: it is removed |
@@ -102,6 +103,15 @@ export class MoveDirRegistry {
       const marker = this.#renamedSourceOf(future)
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
+        // A disk that ignores case may have got a topic with a similar name while the source's log
+        // dir was offline. A failed rename would take this log dir offline at every startup.
+        const path = `${dir.path}/${name}`
+        if (await dir.health.withErrorHandling(async () => dir.disk.exists(path))) {
+          const [from, to] = [marker.dir.path, dir.path]
+          const message = `Cannot finish moving ${name} from ${from} to ${to}: the name ${path} is taken, maybe by a topic in another case. If ${name} is still needed, free the name and restart`
+          dir.telemetry.log('warn', 'log.move.failed', message, { partition: name, from, to })
+          return
+        }
         // A killed process may not have fsynced the rename that committed the move.
         // No test can see this flush: the opening of the log dir has flushed its names too.
         await marker.dir.health.awaitOrTakeOffline(marker.dir.syncLogDirEntries())

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
 import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
 import { flushFully } from '../flush/log-flush.ts'
@@ -288,6 +289,39 @@ test.each(['t-0', 'u-0'])(
     expect(log).toMatchObject({ logDir: '/b', logStart: 2, highWatermark: 3 })
   },
 )
+
+test.each([
+  ['a file', (disk: Disk) => disk.writeFile('/b/t-0', Buffer.from('notes'))],
+  ['a partition in another case', (disk: Disk) => disk.makeDirectory('/b/T-0')],
+])('a committed future directory waits while %s has its name', async (_, takeName) => {
+  const scene = new Scene(1, true)
+  const { world, volume } = scene.machine
+  await scene.run(async () => {
+    const { moves } = await scene.start()
+    scene.append(await scene.log(), 3)
+    await moves.request(T0, '/b')
+  })
+  volume.inject({
+    operations: ['rename'],
+    path: /-future$/,
+    effect: { kind: 'kill', when: 'before' },
+  })
+  await world.run({ forMs: 10_000, until: () => scene.process.isDead })
+  takeName(scene.disk)
+
+  await scene.run(async () => {
+    const manager = await scene.start()
+    expect(manager.dirs.map(({ failure }) => failure)).toEqual([null, null])
+    expect(manager.missing()).toMatchObject([T0, T0])
+    const warning = scene.telemetry.lines.find(({ event }) => event === 'log.move.failed')
+    expect(warning?.message).toContain('/b/t-0 is taken')
+    await manager.close()
+
+    await scene.disk.removeAsync('/b/t-0')
+    await scene.start()
+    expect(await scene.log()).toMatchObject({ logDir: '/b', logEnd: 3 })
+  })
+})
 
 test.each([
   ['future', '/a'],

@@ -28,8 +28,8 @@ export class Scene {
   manager!: LogManager
   #starts = 0
 
-  constructor(seed = 1) {
-    this.machine = new World({ seed }).machine('a')
+  constructor(seed = 1, ignoresCase = false) {
+    this.machine = new World({ seed }).machine('a', { disk: { ignoresCase } })
   }
 
   get io(): Io {
