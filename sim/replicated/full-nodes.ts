@@ -22,7 +22,7 @@ type Run = Surroundings & { readonly cluster: Cluster; readonly poller: Poller }
 export const TIMEOUT_MS = 5_000
 
 export async function fillNodes(run: Run, way: WayBack): Promise<void> {
-  const { world, profile, poller, history } = run
+  const { world, profile, cluster, poller, history } = run
   const story = new FullDisk(way, world.prng('full disk'), profile.faults > 0)
   const machine = world.machine('filler')
   const admin = clientOn(machine.process('admin'), withTimeout(profile, 30_000))
@@ -45,12 +45,26 @@ export async function fillNodes(run: Run, way: WayBack): Promise<void> {
         const mayPass =
           error instanceof LogError && ['UNAVAILABLE', 'SNAPSHOT_FAILED'].includes(error.code)
         if (!mayPass && !isRefusedByFault(error)) throw error
+        deleteNamedStray(cluster, error)
       })
     }
   }
   machine.start('app', main)
   await poller.until(`commits on full nodes after ${way}`, () => story.isOver)
   history.count('ways back from a full disk')
+}
+
+/**
+ * A power cut during a partition's first flush can leave records without a topic id. The node keeps
+ * them as a stray, and refuses to erase until an operator has deleted it, as this does.
+ */
+function deleteNamedStray(cluster: Cluster, error: unknown): void {
+  const [, id, name] = /on broker (\d+): .* the directory (\S+-stray) /.exec(String(error)) ?? []
+  const node = cluster.node(Number(id))
+  if (node?.isUp !== true) return
+  const operator = node.machine.process('operator')
+  for (const dir of node.logDirs) operator.io.disk.removeTree(`${dir}/${name}`)
+  operator.kill()
 }
 
 function withTimeout(profile: Run['profile'], timeoutMs: number): Run['profile'] {
