@@ -2,7 +2,7 @@ import type { World } from './index.ts'
 
 /** True if a broker refuses to erase because of what a fault has left: a stray, a full or a failed disk. */
 export function isRefusedByFault(error: unknown): boolean {
-  return /Cannot erase deleted records.*(highwater log strays|Log dir \S+ has failed|has no room|bytes are free|NO_SPACE)/.test(
+  return /Cannot erase deleted records.*(highwater log strays|Log dir \S+ has failed|has no room|bytes are free|volume is full|NO_SPACE)/.test(
     String(error),
   )
 }
