@@ -171,6 +171,21 @@ test('the offset checker reports an offset that was never committed, or was over
   expect(() => committed.seenAnyTime(4)).toThrow(/^group offset: /)
 })
 
+test('after a read, the offset checker allows only a later commit that a running node may still hold', () => {
+  const afterRead = (hasJustStarted: boolean): CommittedOffset => {
+    const committed = new CommittedOffset('it')
+    for (const offset of [3, 5, 7]) {
+      committed.trying(offset)
+      committed.unanswered(offset)
+    }
+    committed.settled(5, hasJustStarted)
+    return committed
+  }
+  afterRead(false).seen(7, false)
+  expect(() => afterRead(false).seen(3, false)).toThrow(/^group offset: /)
+  expect(() => afterRead(true).seen(7, false)).toThrow(/^group offset: /)
+})
+
 describe('the storage checkers report', () => {
   const shadow = (): Shadow => new Shadow({ kind: 'pageCache' }, ['apples'])
 

@@ -64,10 +64,14 @@ export class CommittedOffset {
     throw new Violation('group offset', `${this.name}: found ${offset}, which nobody committed`)
   }
 
-  /** No commit is in flight any more, so the stored offset is the only possible one. */
-  settled(offset: number): void {
-    this.#possible = new Set([offset])
-    this.#unanswered.clear()
+  /**
+   * The stored offset is known. Unless the node has just started, it may still store a later commit
+   * whose connection was cut, because a commit can wait for its partition's log.
+   */
+  settled(offset: number, hasJustStarted: boolean): void {
+    for (const tried of this.#unanswered)
+      if (hasJustStarted || tried <= offset) this.#unanswered.delete(tried)
+    this.#possible = new Set([offset, ...this.#unanswered])
     this.mayBeOlder = false
   }
 }

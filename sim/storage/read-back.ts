@@ -33,7 +33,11 @@ function absenceOf(errorCode: number): Absence {
 }
 
 /** Resolves with false if it could not read everything. Throws Violation. */
-export async function readBack(client: SimClient, shadow: Shadow): Promise<boolean> {
+export async function readBack(
+  client: SimClient,
+  shadow: Shadow,
+  hasJustStarted: boolean,
+): Promise<boolean> {
   if (!(await resolveTopics(client, shadow))) return false
   for (const topic of shadow.incarnations()) {
     for (const [index, partition] of topic.partitions.entries()) {
@@ -49,21 +53,26 @@ export async function readBack(client: SimClient, shadow: Shadow): Promise<boole
       // prevent the scan.
       if (scan === 'refused' && partition.mayHaveLostTail) return false
       if (typeof scan !== 'string') partition.check(scan)
-      if (!(await checkOffsets(client, shadow, target))) return false
+      if (!(await checkOffsets(client, shadow, target, hasJustStarted))) return false
     }
   }
   return true
 }
 
 /** Compares what groups committed for the partition. */
-async function checkOffsets(client: SimClient, shadow: Shadow, target: Target): Promise<boolean> {
+async function checkOffsets(
+  client: SimClient,
+  shadow: Shadow,
+  target: Target,
+  hasJustStarted: boolean,
+): Promise<boolean> {
   if (!shadow.hasCoordinator || target.topic.mayBeGone) return true
   for (const [group, offsets] of target.topic.committed) {
     const draft = offsetFetchOf(target, group)
     const found = await fetchCommitted(client, shadow, draft)
     if (found === null) return false
     offsets[target.index]?.seen(found, shadow.mayJumpClocks)
-    offsets[target.index]?.settled(found)
+    offsets[target.index]?.settled(found, hasJustStarted)
   }
   return true
 }

@@ -112,7 +112,7 @@ export class StorageRun {
       if (tries === MAX_TRIES) this.#nemesis.heal()
       if (tries === 2 * MAX_TRIES) throw new Violation('recovery', 'the node does not come back')
       if (!this.cluster.isUp && !(await this.#startOnce())) continue
-      if (await readBack(this.inspector, this.shadow)) break
+      if (await readBack(this.inspector, this.shadow, true)) break
       await this.#sleep(100)
       // One of two log dirs may be offline, and only a restart brings it back.
       if (tries % READ_BACKS_PER_START === READ_BACKS_PER_START - 1) this.cluster.kill()
@@ -139,7 +139,7 @@ export class StorageRun {
     const startedMs = this.world.nowMs
     for (let tries = 1; ; tries++) {
       await this.#watch()
-      if (this.cluster.isUp && (await readBack(this.inspector, this.shadow))) break
+      if (this.cluster.isUp && (await readBack(this.inspector, this.shadow, false))) break
       if (this.world.nowMs > startedMs + HEALED_MS_MAX) {
         throw new Violation('liveness', 'the node is not whole again')
       }
