@@ -269,3 +269,31 @@ describe.each([
     expect(await readOneBatch(log, 32)).toMatchObject({ buffer: batches.at(-1) })
   })
 })
+
+/** The last bytes of `baseOffset` and of `lastOffsetDelta`. */
+const [BASE_OFFSET, LAST_OFFSET] = [7, 26]
+
+test.each([
+  ['a log without gaps', false, [BASE_OFFSET, LAST_OFFSET]],
+  ['a compacted log', true, [LAST_OFFSET]],
+])(
+  'in %s, offsets that are damaged after a scrub hide no record from the first read',
+  async (_, cleanupCompact, places) => {
+    const log = await opened()
+    log.configure({ ...CONFIG, cleanupCompact })
+    const { file, inside } = middle()
+    let position = 0
+    for (const bytes of inside) {
+      const { baseOffset, lastOffsetDelta } = readBatchHeader(bytes, 0)
+      for (const [at, bit] of places.flatMap((at) => [0, 1, 2].map((bit) => [at, bit] as const))) {
+        await scrub(log, AT_ONCE)
+        log.state.readHints = null
+        flip(file, position + at, bit)
+        const result = await readOneBatch(log, baseOffset + lastOffsetDelta)
+        expect(result.kind, `offset ${baseOffset}, bit ${bit} of byte ${at}`).toBe('corrupt')
+        flip(file, position + at, bit)
+      }
+      position += bytes.length
+    }
+  },
+)

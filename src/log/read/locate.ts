@@ -65,6 +65,24 @@ export function* locateBatch(
   throw new CorruptLogError(offset, lookup.position, lookup.problem)
 }
 
+/**
+ * A lookup trusts the headers that it passes. This checks the CRCs of those batches, because one
+ * with a corrupt last offset may really hold `offset`.
+ */
+export function* areBatchesValidBefore(segment: Segment, offset: number): ReadSteps<boolean> {
+  if (offset <= segment.baseOffset || segment.isRemoved) return true
+  const inPageCache = false
+  const from = Math.max(
+    yield* findScanStartInIndex(segment, offset, inPageCache),
+    segment.damage.findLast(({ offsetEnd }) => offsetEnd <= offset)?.positionEnd ?? 0,
+  )
+  const lookup = yield* scanToOffset(segment, from, offset, inPageCache)
+  const end = Math.min(lookup.position, nextCorruptRange(segment, from)?.position ?? Infinity)
+  const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
+  const options = { verify: true, inPageCache, chunkBytes: LOOKUP_READ_BYTES }
+  return (yield* scanBatches(range, options, () => true)).problem === null
+}
+
 function* lookUpFromIndex(
   segment: Segment,
   offset: number,

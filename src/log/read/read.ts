@@ -16,7 +16,7 @@ import { isCorruptAt, nextCorruptRange } from '../damage/damage.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { findAbortedTransactions } from './aborts.ts'
-import { locateBatch } from './locate.ts'
+import { areBatchesValidBefore, locateBatch } from './locate.ts'
 import type { BatchLocation } from './locate.ts'
 import {
   activeSegment,
@@ -252,6 +252,7 @@ function* startFromIndex(
   offset: number,
   inPageCache: boolean,
 ): ReadSteps<ReadStart | null> {
+  const scanned = new Set<Segment>()
   for (;;) {
     let segment = segmentAt(log, offset)
     let batch: BatchLocation | null = null
@@ -265,16 +266,32 @@ function* startFromIndex(
       segment = segmentAfter(log, segment)
     }
     const isGap = batch === null || batch.baseOffset > offset
-    // A gap in the offsets may come from a corrupt base offset, which the CRC does not cover, or from
-    // a segment that has lost its end. So accept a gap only after its segments were scanned for damage.
-    const unscanned =
-      isGap && !inPageCache ? searched.find((candidate) => !candidate.wasScannedForDamage) : null
-    if (!unscanned || unscanned.isRemoved || !(yield* checkAndReindex(log, unscanned))) {
+    const unscanned = isGap && !inPageCache ? searched.filter((it) => !scanned.has(it)) : []
+    const suspect = unscanned.length === 0 ? null : yield* suspectOfGap(log, unscanned, offset)
+    if (suspect === null || suspect.isRemoved || !(yield* checkAndReindex(log, suspect))) {
       if (segment === null || batch === null) return null
       const { position, previousEnd, sizeBytes } = batch
       return { segment, position, previousEnd, sizeBytes }
     }
+    scanned.add(suspect)
   }
+}
+
+/**
+ * The first of these segments that must be scanned for damage before a read accepts a gap at
+ * `offset`. A gap may come from corrupt offsets in a header, or from a segment that has lost its end.
+ * Either can happen after a scan, so an earlier one counts only where compaction explains gaps.
+ */
+function* suspectOfGap(
+  log: LogState,
+  segments: readonly Segment[],
+  offset: number,
+): ReadSteps<Segment | null> {
+  for (const segment of segments) {
+    if (!segment.wasScannedForDamage || !mayHaveGapsIn(log)) return segment
+    if (!(yield* areBatchesValidBefore(segment, offset))) return segment
+  }
+  return null
 }
 
 /** Reads the complete, valid batches at `start`, up to the size and offset limits. */
