@@ -11,7 +11,7 @@ import type { Mark } from '../state/emptying.ts'
 import { formatOf } from '../state/format.ts'
 import { discardKey, toJobRef } from '../state/machine.ts'
 import type { JobRef } from '../state/machine.ts'
-import { isDiscarded, rowOfId, rowOfJob } from '../state/rows.ts'
+import { isDiscarded, isIdHeldByOther, rowOfId, rowOfJob } from '../state/rows.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { findBacklogs, readJobs } from '../storage/backlog.ts'
 import type { Backlog, JobState, StoredJob } from '../storage/backlog.ts'
@@ -114,8 +114,10 @@ export class Canceller {
     await this.#awaitWorkers()
     for (const jobs of slices(refsOf(copies), COMMITS_AT_ONCE))
       await shared.commit('beginCancel', { jobs, nowMs: this.#client.io.clock.wallMs() })
-    // From now on no worker starts a copy. Check whether one was started before that commit.
-    const waitingIds = await this.#findStillWaiting(copies)
+    // From now on no worker starts a copy. Check whether one was started before that commit. A copy
+    // may have turned out to be a duplicate since the scan, and then says nothing about the job.
+    const late = new Set(copies.filter(({ job }) => isIdHeldByOther(shared.loaded, job)))
+    const waitingIds = await this.#findStillWaiting(copies.filter((it) => !late.has(it)))
     // A `cancelAll` may have come meanwhile, and then no worker will receive these records.
     const toRef = ({ job }: StoredJob): JobRef =>
       toJobRef(isEmptied(shared.current, job) ? { ...job, dueMs: UNCOUNTED } : job)
@@ -123,8 +125,8 @@ export class Canceller {
       candidates,
       ({ id, copies, duplicates }) =>
         shared.commit('endCancel', {
-          jobs: copies.map(toRef),
-          duplicates: duplicates.map(toRef),
+          jobs: copies.filter((it) => !late.has(it)).map(toRef),
+          duplicates: [...duplicates, ...copies.filter((it) => late.has(it))].map(toRef),
           isWaiting: waitingIds.has(id),
         }),
       (id) => this.cancelled.add(id),

@@ -86,6 +86,19 @@ export function isDiscarded(state: Readonly<RowState>, job: JobRef): boolean {
   return found === null ? common.isDiscarded(state, job) : mustNotRun(found.row)
 }
 
+/** True if the job is a duplicate of another, whether or not the state has an entry for it yet. */
+export function isIdHeldByOther(state: Readonly<RowState>, job: JobRef): boolean {
+  const { id, claim } = job
+  if (claim === null || isRetriedLetter(id, claim)) return false
+  const found = rowOfJob(state, job)
+  if (found !== null) return found.row.status === 'duplicate'
+  if (common.dedupEntryOf(state, job) !== null) return false
+  const holder = holderOf(state, claim.key)?.row
+  return (
+    common.isDuplicate(state, job) || (holder !== undefined && excludes(holder, newRow(job, claim)))
+  )
+}
+
 /**
  * True if the job has started under version 1, which records no ends, and nothing is known of it since.
  * A new row for it might wait for ever. The command `record` would make one, so its callers ask first.
