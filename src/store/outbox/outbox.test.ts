@@ -329,6 +329,31 @@ onBothLogs((run) => {
     }),
   )
 
+  for (const concurrency of [1, 3]) {
+    test(
+      `frees the places of ${concurrency} failed results as soon as their messages are gone`,
+      run(async ({ open, world }) => {
+        const receiver = new Receiver()
+        let failureCount = 0
+        const done = (): void => {
+          if (receiver.values.endsWith('z')) return
+          failureCount += 1
+          failing()
+        }
+        const store = await open(receiver.options({ concurrency, done }))
+        const ids = await send(store, 'abc'.slice(0, concurrency))
+        // By then, many seconds lie between two attempts.
+        await world.sleep(60_000)
+        const countBefore = failureCount
+        await world.until(() => failureCount > countBefore)
+        await Promise.all(ids.map((id) => store.discard('mails', id)))
+        await send(store, 'z')
+        await world.sleep(200)
+        expect([receiver.values.at(-1), waitingIn(store)]).toEqual(['z', ''])
+      }),
+    )
+  }
+
   test(
     'keeps what waits through an erasure, and repeats nothing that runs or was handled',
     run(async ({ open, world, events }) => {

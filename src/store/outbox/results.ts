@@ -85,6 +85,16 @@ export class Results {
     this.#wakeup.wake()
   }
 
+  /** A failed result whose message is gone need not keep its place until its next attempt is due. */
+  retryIfGone(isGone: (key: string) => boolean): void {
+    if (this.#failedCount === 0) return
+    for (const result of this.#waiting) {
+      if (result.dueMs === 0 || !isGone(result.key)) continue
+      result.dueMs = 0
+      this.#wakeup.wake()
+    }
+  }
+
   /** Tries once more to store all results. Add none afterwards. */
   close(): Promise<void> {
     this.#isClosing = true

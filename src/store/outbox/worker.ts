@@ -140,6 +140,7 @@ export class Worker {
 
   /** Forgets the failed messages that another instance has handled, or that were discarded. */
   #pruneRetries(): void {
+    this.#results.retryIfGone((key) => this.#rows?.get(key) === undefined)
     for (const task of this.#retries) {
       if (this.#rows?.get(task.key) !== undefined) continue
       this.#retries.delete(task)
