@@ -298,8 +298,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A move between log dirs has ended early: it was cancelled, the replica was deleted, or the node stops.',
   ],
   'log.move.failed': [
-    'A replica cannot move to another log dir. Unless its own log dir has failed, it serves on where it is.',
-    'Remove the cause that the message names, and ask for the move again.',
+    'A replica cannot move to another log dir. Unless its own log dir has failed, or a start could not finish the move, it serves on where it is.',
+    'Remove the cause that the message names, and ask for the move again, or restart if the message says so.',
   ],
   'log.move.finished': ['A replica now lives in the log dir `to`.'],
   'log.move.slow': [
