@@ -35,13 +35,13 @@ for (const [isStarted, isUpgraded] of [
       const [first = expect.unreachable('no job')] = stored
 
       const commit = shared.commit.bind(shared)
-      vi.spyOn(shared, 'commit').mockImplementation(async (type, fields) => {
-        if (type !== 'beginCancel') return commit(type, fields)
+      vi.spyOn(shared, 'commit').mockImplementation(async (...call) => {
+        if (call[0] !== 'beginCancel') return commit(...call)
         if (isUpgraded) await queue.upgrade().then(() => shared.refresh())
         await commit('claim', { jobs: stored.map((it) => it.job) })
         const ends = [[first.partitionLabel, first.offset + 1]] as const
         if (isStarted) await commit('take', { jobs: [{ ...first.job, delivery: 1 }], ends, nowMs })
-        return commit(type, fields)
+        return commit(...call)
       })
       const canceller = new Canceller(client, shared)
       await canceller.cancel(new Set(['a']))
