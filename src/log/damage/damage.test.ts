@@ -20,8 +20,11 @@ import {
   temporaryDirectory,
 } from '../logs.fixture.ts'
 import { scrub } from '../maintenance.ts'
-import { activeSegment } from '../log-state.ts'
+import { runReads } from '../disk/read-steps.ts'
+import { activeSegment, segmentAt } from '../log-state.ts'
+import { rebuildIndexes } from '../read/locate.ts'
 import type { ReadBatches } from '../results.ts'
+import type { Segment } from '../segments/segment.ts'
 import { scrubLog } from './check-segment.ts'
 
 const CONFIG = { ...SMALL, segmentBytes: 1000, indexIntervalBytes: 300 }
@@ -274,19 +277,24 @@ describe.each([
 const [BASE_OFFSET, LAST_OFFSET] = [7, 26]
 
 test.each([
-  ['a log without gaps', false, [BASE_OFFSET, LAST_OFFSET]],
-  ['a compacted log', true, [LAST_OFFSET]],
+  ['a log without gaps', { cleanupCompact: false }],
+  ['a compacted log', { cleanupCompact: true }],
+  ['a compacted log whose index has every batch', { cleanupCompact: true, indexIntervalBytes: 1 }],
 ])(
   'in %s, offsets that are damaged after a scrub hide no record from the first read',
-  async (_, cleanupCompact, places) => {
+  async (_, config) => {
     const log = await opened()
-    log.configure({ ...CONFIG, cleanupCompact })
+    log.configure({ ...CONFIG, ...config })
     const { file, inside } = middle()
+    const segment = segmentAt(log.state, Number.parseInt(basename(file), 10)) as Segment
+    const places = [BASE_OFFSET, LAST_OFFSET]
     let position = 0
     for (const bytes of inside) {
       const { baseOffset, lastOffsetDelta } = readBatchHeader(bytes, 0)
       for (const [at, bit] of places.flatMap((at) => [0, 1, 2].map((bit) => [at, bit] as const))) {
         await scrub(log, AT_ONCE)
+        // The last damage has cost the index some entries.
+        await runReads(rebuildIndexes(log.state, segment, false))
         log.state.readHints = null
         flip(file, position + at, bit)
         const result = await readOneBatch(log, baseOffset + lastOffsetDelta)

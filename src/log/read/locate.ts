@@ -66,19 +66,21 @@ export function* locateBatch(
 }
 
 /**
- * A lookup trusts the headers that it passes. This checks the CRCs of those batches, because one
- * with a corrupt last offset may really hold `offset`.
+ * A lookup trusts the headers that it passes, but a batch with corrupt offsets may really hold
+ * `offset`. This checks those batches. Its CRC covers a batch's last offset, and only the batch
+ * before it shows that its base offset was lowered. So the check begins one index entry earlier.
  */
 export function* areBatchesValidBefore(segment: Segment, offset: number): ReadSteps<boolean> {
   if (offset <= segment.baseOffset || segment.isRemoved) return true
   const inPageCache = false
-  const from = Math.max(
-    yield* findScanStartInIndex(segment, offset, inPageCache),
-    segment.damage.findLast(({ offsetEnd }) => offsetEnd <= offset)?.positionEnd ?? 0,
-  )
-  const lookup = yield* scanToOffset(segment, from, offset, inPageCache)
+  const { baseOffset, log: file } = segment
+  const lookupStart = yield* findScanStartInIndex(segment, offset, inPageCache)
+  const entryBefore = yield* segment.indexes.offsets.floorPosition(lookupStart - 1, inPageCache)
+  const damage = segment.damage.findLast(({ offsetEnd }) => offsetEnd <= offset)
+  const from = Math.max(entryBefore, damage?.positionEnd ?? 0)
+  const lookup = yield* scanToOffset(segment, Math.max(from, lookupStart), offset, inPageCache)
   const end = Math.min(lookup.position, nextCorruptRange(segment, from)?.position ?? Infinity)
-  const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
+  const range = { file, from, end, baseOffset, offsetMin: damage?.offsetEnd ?? baseOffset }
   const options = { verify: true, inPageCache, chunkBytes: LOOKUP_READ_BYTES }
   return (yield* scanBatches(range, options, () => true)).problem === null
 }
