@@ -20,7 +20,6 @@ const SMALL_PRODUCE_MS_MAX = 8_000
 const GOODPUT_SHARE_MIN = 1 / 3
 /** The longest time in which a steady load may get nothing. */
 const STANDSTILL_MS_MAX = 4_000
-/** The loads that ask for at least all that a node can do, from start to end. */
 /**
  * Who must not stand still. All producers wait in one queue for memory, whatever their acks, and a
  * pass through it can take longer than the limit. So a few of them may all be at its end.
@@ -93,8 +92,9 @@ export class Goodput {
   served(kind: LoadKind, sizeBytes: number, nowMs: number): void {
     const isFetched = FETCHING_LOADS.includes(kind)
     this.#workBytes += sizeBytes * (isFetched ? FETCH_COST : PRODUCE_COST)
-    const clients = STEADY_CLIENTS[kind]
-    if (sizeBytes > 0 && clients !== undefined) this.#lastServedMs.set(clients, nowMs)
+    // Followers copy a large record in one fetch, and the other producers' records only after it.
+    const clients = STEADY_CLIENTS[kind === 'largeWriters' ? 'producers' : kind] ?? ''
+    if (sizeBytes > 0 && this.#lastServedMs.has(clients)) this.#lastServedMs.set(clients, nowMs)
   }
 
   checkNobodyStarves(nowMs: number): void {
