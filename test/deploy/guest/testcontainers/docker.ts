@@ -1,7 +1,8 @@
 /** The guest's Docker, for clients that run outside it at full speed. */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 
-import { runOk } from '../../../harness/processes.ts'
+import { run } from '../../../harness/processes.ts'
 import { saveImage } from '../../image/archive.ts'
 import type { Image } from '../../image/build.ts'
 import { INPUT } from '../disks.ts'
@@ -41,11 +42,15 @@ export async function runClient(
   const env = {
     HOME: cwd,
     DOCKER_HOST: `tcp://${ADDRESS}`,
+    // Node's module removes a container that fails to start. This prints what it has said.
+    DEBUG: 'testcontainers:containers',
     // Both need images from a registry.
     TESTCONTAINERS_RYUK_DISABLED: 'true',
     TESTCONTAINERS_CHECKS_DISABLE: 'true',
   }
   const variables = Object.entries({ ...env, PATH: process.env['PATH'] }).map((it) => it.join('='))
   const args = ['-i', ...variables, ...hub, ...WITHOUT_SOCKETS, ...command]
-  return (await runOk('env', args, { cwd, timeoutMs: GUEST_WAIT_MS })).stdout
+  const { code, stdout, stderr } = await run('env', args, { cwd, timeoutMs: GUEST_WAIT_MS })
+  assert.equal(code, 0, `${stdout}\n${stderr}`)
+  return stdout
 }
