@@ -46,6 +46,8 @@ test.each(['saveSnapshot', 'truncateFrom'] as const)(
       }
       await commit('old')
       if (failing === 'truncateFrom') await calls.saveSnapshot()
+      // A new log also syncs its directory in the background, and that sync must not get the fault.
+      await world.run({ forMs: 1000 })
       const effect = { kind: 'fail', code: 'NO_SPACE' } as const
       machine.volume.inject({ operations: ['syncDirectory'], path: /^\/d$/, effect })
       await expect(calls[failing]()).rejects.toMatchObject({ code: 'NO_SPACE' })
