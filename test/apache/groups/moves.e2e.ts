@@ -114,11 +114,19 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
 
 /**
  * If Apache Kafka cannot read a dead record, as when it has just lost the partition, it writes a dead
- * letter with only headers (ShareGroupDLQRecordFetcher). Its log tells how often that has happened.
+ * letter with only headers (ShareGroupDLQRecordFetcher). That may stay the record's only letter. Its
+ * log tells how often it has happened.
  */
 function unreadCount({ child }: ApacheNode): number {
   const reads = child.stderr.matchAll(/Total offsets requested: (\d+), Records found: (\d+)/g)
   return [...reads].reduce((sum, [, wanted, found]) => sum + Number(wanted) - Number(found), 0)
+}
+
+/** The value of the record that a dead letter's headers name. The producer deals its numbers out in turn. */
+function valueNamedBy(headers: readonly string[]): string {
+  const numberOf = (name: string): number =>
+    Number(headers.find((header) => header.startsWith(`__dlq.errors.${name}=`))?.split('=')[1])
+  return String(numberOf('offset') * ROLES.leader.partitionCount + numberOf('partition'))
 }
 
 class Tour {
@@ -152,12 +160,13 @@ class Tour {
     const written = await load.drain()
     const rejected = written.filter((value) => value.endsWith('00')).toSorted()
     await eventually('a dead letter for each rejected record', async () => {
-      const values = (await deadLetters(this.#client)).map(({ value }) => value)
-      const copies = values.filter((value) => value !== 'null')
-      expectEqual('dead letters', [...new Set(copies)].toSorted(), rejected)
+      const letters = await deadLetters(this.#client)
+      const named = letters.map(({ headers }) => valueNamedBy(headers))
+      expectEqual('dead letters', [...new Set(named)].toSorted(), rejected)
+      const others = letters.filter(({ value }, index) => value !== named[index])
       expect(
-        'only Apache Kafka writes dead letters without a value',
-        values.length - copies.length <= unreadCount(apache),
+        `only Apache Kafka writes dead letters without the value: ${JSON.stringify(others)}`,
+        others.every(({ value }) => value === 'null') && others.length <= unreadCount(apache),
       )
       return true
     })
