@@ -90,14 +90,18 @@ test('a normalized schema that uses an inner type of its reference can be read a
 })
 
 /** A print drops the dot, as Java's does. Read again, the alias has a namespace, which such a name spells out. */
-const KEYWORD_WITHOUT_NAMESPACE = /"\.(record|enum|array|map|union|fixed)"/
+const KEYWORDS = 'record enum array map union fixed null boolean int long float double bytes string'
+const KEYWORD_WITHOUT_NAMESPACE = RegExp(`"\\.(${KEYWORDS.replaceAll(' ', '|')})"`)
 
-test('an alias such as ".map" is spelled in two ways, which the registry takes for one schema', () => {
-  const first = print({ type: 'record', name: 'b.R', fields: [], aliases: ['.map'] })
-  const second = print(first)
-  expect([first, second].map((text) => JSON.parse(text).aliases)).toEqual([['map'], ['b.map']])
-  expect([print(second), identity(second)]).toEqual([second, identity(first)])
-})
+test.each(KEYWORDS.split(' '))(
+  'the alias ".%s" is spelled in two ways, which the registry takes for one schema',
+  (word) => {
+    const first = print({ type: 'record', name: 'b.R', fields: [], aliases: [`.${word}`] })
+    const second = print(first)
+    expect([first, second].map((text) => JSON.parse(text).aliases)).toEqual([[word], [`b.${word}`]])
+    expect([print(second), identity(second)]).toEqual([second, identity(first)])
+  },
+)
 
 test('a printed schema is printed the same again, and keeps its identity', () => {
   const prng = new Prng(firstSeed)
