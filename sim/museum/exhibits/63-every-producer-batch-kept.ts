@@ -10,8 +10,8 @@ export const everyProducerBatchKept: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/compaction/record-filter.ts',
-      find: 'return this.#producerLastOffsets.has(lastOffsetOf(header))',
+      file: 'src/log/compaction/last-batches.ts',
+      find: 'return this.#lastOffsets.has(lastOffsetOf(header))',
       replace: 'return header.producerId >= 0',
     },
   ],

@@ -165,6 +165,30 @@ describe('compaction of transactions', () => {
   )
 })
 
+describe.each([
+  ['one batch', 1, 0],
+  ['as many batches as its state remembers', 5, 0],
+  ['a batch of a new epoch', 1, 1],
+])('a producer has %s above the high watermark', (_, count, producerEpoch) => {
+  const sent = (baseSequence: number, producerEpoch = 0): Buffer =>
+    keyed('a=1', { producerId: 1, producerEpoch, baseSequence })
+
+  for (const part of ['dirty', 'clean']) {
+    scenario(`its last committed batch keeps its header in the ${part} part`, async (rig) => {
+      rig.segment(sent(0), sent(1), sent(2), 'b=1')
+      if (part === 'clean') await rig.sleep()
+      rig.segment('a=2')
+      const first = producerEpoch === 0 ? 3 : 0
+      for (let i = 0; i < count; i++) rig.append([sent(first + i, producerEpoch)], 0)
+      await rig.sleep()
+      await rig.log.truncateTo(rig.log.highWatermark)
+      expect(await rig.text()).toBe('3:b=1 4:a=2')
+      const own = (await consume(rig.log)).filter(({ header }) => header.producerId === 1)
+      expect(own.map(({ header }) => header.baseSequence)).toEqual([2])
+    })
+  }
+})
+
 describe('reading a compacted log', () => {
   scenario(
     'lookups by time and reads get past a segment that is left empty',

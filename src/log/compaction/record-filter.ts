@@ -5,11 +5,11 @@ import {
   emptiedBatch,
   isControl,
   isTransactional,
-  lastOffsetOf,
   offsetEndOf,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
+import type { LastBatches } from './last-batches.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { CompactionContext } from './plan.ts'
 import type { SegmentReader } from './reader.ts'
@@ -27,6 +27,7 @@ export interface FilterContext extends CompactionContext {
    */
   readonly offsetMapEnd: number
   readonly abortedTransactions: AbortedTransactions
+  readonly lastBatches: LastBatches
   /**
    * The transactions that have a retained batch, and whose marker the cleaner has not reached yet.
    * The caller must apply each retained batch to this (`CleanedSegment.add` does) before it filters
@@ -41,13 +42,6 @@ export class RecordFilter {
   readonly #reader: SegmentReader
   readonly #context: FilterContext
   readonly #newDeleteHorizonMs: number
-  /**
-   * For each producer in the producer state, the last offset of its last batch below the high
-   * watermark.
-   */
-  readonly #producerLastOffsets = new Set<number>()
-  /** Producer id -> epoch, for producers whose epoch is known only from a transaction marker. */
-  readonly #markerOnlyProducerEpochs = new Map<number, number>()
   readonly #leaderEpochStartOffsets: ReadonlySet<number>
   readonly #producers: LogState['producers']
 
@@ -60,11 +54,6 @@ export class RecordFilter {
     this.#leaderEpochStartOffsets = new Set(
       starts.filter((offset) => offset > log.offsets.logStart),
     )
-    for (const { producerId, epoch, batches } of log.producers.entries()) {
-      const last = batches.findLast(({ lastOffset }) => lastOffset < log.offsets.highWatermark)
-      if (last === undefined) this.#markerOnlyProducerEpochs.set(producerId, epoch)
-      else this.#producerLastOffsets.add(last.lastOffset)
-    }
   }
 
   /**
@@ -106,9 +95,7 @@ export class RecordFilter {
     const evicted = this.#producers.evicted?.rangeOf(header.producerId)
     if (evicted && evicted.offset <= header.baseOffset && header.baseOffset < evicted.offsetEnd)
       return true
-    if (isControl(header))
-      return this.#markerOnlyProducerEpochs.get(header.producerId) === header.producerEpoch
-    return this.#producerLastOffsets.has(lastOffsetOf(header))
+    return this.#context.lastBatches.includes(header)
   }
 
   /**

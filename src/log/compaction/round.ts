@@ -12,6 +12,7 @@ import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
+import { LastBatches } from './last-batches.ts'
 import { OffsetMap } from './offset-map.ts'
 import type { KeyRef } from './offset-map.ts'
 import { firstUncleanableOffsetOf, groupSegments } from './plan.ts'
@@ -73,6 +74,7 @@ class CompactionRound {
   readonly #options: CompactionRoundOptions
   readonly #reader: SegmentReader
   readonly #abortedTransactions = new AbortedTransactions()
+  readonly #lastBatches: LastBatches
   #hasCollectedAborted = false
 
   constructor(
@@ -89,6 +91,7 @@ class CompactionRound {
     this.#offsetEnd = last === undefined ? 0 : offsetEndOfSegment(log, last)
     this.#options = options
     this.#reader = new SegmentReader(log, options)
+    this.#lastBatches = new LastBatches(log)
   }
 
   async run(): Promise<CompactionRoundResult> {
@@ -110,6 +113,7 @@ class CompactionRound {
       offsetMap,
       offsetMapEnd,
       abortedTransactions: this.#abortedTransactions,
+      lastBatches: this.#lastBatches,
       retainedTransactions,
     }
     const filter = new RecordFilter(log, this.#reader, context)
@@ -139,6 +143,7 @@ class CompactionRound {
     const dirty = this.#segments.slice(segmentsBelow(this.#log, firstDirtyOffset).length)
     for await (const { buffer, headers } of this.#chunks(dirty)) {
       for (const header of headers) {
+        this.#lastBatches.noteDirty(header)
         if (isControl(header) || this.#abortedTransactions.isAbortedBatch(header)) continue
         const records = new BatchFilter(buffer, header)
         while (records.hasNext) {
