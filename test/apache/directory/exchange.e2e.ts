@@ -10,6 +10,7 @@ import { expect, expectEqual } from '../../clients/records.ts'
 import { ApacheNode } from '../../harness/apache.ts'
 import { testsApache } from '../../harness/broker.ts'
 import { isLong } from '../../harness/depth.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { brokerOn } from '../brokers.ts'
 import { step } from '../step.ts'
@@ -39,6 +40,7 @@ test('both brokers serve and continue one directory in turn', { tags: 'long' }, 
   const apache = await ApacheNode.create()
   const peer = await brokerOn(apache)
   const tools = new Tools(apache.bootstrap)
+  const hasList = (): boolean => existsSync(join(apache.logDir, END_GAPS))
   let seen: Sight | undefined
   let configs: string[] = []
   for (const [index, ending] of ENDINGS.entries()) {
@@ -57,10 +59,13 @@ test('both brokers serve and continue one directory in turn', { tags: 'long' }, 
         const differing = configs.filter((line) => !found.has(line))
         expectEqual('topic configs that Apache Kafka describes in another way', differing, [])
       }
+      const writesList = !testsApache && broker === peer
+      // The log's first full flush writes it, and may wait for those of all other logs.
+      if (writesList && ending === 'kill')
+        await eventually('the list of end gaps', () => hasList() || undefined)
       await broker[ending]()
       // Apache Kafka must remove the list, which its cleaner would outdate.
-      const hasList = existsSync(join(apache.logDir, END_GAPS))
-      expectEqual('the list of end gaps exists', hasList, !testsApache && broker === peer)
+      expectEqual('the list of end gaps exists', hasList(), writesList)
     })
   }
   await step('DumpLogSegments reads every file that both have written', async () => {
