@@ -71,7 +71,16 @@ export class LineFinder {
     return opened(writer, parting)
   }
 
+  /**
+   * A folder that is unmounted for a moment answers that objects are missing, which looks like
+   * another history. So a line is left only if a second look says the same.
+   */
   async #continue(options: WriterOptions): Promise<ArchiveWriter | Divergence | Vacancy> {
+    const outcome = await this.#look(options)
+    return outcome instanceof Divergence ? this.#look(options) : outcome
+  }
+
+  async #look(options: WriterOptions): Promise<ArchiveWriter | Divergence | Vacancy> {
     const vet = (found: Found) =>
       found.hasPoints ? this.#vet(found) : Promise.reject(new Vacancy())
     try {

@@ -190,6 +190,25 @@ test('a line whose points cannot be read is left alone', async () => {
   expect(rig.archiver.status).toMatchObject({ line: { others: ['a'] }, troubles: [] })
 })
 
+test('a folder that is unmounted for a moment while a writer opens it keeps its line', async () => {
+  let requestCount = 1
+  for (let away = 1; away <= requestCount; away++) {
+    const { rig, log } = await archived()
+    await rig.finish(rig.archiver.stop())
+    requestCount = 0
+    let isOpen = false
+    rig.store.intercept = ({ key, operation }) => {
+      isOpen ||= operation === 'put' && key.includes('claims/')
+      rig.store.condition = !isOpen && ++requestCount === away ? 'unmounted' : 'up'
+    }
+    await rig.restart()
+    await rig.run(15_000, 2, () => log.append(['k', 'later']))
+    expect(forksOf(rig), `unmounted at request ${away}`).toEqual([])
+    expect((await rig.restored()).get('plain')).toBe(log.state)
+  }
+  expect(requestCount).toBeGreaterThan(5)
+})
+
 test('a stamp stands for the earlier ones of its run', () => {
   const kept = stampsToKeep(['b.1', 'a.9', 'a.10', 'b.0'])
   expect(kept).toEqual(['b.1', 'a.10'])
