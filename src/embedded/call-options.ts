@@ -7,10 +7,6 @@ import type {
   TailOptions,
 } from '../machine/index.ts'
 
-/**
- * For calls that take no options. A program that was written for the replicated log may still pass
- * some, and gets a warning.
- */
 export const NO_OPTIONS = {}
 export const READ_OPTIONS: OptionNames<ReadOptions> = { maxBytes: true }
 export const ITERATE_OPTIONS: OptionNames<IterateOptions> = {

@@ -18,11 +18,11 @@ import {
 } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import {
+  checkOptions,
   countFailedSnapshot,
   emitOrWarn,
   encodeRecords,
   measureSnapshot,
-  optionCheckFor,
   outOfRangeError,
   toRecordDrafts,
 } from '../machine/index.ts'
@@ -34,7 +34,6 @@ import type {
   LogRecord,
   LogStats,
   OpenLogOptions,
-  OptionCheck,
   ReadOptions,
   ReadSnapshot,
   RecordInput,
@@ -113,7 +112,6 @@ export class OpenedLog implements Log {
   readonly #clock: Clock
   readonly #disk: Disk
   readonly #options: OpenLogOptions
-  readonly #checkOptions: OptionCheck
   readonly #batchBytesMax: number
   readonly #changeWaiters: ChangeWaiters
   readonly #truncations = new Truncations()
@@ -138,7 +136,6 @@ export class OpenedLog implements Log {
     this.#clock = parts.io.clock
     this.#disk = parts.io.disk
     this.#options = parts.options
-    this.#checkOptions = optionCheckFor(`the log ${parts.path}`, parts.options.onEvent)
     this.#changeWaiters = parts.changeWaiters
     this.#commits = new BufferedCommits(
       parts.partition,
@@ -189,7 +186,7 @@ export class OpenedLog implements Log {
   }
 
   appendAll(records: readonly RecordInput[], options?: unknown): Appended {
-    this.#checkOptions('append', options, NO_OPTIONS)
+    checkOptions('append', options, NO_OPTIONS)
     const buffer = this.#encode(records)
     const partition = this.#partitionWithCommitsWritten
     const { logEnd: offset } = partition
@@ -205,7 +202,7 @@ export class OpenedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: unknown): Promise<number> {
     return new Promise((resolve, reject) => {
-      this.#checkOptions('commit', options, NO_OPTIONS)
+      checkOptions('commit', options, NO_OPTIONS)
       this.#throwIfTruncating('append to')
       this.#commits.add(toRecordDrafts(records), this.#clock.wallMs(), {
         index: 0,
@@ -274,7 +271,7 @@ export class OpenedLog implements Log {
   }
 
   async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
-    this.#checkOptions('read', options, READ_OPTIONS)
+    checkOptions('read', options, READ_OPTIONS)
     const { maxBytes = DEFAULT_READ_BYTES } = options
     const chunk = await readChunk(this.#partitionWithCommitsWritten, offset, Infinity, maxBytes)
     if (chunk.kind === 'damaged') throw corruptError(this.path, chunk.range)
@@ -285,7 +282,7 @@ export class OpenedLog implements Log {
     offset: number = this.start,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#checkOptions('iterate', options, ITERATE_OPTIONS)
+    checkOptions('iterate', options, ITERATE_OPTIONS)
     const reader = this.#createReader(offset, options)
     const chunks = readChunks(this.#iterated, reader, options.offsetEnd ?? this.end)
     return flatten(chunks, (record) => reader.validateOrRewind(record))
@@ -295,12 +292,12 @@ export class OpenedLog implements Log {
     offset: number = this.end,
     options: TailOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#checkOptions('tail', options, TAIL_OPTIONS)
+    checkOptions('call tail', options, TAIL_OPTIONS)
     return readTail(this.#iterated, this.#createReader(offset, options), options)
   }
 
   async truncateBefore(offset: number, options?: unknown): Promise<number> {
-    this.#checkOptions('truncateBefore', options, NO_OPTIONS)
+    checkOptions('call truncateBefore', options, NO_OPTIONS)
     this.#throwIfTruncating('truncate the start of')
     this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
@@ -357,7 +354,7 @@ export class OpenedLog implements Log {
   }
 
   erase(options?: unknown): Promise<void> {
-    this.#checkOptions('erase', options, NO_OPTIONS)
+    checkOptions('erase', options, NO_OPTIONS)
     return this.eraseAfter(async () => {})
   }
 
@@ -375,7 +372,7 @@ export class OpenedLog implements Log {
   }
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
-    this.#checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
+    checkOptions('call saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     this.#throwIfClosing()
     // Copy before the first `await`, because the application may then change its buffer.
     return this.saveSnapshotData(state.offset, copyOfData(state.data), options)
@@ -398,7 +395,7 @@ export class OpenedLog implements Log {
   }
 
   loadSnapshot(options?: unknown): StateAt | null {
-    this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
+    checkOptions('call loadSnapshot', options, NO_OPTIONS)
     return this.#covering(this.#snapshots.readAtOnce(this.start, this.end))
   }
 

@@ -9,12 +9,13 @@ import type { Telemetry } from '../io/index.ts'
 import { LogError, LogManager } from '../log/index.ts'
 import type { LogConfig } from '../log/index.ts'
 import {
+  checkOptions,
   DEFAULTS,
   emitOrWarn,
   instrumentCommits,
   keepNothing,
-  optionCheckFor,
   Retention,
+  TUNING_OPTIONS,
 } from '../machine/index.ts'
 import type { Log, LogIo, OpenLogOptions } from '../machine/index.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './directory/internals.ts'
@@ -74,10 +75,7 @@ export async function openLog(
   return instrumentCommits(log, 'commitAll', path, 'internal')
 }
 
-/**
- * Throws LogError INVALID, and warns of options that are neither options of the log nor in
- * `extraOptionNames`.
- */
+/** Throws LogError INVALID. `extraOptionNames` has those of a machine or a store. */
 export function validateOpenArguments(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
@@ -89,15 +87,13 @@ export function validateOpenArguments(
       `Cannot open a log: its path is ${typeof path === 'string' ? 'empty' : typeof path}, need a non-empty string`,
     )
   }
+  const known = { ...extraOptionNames, ...OPEN_OPTIONS, ...TUNING_OPTIONS }
+  checkOptions(`open the log ${path}`, options, known)
   const { readOnly = false } = options
   if (typeof readOnly !== 'boolean') {
     const message = `Cannot open a log: readOnly is ${String(readOnly)}, need true or false`
     throw new LogError('INVALID', message)
   }
-  optionCheckFor(`the log ${path}`, options.onEvent)('opening', options, {
-    ...OPEN_OPTIONS,
-    ...extraOptionNames,
-  })
 }
 
 /** The option `io`, or its default, as the engine calls it. Call it before the first `await`. */

@@ -3,7 +3,7 @@ import { unlessAborted } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { EraseOptions } from './history/contracts.ts'
 import type { CallOptions, CommitOptions, UpgradeOptions } from './interface.ts'
-import type { OptionNames } from './warnings.ts'
+import type { OptionNames } from '../base/index.ts'
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true }
 export const COMMIT_OPTIONS: OptionNames<CommitOptions> = { signal: true, ifEnd: true }

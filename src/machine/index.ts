@@ -14,6 +14,7 @@ export {
   ofCommit,
   UPGRADE_OPTIONS,
 } from './calls.ts'
+export { checkOptions, TUNING_OPTIONS } from './check-options.ts'
 export { CommitQueue } from './commit-queue.ts'
 export type { Commit } from './commit-queue.ts'
 export type {
@@ -114,5 +115,5 @@ export { shownStateOf } from './shown-state.ts'
 export type { ShownState } from './shown-state.ts'
 export { Shrinking } from './shrinking.ts'
 export { MachineStatus } from './status.ts'
-export { emitOrWarn, optionCheckFor } from './warnings.ts'
-export type { OptionCheck, OptionNames } from './warnings.ts'
+export { emitOrWarn } from './warnings.ts'
+export type { OptionNames } from '../base/index.ts'

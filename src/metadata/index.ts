@@ -43,7 +43,6 @@ export {
 export { planListeners, securityProtocolIds } from './configs/listeners.ts'
 export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listeners.ts'
 export { convertSynonym, synonymsOfTopicKey } from './configs/synonyms.ts'
-export { closestKey } from './configs/checks/suggest.ts'
 export { checkGroupConfigs } from './configs/checks/group-check.ts'
 export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/group/group-configs.ts'
 export { GroupSettings, groupSettings, shareOffsetReset } from './configs/group/group-settings.ts'

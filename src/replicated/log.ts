@@ -4,6 +4,7 @@ import type { ClusterClient } from '../client/index.ts'
 import { checkMachineTruncation } from '../embedded/directory/index.ts'
 import { LogError, CoalescingTask } from '../log/index.ts'
 import {
+  checkOptions,
   dataOf,
   disableWriteMethods,
   keepAll,
@@ -95,17 +96,17 @@ export class ReplicatedLog implements Log {
 
   commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
     if (this.#closing !== null) return Promise.reject(closed(this.name))
-    this.#storage.checkOptions('commit', options, COMMIT_OPTIONS)
+    checkOptions('commit', options, COMMIT_OPTIONS)
     return this.#storage.writer.commit(records, options)
   }
 
   sync(options?: CallOptions): Promise<void> {
-    this.#storage.checkOptions('sync', options, CALL_OPTIONS)
+    checkOptions('sync', options, CALL_OPTIONS)
     return this.#call(options, () => this.#syncs.request())
   }
 
   read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
-    this.#storage.checkOptions('read', options, READ_OPTIONS)
+    checkOptions('read', options, READ_OPTIONS)
     return this.#call(options, async () => {
       const reader = this.#reader(offset, options)
       if (!(offset < this.end)) await this.sync()
@@ -118,7 +119,7 @@ export class ReplicatedLog implements Log {
     offset?: number,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#storage.checkOptions('iterate', options, ITERATE_OPTIONS)
+    checkOptions('iterate', options, ITERATE_OPTIONS)
     await this.sync({ signal: options.signal })
     const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
     const reader = this.#reader(offset ?? this.start, options)
@@ -131,7 +132,7 @@ export class ReplicatedLog implements Log {
   }
 
   tail(offset = this.end, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
-    this.#storage.checkOptions('tail', options, READ_OPTIONS)
+    checkOptions('call tail', options, READ_OPTIONS)
     return this.#tail(offset, options)
   }
 
@@ -157,7 +158,7 @@ export class ReplicatedLog implements Log {
   }
 
   truncateBefore(offset: number, options?: CallOptions): Promise<number> {
-    this.#storage.checkOptions('truncateBefore', options, CALL_OPTIONS)
+    checkOptions('call truncateBefore', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.sync()
       this.#checkOffset(offset, -Infinity)
@@ -168,7 +169,7 @@ export class ReplicatedLog implements Log {
   }
 
   erase(options?: CallOptions): Promise<void> {
-    this.#storage.checkOptions('erase', options, CALL_OPTIONS)
+    checkOptions('erase', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       await this.#storage.snapshots.dropBelowStart()
       await eraseFiles(this.#storage)
@@ -176,7 +177,7 @@ export class ReplicatedLog implements Log {
   }
 
   saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
-    this.#storage.checkOptions('saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
+    checkOptions('call saveSnapshot', options, SAVE_SNAPSHOT_OPTIONS)
     return this.#call(options, async () => {
       if (!(data instanceof Uint8Array)) {
         const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
@@ -198,7 +199,7 @@ export class ReplicatedLog implements Log {
   }
 
   loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
-    this.#storage.checkOptions('loadSnapshot', options, CALL_OPTIONS)
+    checkOptions('call loadSnapshot', options, CALL_OPTIONS)
     return this.#call(options, async () => {
       const snapshot = await this.#storage.snapshots.load(keepAll)
       return snapshot && { offset: snapshot.offset, data: snapshot.data }

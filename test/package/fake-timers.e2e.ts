@@ -14,16 +14,14 @@ const USE = `
   const root = fs.mkdtempSync(process.cwd() + '/data-')
   const rules = { version: 1, initial: () => ({ sold: 0 }), apply: (state) => ++state.sold }
   async function sell({ openStateMachine }, name, options) {
-    const events = []
-    const shop = await openStateMachine(name, { ...rules, ...options, onEvent: (it) => events.push(it.event) })
+    const shop = await openStateMachine(name, { ...rules, ...options })
     const report = await openStateMachine(name, { ...rules, ...options, readOnly: true })
     const seen = report.waitFor(({ sold }) => sold === 2)
     await shop.commit(1)
-    await shop.snapshot({ unknown: true })
+    await shop.snapshot()
     await shop.commit(2)
     await seen
     await report.close()
-    assert.ok(events.includes('log.option.unknown'))
     return shop
   }
   async function pay({ openStore }, name, options) {

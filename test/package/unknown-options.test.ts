@@ -4,7 +4,6 @@ import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import * as backups from '../../src/archive/embedded/index.ts'
 import { openLog, openStateMachine } from '../../src/embedded/index.ts'
-import type { LogEvent } from '../../src/embedded/index.ts'
 import { LIST, LogWorld } from '../../src/replicated/log-world.fixture.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 
@@ -26,35 +25,31 @@ const MACHINE_CALLS: Calls = {
   upgrade: [{ signal }],
 }
 
-async function expectWarnings(events: LogEvent[], target: object, calls: Calls, times = 2) {
+async function expectRefusals(target: object, calls: Calls) {
   for (const [method, given] of Object.entries(calls)) {
-    const options = { ...(given.at(-1) as object), [`${method}Typo`]: 1, unset: undefined }
-    for (let count = 0; count < times; count++) {
-      const call = Reflect.get(target, method) as (
-        ...all: unknown[]
-      ) => Promise<Partial<AsyncGenerator> | void>
-      const result = await call.call(target, ...given.slice(0, -1), options)
+    const call = async (options: object) => {
+      const result = await Reflect.get(target, method).call(target, ...given.slice(0, -1), options)
       await result?.next?.()
       await result?.return?.(undefined)
     }
-    expect(events.splice(0).filter(({ level }) => level === 'warn')).toMatchObject([
-      { event: 'log.option.unknown', message: expect.stringContaining(`'${method}Typo'`) },
-    ])
+    await expect(call({ ...(given.at(-1) as object), typo: 1 }), method).rejects.toMatchObject({
+      code: 'INVALID',
+      message: expect.stringContaining("no option 'typo'"),
+    })
+    await call({ ...(given.at(-1) as object), unset: undefined })
   }
 }
 
-test('each call of the embedded log and its backup warns once of an unknown option', async () => {
-  const events: LogEvent[] = []
-  const onEvent = (event: LogEvent) => events.push(event)
+test('each call of the embedded log and its backup refuses an unknown option', async () => {
   const root = temporaryFolder('options')
-  const machine = await openStateMachine(join(root, 'machine'), { ...LIST, onEvent })
-  await expectWarnings(events, machine, MACHINE_CALLS)
-  const report = await openStateMachine(machine.log.path, { ...LIST, onEvent, readOnly: true })
-  await expectWarnings(events, report, MACHINE_READS)
+  const machine = await openStateMachine(join(root, 'machine'), { ...LIST })
+  await expectRefusals(machine, MACHINE_CALLS)
+  const report = await openStateMachine(machine.log.path, { ...LIST, readOnly: true })
+  await expectRefusals(report, MACHINE_READS)
   await machine.close()
 
-  const log = await openLog(join(root, 'log'), { onEvent })
-  await expectWarnings(events, log, {
+  const log = await openLog(join(root, 'log'))
+  await expectRefusals(log, {
     append: ['a', {}],
     appendAll: [['a'], {}],
     commit: ['a', {}],
@@ -65,20 +60,21 @@ test('each call of the embedded log and its backup warns once of an unknown opti
     truncateBefore: [0, {}],
     erase: [{}],
   })
-  await expectWarnings(events, await openLog(log.path, { readOnly: true, onEvent }), {
+  await expectRefusals(await openLog(log.path, { readOnly: true }), {
     ...READS,
     sync: [{}],
     loadSnapshot: [{}],
   })
 
-  const store = { url: pathToFileURL(temporaryFolder('store')).href, onEvent, intervalMs: 1000 }
-  const misspelt = { ...store, encryptionkey: 'secret', s3: { kmsKey: 'secret' } as object }
-  const backup = await backups.startBackup(log, misspelt)
-  expect(events.splice(0).map(({ message }) => message.split("'")[1])).toEqual([
-    'encryptionkey',
-    'kmsKey',
-  ])
-  await expectWarnings(events, backup, { close: [{ timeoutMs: 30_000 }] }, 1)
+  const store = { url: pathToFileURL(temporaryFolder('store')).href, intervalMs: 1000 }
+  await expect(
+    backups.startBackup(log, { ...store, encryptKey: 'secret' } as never),
+  ).rejects.toThrow("Did you mean 'encryptionKey'?")
+  await expect(
+    backups.startBackup(log, { ...store, s3: { kmsKey: 'k' } as object }),
+  ).rejects.toThrow("Did you mean 'kmsKeyId'?")
+  const backup = await backups.startBackup(log, store)
+  await expectRefusals(backup, { close: [{ timeoutMs: 30_000 }] })
   await log.close()
   const calls: Calls = {
     listArchives: [store],
@@ -86,13 +82,13 @@ test('each call of the embedded log and its backup warns once of an unknown opti
     verifyArchive: [store],
     restoreLog: [join(root, 'restored'), store],
   }
-  await expectWarnings(events, backups, calls, 1)
+  await expectRefusals(backups, calls)
 })
 
 test(
-  'each call of the replicated log warns once of an unknown option',
+  'each call of the replicated log refuses an unknown option',
   LogWorld.with(1, async (world) => {
-    await expectWarnings(world.events, await world.openLog(), {
+    await expectRefusals(await world.openLog(), {
       commit: ['a', { signal }],
       commitAll: [['a'], { signal }],
       sync: [{ signal }],
@@ -101,10 +97,6 @@ test(
       loadSnapshot: [{ signal }],
       truncateBefore: [0, { signal }],
     })
-    await expectWarnings(
-      world.events,
-      await world.openList({}, world.client(), 'list'),
-      MACHINE_CALLS,
-    )
+    await expectRefusals(await world.openList({}, world.client(), 'list'), MACHINE_CALLS)
   }),
 )

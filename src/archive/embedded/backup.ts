@@ -18,7 +18,7 @@ import { BackupError, invalid } from './errors.ts'
 import { loadLineage, saveLineage } from './lineage.ts'
 import type { Lineage } from './lineage.ts'
 import { LogSource } from './log-source.ts'
-import { warnOfUnknownOptions } from './options.ts'
+import { checkOptionsOf } from './options.ts'
 
 const DEFAULTS = { intervalMs: 10_000, retentionMs: 7 * 86_400_000, closeMs: 30_000 }
 const CHECK_INTERVAL_MS = { min: 10, default: 7 * 86_400_000 }
@@ -44,7 +44,7 @@ export function startBackup(log: Log, options: BackupOptions): Promise<Backup> {
     const refusal = `Cannot start a backup of ${log.path}`
     if (inside.state() === 'closed') throw new BackupError('CLOSED', `${refusal}: it is closed`)
     if (backedUp.has(log)) throw new BackupError('BUSY', `${refusal}: it has one already`)
-    warnOfUnknownOptions('startBackup', options)
+    checkOptionsOf('startBackup', options)
     const settings = settingsOf(options)
     backedUp.add(log)
     let store: ObjectStore | undefined
@@ -136,7 +136,7 @@ class RunningBackup implements Backup {
   }
 
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
-    warnOfUnknownOptions('close', options as object, this.#parts.options.onEvent)
+    checkOptionsOf('close', options)
     const { timeoutMs = DEFAULTS.closeMs } = options
     if (!(timeoutMs >= 0)) throw invalid('timeoutMs', timeoutMs, 'a number of at least 0')
     return (this.#closing ??= this.#close(timeoutMs))

@@ -10,9 +10,8 @@ export interface StoreOptions {
   /** 32 bytes, as base64 or hex. Without it, nothing is encrypted. */
   readonly encryptionKey?: string
   /**
-   * Receives `backup.failing`, `backup.resumed`, `backup.damaged`, `backup.gap`, `backup.forked`,
-   * `backup.warning` and `log.option.unknown`. Without it, warnings and errors become the process's
-   * warnings.
+   * Receives `backup.failing`, `backup.resumed`, `backup.damaged`, `backup.gap`, `backup.forked` and
+   * `backup.warning`. Without it, warnings and errors become the process's warnings.
    */
   readonly onEvent?: (event: LogEvent) => void
 }

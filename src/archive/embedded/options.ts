@@ -1,7 +1,7 @@
 /** The options that each call knows. All take those of `startBackup`, so that they can share them. */
+import { optionsProblem } from '../../base/index.ts'
+import type { OptionNames } from '../../base/index.ts'
 import type { S3Settings } from '../../io/index.ts'
-import { optionCheckFor } from '../../machine/index.ts'
-import type { OptionNames } from '../../machine/index.ts'
 import type {
   ArchiveOptions,
   Backup,
@@ -10,6 +10,7 @@ import type {
   StoreOptions,
   VerifyOptions,
 } from './contracts.ts'
+import { BackupError } from './errors.ts'
 
 const S3: OptionNames<S3Settings> = {
   endpoint: true,
@@ -52,13 +53,10 @@ const KNOWN = {
   close: CLOSE,
 }
 
-/** Leaves it to the call to refuse missing options. */
-export function warnOfUnknownOptions(
-  call: keyof typeof KNOWN,
-  options: Partial<StoreOptions> | undefined,
-  onEvent = options?.onEvent,
-): void {
-  const check = optionCheckFor('the backup', onEvent)
-  check(call, options, KNOWN[call])
-  check('s3', options?.s3, S3)
+/** Throws BackupError INVALID. Leaves it to the call to refuse missing options. */
+export function checkOptionsOf(call: keyof typeof KNOWN, options: object | undefined): void {
+  const problem = optionsProblem(options, KNOWN[call])
+  if (problem !== null) throw new BackupError('INVALID', `Cannot call ${call}: ${problem}`)
+  const ofS3 = optionsProblem((options as Partial<StoreOptions> | undefined)?.s3, S3)
+  if (ofS3 !== null) throw new BackupError('INVALID', `Cannot use the option s3: ${ofS3}`)
 }

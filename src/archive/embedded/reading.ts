@@ -9,13 +9,13 @@ import type { Verdict } from '../reading/verify.ts'
 import { call, keyOf, openBackupStore, warn } from './calls.ts'
 import type { ArchiveInfo, ArchiveOptions, StoreOptions, VerifyOptions } from './contracts.ts'
 import { invalid } from './errors.ts'
-import { warnOfUnknownOptions } from './options.ts'
+import { checkOptionsOf } from './options.ts'
 
 const DEPS = { clock: nodeClock, entropy: nodeEntropy }
 
 /** The archives of logs in a store, oldest first. */
 export function listArchives(options: StoreOptions): Promise<ArchiveInfo[]> {
-  warnOfUnknownOptions('listArchives', options)
+  checkOptionsOf('listArchives', options)
   return withStore(options, async (store) =>
     (await findArchives(DEPS, store))
       .filter(({ kind }) => kind === 'log')
@@ -25,7 +25,7 @@ export function listArchives(options: StoreOptions): Promise<ArchiveInfo[]> {
 
 /** An archive's points, oldest first. */
 export function listPoints(options: ArchiveOptions): Promise<PointSummary[]> {
-  warnOfUnknownOptions('listPoints', options)
+  checkOptionsOf('listPoints', options)
   return withStore(options, async (store) => {
     const readRetries = options.waitMs === undefined ? undefined : readRetriesOf(options)
     return (await openReader(store, options, readRetries)).points()
@@ -34,7 +34,7 @@ export function listPoints(options: ArchiveOptions): Promise<PointSummary[]> {
 
 /** Reads and checks an archive. Damaged and missing objects are named in the result. */
 export function verifyArchive(options: VerifyOptions): Promise<Verdict> {
-  warnOfUnknownOptions('verifyArchive', options)
+  checkOptionsOf('verifyArchive', options)
   const { point, onProgress } = options
   return withHeldArchive(options, (reader) => reader.verify({ id: point, onProgress }))
 }

@@ -29,7 +29,7 @@ import { isStandIn, Salvage, withStandIns } from '../reading/salvage.ts'
 import { backupPointOf, LOG_NAME, warn } from './calls.ts'
 import type { RestoredLog, RestoreOptions } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
-import { warnOfUnknownOptions } from './options.ts'
+import { checkOptionsOf } from './options.ts'
 import { withHeldArchive } from './reading.ts'
 
 /** A marker begins with this, which tells it from that of a cluster's restore. */
@@ -53,7 +53,7 @@ interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
  */
 export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
-  warnOfUnknownOptions('restoreLog', options)
+  checkOptionsOf('restoreLog', options)
   const { disk: unlockedDisk, entropy } = ioOf(options, path)
   const lock = new DirLock(unlockedDisk, path)
   const { disk } = lock

@@ -1,5 +1,5 @@
 /** Finds the name that a user probably meant. The cluster lists only the names that he may see. */
-import { closestKey } from '../../metadata/index.ts'
+import { closestKey } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 
 /** Swapping two letters counts as two mistakes, so all but the shortest names allow two. */

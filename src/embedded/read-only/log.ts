@@ -6,17 +6,16 @@
 import { DiskError, withProcessKeptAlive, sleep } from '../../io/index.ts'
 import { checkNoUnfinishedRestore, CoalescingTask, LogError } from '../../log/index.ts'
 import {
+  checkOptions,
   disableWriteMethods,
   emitOrWarn,
   keepAll,
-  optionCheckFor,
   outOfRangeError,
 } from '../../machine/index.ts'
 import type {
   LogIo,
   LogRecord,
   OpenLogOptions,
-  OptionCheck,
   OptionNames,
   ReadOptions,
   ReadSnapshot,
@@ -58,7 +57,6 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly path: string
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
-  readonly #checkOptions: OptionCheck
   readonly #files: ReadOnlyLogFiles
   readonly #refreshTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
@@ -77,7 +75,6 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.path = path
     this.#io = io
     this.#onEvent = onEvent
-    this.#checkOptions = optionCheckFor(`the read-only log ${path}`, onEvent)
     this.#files = new ReadOnlyLogFiles(io.disk, path)
     disableWriteMethods(this, WRITE_METHODS)
   }
@@ -108,12 +105,12 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   sync(options?: unknown): Promise<void> {
-    this.#checkOptions('sync', options, NO_OPTIONS)
+    checkOptions('sync', options, NO_OPTIONS)
     return this.#refreshTask.request()
   }
 
   async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
-    this.#checkOptions('read', options, READ_OPTIONS)
+    checkOptions('read', options, READ_OPTIONS)
     const { maxBytes } = options
     await this.sync()
     this.#checkOffset(offset)
@@ -124,7 +121,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     offset?: number,
     options: OptionsOf<'iterate'> = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#checkOptions('iterate', options, ITERATE_OPTIONS)
+    checkOptions('iterate', options, ITERATE_OPTIONS)
     await this.sync()
     let next = offset ?? this.start
     this.#checkOffset(next)
@@ -140,7 +137,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     offset = this.end,
     options: OptionsOf<'tail'> = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    this.#checkOptions('tail', options, TAIL_OPTIONS)
+    checkOptions('call tail', options, TAIL_OPTIONS)
     return this.#tail(offset, options)
   }
 
@@ -162,7 +159,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   async loadSnapshot(options?: unknown): Promise<StateAt | null> {
-    this.#checkOptions('loadSnapshot', options, NO_OPTIONS)
+    checkOptions('call loadSnapshot', options, NO_OPTIONS)
     return this.readSnapshot(keepAll)
   }
 

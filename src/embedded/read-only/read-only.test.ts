@@ -7,7 +7,7 @@ import { World } from '../../world/index.ts'
 import type { Machine } from '../../world/index.ts'
 import { codeOf } from '../embedded-logs.fixture.ts'
 import { openLog, openStateMachine } from '../index.ts'
-import type { LogEvent, LogIo, LogRecord } from '../index.ts'
+import type { LogIo, LogRecord } from '../index.ts'
 
 const PATH = '/log'
 const FIRST_SEGMENT = `${PATH}/log-0/00000000000000000000.log`
@@ -144,15 +144,12 @@ test('a read-only state machine has every resolved commit after sync, while the 
   }
 })
 
-test('openLog and openStateMachine warn of each unknown option, and refuse a readOnly that is no boolean', () =>
+test('openLog and openStateMachine refuse a misspelt readOnly, and one that is no boolean', () =>
   simulate(async ({ writer }) => {
-    const events: string[] = []
-    const onEvent = ({ event, message }: LogEvent) => events.push(`${event} ${message}`)
-    const options = { ...writer, onEvent, initial: () => ({}), apply() {}, readonly: true }
-    await (await openStateMachine(PATH, options)).close()
-    expect(events.splice(0)).toEqual([expect.stringMatching(/^log.option.unknown .*'readonly'/)])
-    await (await openLog(PATH, options)).close()
-    expect(events).toHaveLength(3)
+    const misspelt = { ...writer, readonly: true }
+    const rules = { initial: () => ({}), apply() {} }
+    await expect(openStateMachine(PATH, { ...misspelt, ...rules })).rejects.toThrow("'readOnly'?")
+    await expect(openLog(PATH, misspelt)).rejects.toThrow("Did you mean 'readOnly'?")
     const wrong = { ...writer, readOnly: 'yes' as never }
     expect(await codeOf(() => openLog(PATH, wrong))).toBe('INVALID')
   }))

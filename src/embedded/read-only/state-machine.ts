@@ -8,9 +8,9 @@ import {
   abortable,
   CALL_OPTIONS,
   ChangeFeed,
+  checkOptions,
   disableWriteMethods,
   isMet,
-  optionCheckFor,
   receiveSnapshot,
   shownStateOf,
 } from '../../machine/index.ts'
@@ -31,7 +31,7 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   #failure: LogError | null = null
 
   /** Call {@link sync} next. */
-  constructor(log: OpenedReadOnlyLog, applied: AppliedState, onEvent: ReadOnlyOptions['onEvent']) {
+  constructor(log: OpenedReadOnlyLog, applied: AppliedState) {
     this.log = log
     this.#applied = applied
     this.#shown = applied
@@ -39,7 +39,6 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
       ...log.replaySource,
       log,
       applied,
-      checkOptions: optionCheckFor(`the log ${log.path}`, onEvent),
       sync: () => this.sync(),
       waitFor: (offset, signal) => this.#awaitRecord(offset, signal),
       // Search the records, because a reader cannot use the time index, whose newest entries only
@@ -75,12 +74,12 @@ export class ReadOnlyMachine implements ReadOnlyStateMachine<object> {
   }
 
   sync(options?: CallOptions): Promise<void> {
-    this.#feed.source.checkOptions('sync', options, CALL_OPTIONS)
+    checkOptions('sync', options, CALL_OPTIONS)
     return abortable(options?.signal, () => this.#syncTask.request())
   }
 
   async waitFor(condition: (state: object) => boolean, options?: CallOptions): Promise<void> {
-    this.#feed.source.checkOptions('waitFor', options, CALL_OPTIONS)
+    checkOptions('call waitFor', options, CALL_OPTIONS)
     this.#feed.throwIfOver(options?.signal)
     while (!isMet(condition(this.state))) await this.#awaitRecord(this.appliedEnd, options?.signal)
   }

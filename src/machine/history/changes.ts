@@ -1,11 +1,12 @@
 /** Reads a state machine's log as decoded changes. It never reads ahead of the machine's state. */
+import { checkOptions } from '../check-options.ts'
 import { crc32c } from '../../base/index.ts'
 import { unlessAborted } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { AppliedState } from '../applied-state.ts'
 import type { LogRecord } from '../log/records.ts'
 import { nodeUtil } from '../node-util.ts'
-import type { OptionCheck, OptionNames } from '../warnings.ts'
+import type { OptionNames } from '../../base/index.ts'
 import type { ChangesOptions, ChangeWithResult, FollowOptions, StoredChange } from './contracts.ts'
 import { Replay } from './replay.ts'
 import type { ReplaySource } from './replay.ts'
@@ -27,7 +28,6 @@ export interface ChangeSource extends ReplaySource {
     /** Null for a record that `apply` has not got. */
     changeOf(record: LogRecord): Pick<StoredChange<unknown>, 'change' | 'version'> | null
   }
-  readonly checkOptions: OptionCheck
   /** Applies all that is confirmed. */
   sync(): Promise<void>
   /** Waits until the record at `offset` is applied, or the signal fires. It may end earlier. */
@@ -68,7 +68,7 @@ export class ChangeFeed<Change, Result = unknown> {
 
   changes(options: ChangesOptions = {}): Changes<Change, Result> {
     checkIsObject('changes', options)
-    this.source.checkOptions('changes', options, CHANGES_OPTIONS)
+    checkOptions('call changes', options, CHANGES_OPTIONS)
     this.checkResultsOption(options.results)
     return this.read(options)
   }

@@ -1,6 +1,7 @@
 /** Implements {@link MachineHistory}, where the members are documented. */
+import { checkOptions } from '../check-options.ts'
 import { LogError } from '../../log/index.ts'
-import type { OptionNames } from '../warnings.ts'
+import type { OptionNames } from '../../base/index.ts'
 import { ChangeFeed, checkIsObject, deletedError, isOffset } from './changes.ts'
 import type { Changes, ChangeSource } from './changes.ts'
 import type {
@@ -54,7 +55,7 @@ export class History<Change, Result = unknown> implements MachineHistory<Change,
     const { source } = this.#feed
     this.#feed.throwIfOver()
     checkIsObject('openReader', options)
-    source.checkOptions('openReader', options, OPEN_READER_OPTIONS)
+    checkOptions('call openReader', options, OPEN_READER_OPTIONS)
     this.#feed.checkResultsOption(options.results)
     const hasResults = options.results === true
     const label = `the reader '${name}' of ${source.label}`

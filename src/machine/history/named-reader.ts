@@ -1,4 +1,5 @@
 /** Implements {@link ChangeReader}, where the members are documented. */
+import { checkOptions } from '../check-options.ts'
 import type { Timer } from '../../io/index.ts'
 import { CoalescingTask, LogError } from '../../log/index.ts'
 import { ChangeFeed, checkIsObject, FOLLOW_OPTIONS, isOffset } from './changes.ts'
@@ -50,7 +51,7 @@ export class NamedReader<Change, Result> implements ChangeReader<Change> {
 
   async *changes(options: FollowOptions = {}): Changes<Change, Result> {
     checkIsObject('changes', options)
-    this.#feed.source.checkOptions('changes', options, FOLLOW_OPTIONS)
+    checkOptions('call changes', options, FOLLOW_OPTIONS)
     const onPassed = (offset: number): void => {
       if (offset !== this.#offset) return
       const start = this.#passed?.end === offset ? this.#passed.start : offset

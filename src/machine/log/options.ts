@@ -42,8 +42,8 @@ export interface LogEvent {
 }
 
 /**
- * An unknown option, here or in a later call, causes the event `log.option.unknown`, or without
- * `onEvent` a warning.
+ * An unknown option, here or in a later call, is refused with LogError INVALID. The replicated log's
+ * `timeoutMs` and `exclusive` are accepted, and have no effect.
  */
 export interface OpenLogOptions {
   /** A segment file never grows beyond this. Default 64 MiB. */

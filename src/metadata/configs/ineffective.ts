@@ -1,9 +1,9 @@
 /** Finds the values that are set through the cluster and change nothing, and says so. */
+import { closestKey } from '../../base/index.ts'
 import { brokerConfig, brokerConfigNames } from './broker/broker-configs.ts'
 import { listenerOf, withoutListenerPrefix } from './broker/listener-keys.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 import { foreignKey } from './checks/foreign-keys.ts'
-import { closestKey } from './checks/suggest.ts'
 import { groupConfig, groupConfigNames } from './group/group-configs.ts'
 import { planListeners } from './listeners.ts'
 import { topicConfig, topicConfigNames } from './topic/topic-configs.ts'

@@ -24,7 +24,7 @@ import type {
 import { hasRules, ReadOnlyMachine } from '../read-only/state-machine.ts'
 import { ReplicatedMachine } from '../state-machine.ts'
 import {
-  checkOptions,
+  checkOpenOptions,
   HISTORY_OPTIONS,
   LOG_OPTIONS,
   MACHINE_OPTIONS,
@@ -49,7 +49,7 @@ export async function openLog(
   name: string,
   options: OpenLogOptions | ReadOnlyOptions,
 ): Promise<ReadOnlyLog> {
-  checkOptions(name, options, LOG_OPTIONS)
+  checkOpenOptions(name, options, LOG_OPTIONS)
   const log = await withProcessKeptAlive(() =>
     ReplicatedLog.open(clientFor(options), name, options),
   )
@@ -121,7 +121,7 @@ export async function openStateMachine(
   options: StateMachineOptions<object, unknown, unknown> | ReadOnlyOptions,
 ): Promise<ReadOnlyHistory> {
   if (options?.readOnly === true) return openReadOnly(name, options)
-  checkOptions(name, options, MACHINE_OPTIONS)
+  checkOpenOptions(name, options, MACHINE_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReplicatedMachine.open(client, name, options))
   void withProcessKeptAlive(() => machine.log.closed)
@@ -129,7 +129,7 @@ export async function openStateMachine(
 }
 
 async function openReadOnly(name: string, options: ReadOnlyOptions): Promise<ReadOnlyHistory> {
-  checkOptions(name, options, hasRules(options) ? MACHINE_OPTIONS : HISTORY_OPTIONS)
+  checkOpenOptions(name, options, hasRules(options) ? MACHINE_OPTIONS : HISTORY_OPTIONS)
   const client = clientFor(options)
   const machine = await withProcessKeptAlive(() => ReadOnlyMachine.open(client, name, options))
   void withProcessKeptAlive(() => machine.log.closed)
@@ -150,7 +150,7 @@ export async function checkStateMachine<
   name: string,
   options: StateMachineOptions<State, Change, Result, Previous, Input>,
 ): Promise<MachineCheck<State>> {
-  checkOptions(name, options, MACHINE_OPTIONS)
+  checkOpenOptions(name, options, MACHINE_OPTIONS)
   return withProcessKeptAlive(() => checkMachine<State>(clientFor(options), name, options))
 }
 
@@ -174,7 +174,7 @@ export async function openStore(name: string, unchecked: object): Promise<object
   const options = unchecked as StoreOptions<Record<string, unknown>> &
     (OpenLogOptions | ReadOnlyOptions)
   refuseUnknown(`open the store '${name}'`, options, STORE_OPTIONS)
-  checkOptions(name, options, STORE_OPTIONS)
+  checkOpenOptions(name, options, STORE_OPTIONS)
   const client = clientFor(options)
   const store = await withProcessKeptAlive(() => openReplicatedStore(client, name, options))
   void withProcessKeptAlive(() => store.log.closed)

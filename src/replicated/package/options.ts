@@ -1,8 +1,8 @@
 /** Checks what a program passes. */
+import { checkOptions, TUNING_OPTIONS } from '../../machine/index.ts'
 import { CONNECTION_OPTIONS, ofType, integerBetween } from '../../client/options/index.ts'
 import type { Rule, Rules } from '../../client/options/index.ts'
 import { LogError } from '../../log/index.ts'
-import { optionCheckFor } from '../../machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
 import type { StoreOptions } from '../open-store.ts'
 import type { ReadOnlyHistoryOptions, ReadOnlyOptions } from '../read-only/api.ts'
@@ -71,11 +71,8 @@ export const HISTORY_OPTIONS: Rules<Omit<ReadOnlyHistoryOptions<unknown>, 'apply
   },
 }
 
-/**
- * Throws LogError INVALID. It quotes no value, because one may be a secret. An unknown option is only
- * a warning, so that a program may keep those of the embedded log.
- */
-export function checkOptions(
+/** Throws LogError INVALID. It quotes no value, because one may be a secret. */
+export function checkOpenOptions(
   name: string,
   options: OpenLogOptions | ReadOnlyOptions,
   rules: Readonly<Record<string, Rule>>,
@@ -84,6 +81,7 @@ export function checkOptions(
   if (typeof name !== 'string' || !NAME.test(name)) {
     throw invalid(`its name must be that of a topic: up to 244 letters, digits, '.', '_' and '-'`)
   }
+  checkOptions(`open the log '${name}'`, options, { ...rules, ...TUNING_OPTIONS })
   if (options?.brokers === undefined) {
     throw invalid(`the option brokers is missing, need ${CONNECTION_OPTIONS.brokers.expected}`)
   }
@@ -92,5 +90,4 @@ export function checkOptions(
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined
     if (rule?.isValid(value) === false) throw invalid(`${key} must be ${rule.expected}`)
   }
-  optionCheckFor(`the replicated log '${name}'`, options.onEvent)('opening', options, rules)
 }

@@ -7,9 +7,10 @@ import { LogError } from '../../log/index.ts'
 import {
   AppliedState,
   CALL_OPTIONS,
-  disableWriteMethods,
+  checkOptions,
   defineBuiltIn,
   defineMachine,
+  disableWriteMethods,
   History,
   keepHeader,
   MachineStatus,
@@ -69,7 +70,6 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
       {
         log,
         applied,
-        checkOptions: storage.checkOptions,
         sync: () => this.sync(),
         waitFor: (offset, signal) => status.until(() => applied.end > offset, signal),
       },
@@ -160,7 +160,7 @@ export class ReadOnlyMachine<State extends object, Change> implements ReadOnlySt
     condition: (state: Readonly<State>) => boolean,
     options: CallOptions = {},
   ): Promise<void> {
-    this.#storage.checkOptions('waitFor', options, CALL_OPTIONS)
+    checkOptions('call waitFor', options, CALL_OPTIONS)
     this.#status.checkOpen()
     await this.#status.until(() => condition(this.state), options.signal)
   }

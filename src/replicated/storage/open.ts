@@ -2,8 +2,8 @@
 import { askAhead, CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { inMicrotask } from '../../io/index.ts'
-import { DEFAULTS, emitOrWarn, optionCheckFor } from '../../machine/index.ts'
-import type { LogEvent, OptionCheck, Retention } from '../../machine/index.ts'
+import { DEFAULTS, emitOrWarn } from '../../machine/index.ts'
+import type { LogEvent, Retention } from '../../machine/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
 import { Fence } from '../partition/fence.ts'
@@ -59,7 +59,6 @@ export interface LogStorage {
   readonly uploaders: Uploaders
   readonly retention: Retention
   readonly report: (event: LogEvent) => void
-  readonly checkOptions: OptionCheck
   /** What the option `exclusive` does. */
   readonly fenceOthers: () => Promise<void>
 }
@@ -157,7 +156,6 @@ async function open(
   const unflushed = readOnly ? null : flushWarning(topics)
   if (unflushed !== null) report({ level: 'warn', event: 'log.not.flushed', message: unflushed })
   await (readersOpened ?? openReaders())
-  const checkOptions = optionCheckFor(`the replicated log '${name}'`, report)
   const commitRight = new CommitRight(records)
   const fingerprints = new Fingerprints(manifests, commitRight)
   return {
@@ -173,7 +171,6 @@ async function open(
     uploaders: new Uploaders(manifests, commitRight),
     retention,
     report,
-    checkOptions,
     fenceOthers,
   }
 }

@@ -1,11 +1,10 @@
-import { withoutSecrets } from '../../../base/index.ts'
+import { closestKey, withoutSecrets } from '../../../base/index.ts'
 import { backupConfigs } from '../broker/backup.ts'
 import { brokerConfig, brokerConfigNames } from '../broker/broker-configs.ts'
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import type { ConfigProblem } from '../value.ts'
 import { isWithoutEffect } from '../without-effect.ts'
 import { foreignKey } from './foreign-keys.ts'
-import { closestKey } from './suggest.ts'
 
 /** Broker key → the environment variable that its value comes from. */
 export type Variables = ReadonlyMap<string, string>

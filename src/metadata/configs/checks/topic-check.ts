@@ -1,6 +1,6 @@
+import { closestKey } from '../../../base/index.ts'
 import { isTiered } from '../../topic-support.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
-import { closestKey } from './suggest.ts'
 import { resolveTopicConfig } from '../topic-settings.ts'
 import { topicConfig, topicConfigNames } from '../topic/topic-configs.ts'
 import { parseConfig } from '../value.ts'
