@@ -129,3 +129,4 @@ export {
 } from './trim.ts'
 export type { Cut } from './trim.ts'
 export { addVoter, findVoter, removeVoter, unregisterController } from './voters.ts'
+export { withReplicas } from './topic-replicas.ts'

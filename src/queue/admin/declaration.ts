@@ -51,7 +51,8 @@ export async function declareQueue(
     }
     for (const plan of await planLogTopics(client, layout.state))
       topics.push(await declareTopic(client, plan, 'shared state'))
-    topics.push(await declareTopic(client, planHistoryTopic(layout.history), 'history'))
+    const history = await planHistoryTopic(client, layout.history)
+    topics.push(await declareTopic(client, history, 'history'))
     const group = { name: layout.name, configs: groupSettingsOf(layout) }
     return { topics, group, features: { 'share.version': 2 } }
   })

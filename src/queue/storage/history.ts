@@ -17,7 +17,7 @@ import type { JobRecord } from './job-record.ts'
 import type { QueueLayout } from './layout.ts'
 import { fetchRecordPages } from './pages.ts'
 import type { PartitionOffsetRange } from './pages.ts'
-import { createIfAbsent } from './topic-plans.ts'
+import { createIfAbsent, replicated } from './topic-plans.ts'
 import { TopicWriter } from './topic-writer.ts'
 
 /** An id's partition is its CRC-32C modulo this, so a search reads only that one. */
@@ -47,7 +47,11 @@ export interface EntrySearch {
 /** `startedMs` is by the monotonic clock. */
 export type NewEntry = Pick<HistoryEntry, 'outcome'> & Partial<HistoryEntry>
 
-export function planHistoryTopic(name: string, keepMs?: number): TopicPlan {
+export function planHistoryTopic(
+  client: ClusterClient,
+  name: string,
+  keepMs?: number,
+): Promise<TopicPlan> {
   const configs = {
     ...(keepMs !== undefined && { 'retention.ms': String(keepMs) }),
     'retention.bytes': '-1',
@@ -63,7 +67,7 @@ export function planHistoryTopic(name: string, keepMs?: number): TopicPlan {
     'cleanup.policy': 'entries can be deleted early',
     'max.message.bytes': 'entries can be refused',
   }
-  return { name, partitions: PARTITION_COUNT, configs, dangers }
+  return replicated(client, { name, partitions: PARTITION_COUNT, configs, dangers })
 }
 
 export class JobHistory {
@@ -85,7 +89,8 @@ export class JobHistory {
     const [client, name, keepMs] = [this.#client, this.#topic, this.#keepMs]
     if (keepMs === undefined) return Promise.resolve()
     return (this.#settingUp ??= retry(client, async () => {
-      if (!(await this.exists())) return createIfAbsent(client, planHistoryTopic(name, keepMs))
+      if (!(await this.exists()))
+        return createIfAbsent(client, await planHistoryTopic(client, name, keepMs))
       if ((await this.#retentionMs()) === keepMs) return
       const change = { name: 'retention.ms', value: String(keepMs) }
       await alterConfigs(client, { kind: 'topic', name }, [change], false)

@@ -2,7 +2,7 @@
  * Reads a log for an operator. Unlike `openStore`, this writes nothing, needs only READ, and also takes
  * a log that no program may open, because it has moved or has unsafe settings.
  */
-import { minInsyncReplicas } from '../../client/admin/index.ts'
+import { describeTopicConfigs } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { describeRecords, growthOf } from '../../machine/description/index.ts'
@@ -19,7 +19,7 @@ import { StoredHeader } from '../storage/header.ts'
 import { openHistory } from '../storage/history.ts'
 import type { Snapshots } from '../storage/snapshots.ts'
 import { StoredStops } from '../storage/stops.ts'
-import { META } from '../storage/topics.ts'
+import { assuredMinIsr, META } from '../storage/topics.ts'
 
 /** One log without a leader must not hold up a list for long. */
 const RETRY_MS = 2_000
@@ -111,7 +111,7 @@ async function open(
 
 async function findTopics(client: ClusterClient, names: readonly string[]): Promise<Topic[]> {
   const { topics, brokers } = await client.metadata(names)
-  const minInsync = await minInsyncReplicas(client, names, () => {})
+  const configs = await describeTopicConfigs(client, names, ['min.insync.replicas'], () => {})
   return names.map((name) => {
     const metadata = topics.find((it) => it.name === name)
     checkError(metadata?.errorCode ?? -1, `describe topic '${name}'`)
@@ -119,7 +119,7 @@ async function findTopics(client: ClusterClient, names: readonly string[]): Prom
       name,
       metadata: metadata as Topic['metadata'],
       brokers: new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
-      minInsyncReplicas: minInsync.get(name) ?? 1,
+      minInsyncReplicas: assuredMinIsr(configs.get(name)),
       // Enough for the removal of a reader.
       batchBytesMax: 64 * 1024,
     }

@@ -8,15 +8,15 @@ import {
   describeTopicConfigs,
   fitToPolicy,
   isRefusedSetting,
-  listBrokers,
   LOG_SETTINGS,
+  withReplicas,
 } from '../../client/admin/index.ts'
-import type { TopicPlan } from '../../client/admin/index.ts'
+import type { ConfigValue, TopicPlan } from '../../client/admin/index.ts'
 import { askAhead, checkError, KafkaError, retry, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/index.ts'
 import { DEFAULTS } from '../../machine/index.ts'
-import { errorCodes, isRetriable } from '../../protocol/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import { shouldRetry } from '../errors.ts'
 import type { Topic } from '../partition/partition.ts'
 
@@ -25,7 +25,6 @@ export const META = { header: 0, writers: 1, manifests: 2, chunks: 3 } as const
 const META_COUNT = Object.keys(META).length
 
 const MIB = 1024 * 1024
-const REPLICAS_MAX = 3
 const INT64_MAX = '9223372036854775807'
 
 const FLUSH = { key: 'flush.before.ack', value: 'true' }
@@ -144,34 +143,15 @@ async function existsAtController(client: ClusterClient, name: string): Promise<
   return result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
 }
 
-/** Fewer than three replicas stay for good, so the cluster's defaults must not ask for more. */
-async function chooseReplicas(client: ClusterClient, name: string) {
-  const brokerCount = (await listBrokers(client)).length
-  if (brokerCount >= REPLICAS_MAX) return { replicationFactor: REPLICAS_MAX, minInsync: 2 }
-  const trial = await createTopicWithOthers(client, { name }, { validateOnly: true })
-  checkEnoughBrokers(trial)
-  if (trial !== undefined && isRetriable(trial.errorCode))
-    checkError(trial.errorCode, `create topic '${name}'`, trial.errorMessage)
-  // The controller may know of a broker that has just come.
-  const count = Math.min(REPLICAS_MAX, Math.max(brokerCount, trial?.replicationFactor ?? 1))
-  const wanted = Number(trial?.configs?.find((it) => it.name === 'min.insync.replicas')?.value ?? 1)
-  return {
-    replicationFactor: count,
-    minInsync: count === REPLICAS_MAX ? 2 : Math.min(count, wanted),
-  }
-}
-
-async function planTopic(
+function planTopic(
   client: ClusterClient,
   name: string,
   partitions: number,
   batchBytesMax: number,
 ): Promise<TopicPlan> {
-  const { replicationFactor, minInsync } = await chooseReplicas(client, name)
   const needs = LOG_SETTINGS.filter(([key]) => key !== FLUSH.key)
   const configs = {
     ...Object.fromEntries(needs.map(([key, wanted]) => [key, wanted])),
-    'min.insync.replicas': String(minInsync),
     'max.message.bytes': String(batchBytesMax),
     // A broker frees the disk by whole segments.
     'segment.bytes': String(Math.max(64 * MIB, batchBytesMax)),
@@ -183,12 +163,11 @@ async function planTopic(
   }
   const dangers = {
     ...Object.fromEntries(needs.map(([key, , danger]) => [key, danger])),
-    'min.insync.replicas': 'the loss of one broker can lose confirmed records',
     'message.timestamp.type': "records lose their writer's timestamps",
     // The writer keeps to the limit that the topic of records has.
     ...(partitions === META_COUNT && { 'max.message.bytes': 'snapshots cannot be stored' }),
   }
-  return { name, partitions, replicationFactor, configs, dangers }
+  return withReplicas(client, { name, partitions, configs, dangers })
 }
 
 function withFlush(plan: TopicPlan, { key, value }: typeof FLUSH): TopicPlan {
@@ -243,11 +222,18 @@ async function checkTopic(
     const advice = `Run 'highwater config set topic ${name} ${key}=${wanted}', as a user with ALTER_CONFIGS on that topic`
     throw unsuitable(logName, `topic '${name}' has ${key}=${found}, so ${danger}. ${advice}`)
   }
-  const minInsyncReplicas = Number(valueOf('min.insync.replicas') ?? 1)
+  const minInsyncReplicas = assuredMinIsr(configs)
   const batchBytesMax = Number(valueOf('max.message.bytes'))
   const flushes =
     valueOf(FLUSH.key) !== undefined || valueOf(FLUSH_ON_APACHE.key) === FLUSH_ON_APACHE.value
   return { name, metadata, minInsyncReplicas, batchBytesMax, flushes }
+}
+
+/** What any leader of the topic demands. Highwater's default may be 2, but Apache Kafka's is 1. */
+export function assuredMinIsr(configs: readonly ConfigValue[] = []): number {
+  return Number(
+    configs.find((it) => it.name === 'min.insync.replicas' && !it.isDefault)?.value ?? 1,
+  )
 }
 
 /** Null if both topics flush before they acknowledge. */
