@@ -28,6 +28,14 @@ export {
   stateTopicOfQueue,
   topicsOfQueue,
 } from './job-queues.ts'
+export {
+  classOf,
+  isOfClass,
+  isRootPrototype,
+  located,
+  lostByJson,
+  refusedPrimitive,
+} from './json-values.ts'
 export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, shrinkToFit } from './lists.ts'
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'

@@ -32,7 +32,6 @@ export type {
 export { defineMachine } from './define.ts'
 export { defineBuiltIn } from './definition.ts'
 export type { MachineDefinition } from './definition.ts'
-export { classOf, isRootPrototype, located, refusedPrimitive } from './encoding/json-values.ts'
 export {
   dataOf,
   haveSameBytes,

@@ -5,15 +5,8 @@
  * `#prototypes [[3,null],[7,"__proto__"]]`. It numbers the objects and arrays in the order of the
  * text, and names the extra key under which a prototype is stored.
  */
-import {
-  classOf,
-  droppedOf,
-  isOfClass,
-  isRootPrototype,
-  located,
-  refusal,
-  refusedPrimitive,
-} from './json-values.ts'
+import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
+import { droppedOf, refusal } from './json-values.ts'
 import type { Path } from './json-values.ts'
 
 /** The longest string of a 64-bit V8. `JSON.parse` needs the whole text in one. */

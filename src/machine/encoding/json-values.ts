@@ -2,6 +2,7 @@
  * What JSON does to a value. `JSON.stringify` alone turns a Map into `{}`, and nobody would notice
  * before the next startup.
  */
+import { classOf, isOfClass, isRootPrototype, located, refusedPrimitive } from '../../base/index.ts'
 import type { Serializer } from '../contracts.ts'
 
 export type Path = readonly (string | number)[]
@@ -48,36 +49,8 @@ function findRefused(value: unknown): { readonly kind: string; readonly path: Pa
   return null
 }
 
-/** Names a primitive value or a function that JSON cannot hold; null if it can. */
-export function refusedPrimitive(value: unknown): string | null {
-  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return null
-  if (typeof value !== 'number') return `${typeof value} value`
-  return Number.isFinite(value) ? null : `number ${value}`
-}
-
 export function refusal(kind: string, path: Path): TypeError {
   return new TypeError(`JSON cannot hold ${located(kind, path)}`)
-}
-
-/** Such as "the Map at users.7". */
-export function located(kind: string, path: Path): string {
-  return `the ${kind}${path.length === 0 ? '' : ` at ${path.join('.')}`}`
-}
-
-/** Also true for the `Object.prototype` of another realm, as test runners make them. */
-export function isRootPrototype(prototype: object): boolean {
-  return prototype === Object.prototype || Reflect.getPrototypeOf(prototype) === null
-}
-
-/** False for data that `object[key] = data` has made a prototype, because the key was `__proto__`. */
-export function isOfClass(prototype: object): boolean {
-  return Object.hasOwn(prototype, 'constructor') && typeof prototype.constructor === 'function'
-}
-
-export function classOf(value: object): string {
-  const prototype = Reflect.getPrototypeOf(value)
-  if (prototype === null) return 'object without a prototype'
-  return isOfClass(prototype) ? prototype.constructor.name : 'object with an assigned prototype'
 }
 
 /** What JSON drops of an object whose values it can hold; null if nothing. It is slow. */

@@ -1,5 +1,5 @@
 /** Checks the option `outboxes`. */
-import { isRootPrototype } from '../../machine/index.ts'
+import { isRootPrototype } from '../../base/index.ts'
 import type { OptionNames } from '../../machine/index.ts'
 import type { OutboxMessage, OutboxOptions, Transaction } from '../contracts.ts'
 import { invalid, refuseUnknown } from '../errors.ts'
