@@ -56,7 +56,7 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   migrate?(state: never): State
   /**
    * It has the code of the version before, and only keeps older releases out. So an upgrade copies no
-   * state, a change is encoded once for both, and a new log may stay at the version before.
+   * state, and a change is encoded once for both.
    */
   readonly sharesCode?: boolean
   /** `encode` returns bytes of its own, and the result of `decode` keeps no reference to its bytes. */
@@ -71,6 +71,28 @@ export interface VersionCode<State extends object = object, Change = unknown> {
   readonly listsFields?: boolean
   /** Tells which changes count although they were written for an earlier version. */
   takesEarlierChange?(bytes: Buffer | null): boolean
+}
+
+export interface UpkeepHost {
+  /** As `AppliedState` has them now. */
+  readonly applied: {
+    readonly end: number
+    readonly stateBytes: number | null
+    readonly lastSnapshot: { readonly offset: number; readonly sizeBytes: number }
+    readonly earlierSnapshotBytes: number
+    readonly definition: { readonly snapshotBytes: number }
+  }
+  /** It also works while the machine closes. Rejects with LogError. */
+  commit(change: unknown): Promise<unknown>
+  /** Stores a snapshot, or reports why it cannot. */
+  snapshot(): Promise<unknown>
+}
+
+export interface Upkeep {
+  /** It is called after this instance's own changes and snapshots. */
+  check(): void
+  /** The machine's `close` waits for it. */
+  close(): Promise<void>
 }
 
 export interface BuiltInMachine<
@@ -91,8 +113,8 @@ export interface BuiltInMachine<
    * stopped nor a fingerprint, and does not warn that its user may not write.
    */
   readonly ownerReportsErrors?: boolean
-  /** Needed with a streamed format: a change without effect, which gives a snapshot a new offset. */
-  readonly emptyChange?: Change
+  /** Starts the owner's work beside an instance that may write. */
+  upkeep?(host: UpkeepHost): Upkeep
   /** With a streamed format: tells the changes that may take the last room of a full disk. */
   onlyFrees?(change: Change): boolean
   /** On a replicated log: a replay takes at most one snapshot, at its end. */

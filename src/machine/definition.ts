@@ -2,7 +2,7 @@
 import { LogError } from '../log/index.ts'
 import type { BuiltInMachine } from './built-in.ts'
 import type { MachineOptions } from './contracts.ts'
-import { STORE_VERSIONS } from './format.ts'
+import { RESERVED_VERSION_MIN } from './format.ts'
 import type { HistoryOptions } from './history/contracts.ts'
 import { Rules } from './rules.ts'
 
@@ -73,7 +73,7 @@ export class MachineDefinition {
 
   /**
    * Throws LogError OUTDATED for a version after the program's, and INVALID for one that it has dropped.
-   * Throws UNSUITABLE if either the program or the log is a store, and the other is not.
+   * Throws UNSUITABLE if only one of the program and the log has a reserved version.
    *
    * @param what needs these rules, such as "the change at offset 7"
    */
@@ -81,10 +81,10 @@ export class MachineDefinition {
     const rules = this.versions.find((candidate) => candidate.version === version)
     if (rules !== undefined) return rules
     if (this.builtIn?.otherVersionError) throw this.builtIn.otherVersionError(this.path, version)
-    if (version >= STORE_VERSIONS.first && this.version < STORE_VERSIONS.first)
+    if (version >= RESERVED_VERSION_MIN && this.version < RESERVED_VERSION_MIN)
       throw new LogError(
         'UNSUITABLE',
-        `Cannot use ${this.path}: it is a store. Open it with openStore`,
+        `Cannot use ${this.path}: its format is one of Highwater's own. If it is a store, open it with openStore`,
       )
     if (version > this.version) {
       const message = `Cannot use ${this.path}: it was upgraded to version ${version}, and this program has version ${this.version}. Run the newer program. To return to older rules, deploy them as version ${version + 1}`

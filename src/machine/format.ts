@@ -16,11 +16,8 @@ const UPGRADE_HEADER = 'hw.upgrade'
  */
 const MAGIC = Buffer.from(`\xC1${'\xFF'.repeat(10)}highwater`, 'latin1')
 
-/**
- * The versions of a store's format. Its log begins with an upgrade to the first, and all higher numbers
- * are reserved for it. Highwater 0.6 knows only the first, and Apache Kafka needs the second.
- */
-export const STORE_VERSIONS = { first: 9_000_000_000_000_001, second: 9_000_000_000_000_002 }
+/** This version and all higher ones belong to Highwater's own formats, and to no program's rules. */
+export const RESERVED_VERSION_MIN = 9_000_000_000_000_001
 
 /** The changes after the record at `offset` are those of `version`. */
 export interface Upgrade {

@@ -1,6 +1,13 @@
 /** What the embedded and the replicated log share. See README.md. */
 export { AppliedState, NOT_APPLIED } from './applied-state.ts'
-export type { BuiltInMachine, FrozenState, StateDecoder, VersionCode } from './built-in.ts'
+export type {
+  BuiltInMachine,
+  FrozenState,
+  StateDecoder,
+  Upkeep,
+  UpkeepHost,
+  VersionCode,
+} from './built-in.ts'
 export {
   abortable,
   aborted,
@@ -53,7 +60,6 @@ export {
   encodeUpgrade,
   parseObject,
   splitSnapshot,
-  STORE_VERSIONS,
   upgradeOf,
   versionAt,
   versionOf,
@@ -112,7 +118,6 @@ export { copyOf } from './rules.ts'
 export type { EncodedChange } from './rules.ts'
 export { shownStateOf } from './shown-state.ts'
 export type { ShownState } from './shown-state.ts'
-export { Shrinking } from './shrinking.ts'
 export { MachineStatus } from './status.ts'
 export { emitOrWarn } from './warnings.ts'
 export type { OptionNames } from '../base/index.ts'

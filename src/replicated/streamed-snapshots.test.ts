@@ -28,7 +28,6 @@ class Format {
     initial: () => ({ count: 0 }),
     apply: (state, change) => (state.count += change),
     changeFormat: { encode: String, decode: Number },
-    emptyChange: 0,
     stateFormat: {
       freeze: (state) => {
         const { count } = state

@@ -4,9 +4,10 @@
  */
 import { assert, manualPage } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
-import { asNotStored, STORE_VERSIONS } from '../machine/index.ts'
+import { asNotStored } from '../machine/index.ts'
 import type { Attempt, Contention } from './contention.ts'
 import { hasCode } from './errors.ts'
+import { STORE_VERSIONS } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import type { StoreContext } from './host.ts'
 

@@ -1,5 +1,5 @@
 import { LogError } from '../log/index.ts'
-import { nodeUtil, STORE_VERSIONS } from '../machine/index.ts'
+import { nodeUtil } from '../machine/index.ts'
 
 /**
  * - REFUSED: the function has called `tx.refuse`, now or when its id was first used. The message is
@@ -47,14 +47,6 @@ export function closed(label: string): LogError {
 export function missingStore(path: string): LogError {
   const message = `Cannot open the store ${path}: there is none. Check its name and its place, or first open it without create: false and readOnly`
   return new LogError('NOT_FOUND', message)
-}
-
-/** @param version that of the log, which is none of those that this release gives a store */
-export function notThisStore(path: string, version: number): LogError {
-  if (version > STORE_VERSIONS.second)
-    return new LogError('OUTDATED', `Cannot use the store ${path}: it needs a newer Highwater`)
-  const message = `Cannot open ${path} as a store: it has the records of a log or a state machine. Open it as that, and give the store another name`
-  return new LogError('UNSUITABLE', message)
 }
 
 /**

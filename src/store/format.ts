@@ -1,6 +1,9 @@
 /** A store's records, hashes and positions. docs/internals/store-format.md makes them a public promise. */
 import { canonicalTextOf } from './values.ts'
 
+/** The versions of the format, as the log names them. Higher numbers are reserved for later ones. */
+export const STORE_VERSIONS = { first: 9_000_000_000_000_001, second: 9_000_000_000_000_002 }
+
 /** `text` is the value's JSON, or undefined for a deletion. */
 export interface Write {
   readonly table: string

@@ -1,5 +1,5 @@
 /** What a store needs from the embedded or the replicated log, and the rules that it gives them. */
-import { STORE_VERSIONS } from '../machine/index.ts'
+import { LogError } from '../log/index.ts'
 import type {
   AnyStateMachine,
   BuiltInMachine,
@@ -10,11 +10,12 @@ import type {
   Retention,
   VersionCode,
 } from '../machine/index.ts'
-import { missingStore, notThisStore } from './errors.ts'
-import { decodeRecord, encodeRecord } from './format.ts'
+import { missingStore } from './errors.ts'
+import { decodeRecord, encodeRecord, STORE_VERSIONS } from './format.ts'
 import type { StoreRecord } from './format.ts'
 import { hasLost } from './revisions.ts'
 import type { Settings } from './settings.ts'
+import { Shrinking } from './shrinking.ts'
 import { freezeState, stateDecoder } from './snapshot.ts'
 import { StoreState } from './state.ts'
 
@@ -99,7 +100,7 @@ export function rulesOf(
     earlierVersions: [{ ...code, version: STORE_VERSIONS.first }],
     autoUpgrade: false,
     snapshotBytes,
-    emptyChange: { writer: '0'.repeat(16) },
+    upkeep: (host) => new Shrinking(host),
     onlyFrees: ({ transactions = [] }) =>
       transactions.every(
         ({ writes }) => writes.length > 0 && writes.every((it) => it.text === undefined),
@@ -107,4 +108,12 @@ export function rulesOf(
     missingError: mayCreate ? undefined : missingStore,
     otherVersionError: notThisStore,
   }
+}
+
+/** @param version that of the log, which is none of those that this release gives a store */
+function notThisStore(path: string, version: number): LogError {
+  if (version > STORE_VERSIONS.second)
+    return new LogError('OUTDATED', `Cannot use the store ${path}: it needs a newer Highwater`)
+  const message = `Cannot open ${path} as a store: it has the records of a log or a state machine. Open it as that, and give the store another name`
+  return new LogError('UNSUITABLE', message)
 }

@@ -10,9 +10,9 @@
  * a writer names only a record that has counted. So the first of this reader's records that a later
  * one names is the first that counts, and the rest follows from there.
  */
-import { STORE_VERSIONS, versionOf } from '../machine/index.ts'
+import { versionOf } from '../machine/index.ts'
 import type { LogRecord } from '../machine/index.ts'
-import { isVisible, parseRecord, positionOf } from './format.ts'
+import { isVisible, parseRecord, positionOf, STORE_VERSIONS } from './format.ts'
 import type { Effects, ParsedTransaction, StoreRecord } from './format.ts'
 
 /** A record that changes the state if it counts. */

@@ -1,7 +1,7 @@
 /** Version 2 of the format: how a store gets it, and what it promises without conditional appends. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { openStore } from '../embedded/index.ts'
-import { STORE_VERSIONS, versionOf } from '../machine/index.ts'
+import { versionOf } from '../machine/index.ts'
 import type { LogRecord } from '../machine/index.ts'
 import { moveToCluster, moveToDirectory } from '../replicated/index.ts'
 import { describeLog, findLog } from '../replicated/inspect/index.ts'
@@ -10,7 +10,7 @@ import { Reader } from '../replicated/partition/reader.ts'
 import { Writer } from '../replicated/partition/writer.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { findLostRecords } from './description/index.ts'
-import { parseRecord } from './format.ts'
+import { parseRecord, STORE_VERSIONS } from './format.ts'
 import { isStoreRecord } from './revisions.ts'
 import {
   add,

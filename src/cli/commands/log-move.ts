@@ -67,11 +67,7 @@ async function move(
   const copied = await (isToCluster ? moves.moveToCluster : moves.moveToDirectory)(options)
   if (format === 'json') return printJson({ name, path, state: 'moved', ...copied })
   if (copied === null) return printText(`The log has moved to ${target} already`)
-  const { start, end, snapshotOffsets, isUpgraded } = copied
+  const { start, end, snapshotOffsets } = copied
   const what = `${counted(end - start, 'record')} and ${counted(snapshotOffsets.length, 'snapshot')}`
-  printText(`Moved ${what} to ${target}. The next offset is ${isUpgraded ? end + 1 : end}`)
-  if (isUpgraded)
-    printText(
-      'The store has version 2 of its format now, which Apache Kafka needs. Highwater 0.6 cannot open it',
-    )
+  printText(`Moved ${what} to ${target}. The next offset is ${end}`)
 }

@@ -1,6 +1,6 @@
 /** Copies what `apply` has returned, so that it shares no data with the state. */
-import { nodeUtil } from '../node-util.ts'
 import { classOf, isRootPrototype } from '../../base/index.ts'
+import { nodeUtil } from '../node-util.ts'
 
 /**
  * A result up to this size is copied by recursion. A larger one may have cycles, or be too deep for

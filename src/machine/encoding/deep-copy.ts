@@ -1,6 +1,6 @@
 /** Copies a state that its format cannot hold, so that a `migrate` which mends it can be tried. */
-import { nodeUtil } from '../node-util.ts'
 import { isOfClass } from '../../base/index.ts'
+import { nodeUtil } from '../node-util.ts'
 
 /**
  * Keeps shared objects and cycles, as `structuredClone` does, and also prototypes, getters and

@@ -1,6 +1,6 @@
 /** Compares a state with the copy that its own `stateFormat` has made of it. */
-import { nodeUtil } from '../node-util.ts'
 import { classOf, located } from '../../base/index.ts'
+import { nodeUtil } from '../node-util.ts'
 
 const VALUES_PER_STEP = 1_000
 /** The comparison ends after so many objects, which is half of what a Map can hold. */

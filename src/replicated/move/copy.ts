@@ -35,8 +35,6 @@ export interface Copied {
   readonly start: number
   readonly end: number
   readonly snapshotOffsets: readonly number[]
-  /** It is a store, and the record at `end` has given it the format that Apache Kafka needs. */
-  readonly isUpgraded?: true
 }
 
 /**

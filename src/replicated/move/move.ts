@@ -23,14 +23,7 @@ import { openStorage } from '../storage/open.ts'
 import type { LogStorage } from '../storage/open.ts'
 import { copyLog } from './copy.ts'
 import type { Copied } from './copy.ts'
-import {
-  beginAt,
-  clusterSide,
-  directorySide,
-  limitBatches,
-  stopCommits,
-  upgradeIfNeeded,
-} from './sides.ts'
+import { beginAt, clusterSide, directorySide, limitBatches, stopCommits } from './sides.ts'
 
 /** The most that a replicated log may have. */
 const BATCH_BYTES_MAX = 64 * 1024 * 1024
@@ -72,10 +65,8 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
       assert(mark.state === 'leaving', 'The directory is closed before the cluster opens its log')
       await storage.header.change({ state: 'here', id })
     }
-    // Not earlier, because a repeated copy compares both logs, and a cancelled move must change nothing.
-    const isUpgraded = await upgradeIfNeeded(directorySide(log), storage)
     await writeMoveMarker(io.disk, path, { ...mark, state: 'left' })
-    return copied && isUpgraded ? { ...copied, isUpgraded } : copied
+    return copied
   })
 }
 

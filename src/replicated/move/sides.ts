@@ -3,17 +3,10 @@ import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { EmbeddedLog } from '../../embedded/directory/index.ts'
 import { LogError } from '../../log/index.ts'
-import {
-  ANY_OFFSET,
-  encodeUpgrade,
-  keepHeader,
-  splitSnapshot,
-  STORE_VERSIONS,
-} from '../../machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasCode } from '../errors.ts'
 import { ReplicatedLog } from '../log.ts'
-import { servesAppendAtEnd, sync } from '../partition/sync.ts'
+import { sync } from '../partition/sync.ts'
 import { Writer } from '../partition/writer.ts'
 import type { LogStorage } from '../storage/open.ts'
 import type { Side } from './copy.ts'
@@ -52,24 +45,6 @@ export function clusterSide(storage: LogStorage): Side {
         throw error
       }),
   }
-}
-
-/**
- * Upgrades a store that has arrived on Apache Kafka, where version 1 of its format cannot be written.
- * The first program that opens it takes the snapshot. A repeated upgrade has no effect.
- */
-export async function upgradeIfNeeded(source: Side, { records, writer }: LogStorage) {
-  const isSuitable = await records.retry('reach the leader of', () =>
-    records.atLeader(async (node) => servesAppendAtEnd(node)),
-  )
-  if (isSuitable) return false
-  // A store has a snapshot before its first record.
-  const snapshot = await source.snapshotUpTo(source.log.end, keepHeader)
-  const upgrades = snapshot === null ? [] : splitSnapshot(snapshot.data).upgrades
-  if (upgrades.at(-1)?.version !== STORE_VERSIONS.first) return false
-  const upgrade = { version: STORE_VERSIONS.second, at: ANY_OFFSET, pauseMs: 0 }
-  await writer.commit([encodeUpgrade(upgrade)])
-  return true
 }
 
 /** Makes the leader refuse the commits of copies that still run, and waits for those that it has taken. */

@@ -1,6 +1,7 @@
 /** Finds the records of a store that have lost their race. It loads no row: see `../revisions.ts`. */
 import type { RecordSource } from '../../machine/description/index.ts'
-import { parseObject, splitSnapshot, STORE_VERSIONS } from '../../machine/index.ts'
+import { parseObject, splitSnapshot } from '../../machine/index.ts'
+import { STORE_VERSIONS } from '../format.ts'
 import { countingFrom, decisionOf, firstProven } from '../revisions.ts'
 import type { Decision, Head } from '../revisions.ts'
 

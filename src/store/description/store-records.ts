@@ -1,7 +1,6 @@
 /** Says what a store's records do. Their JSON begins with hashes, which tell a person nothing. */
-import { STORE_VERSIONS } from '../../machine/index.ts'
 import type { LogRecord } from '../../machine/index.ts'
-import { parseRecord } from '../format.ts'
+import { parseRecord, STORE_VERSIONS } from '../format.ts'
 import type { ParsedTransaction } from '../format.ts'
 import { outboxOf, parseMessageKey, SEQUENCES_TABLE } from '../outbox/format.ts'
 import { isStoreRecord } from '../revisions.ts'

@@ -1,35 +1,27 @@
 /**
- * Lets a log's space follow a state that shrinks. Snapshots fall due by the bytes of the changes, and
+ * Lets a log's space follow a store that shrinks. Snapshots fall due by the bytes of the changes, and
  * deletions have few. So without this, the two large snapshots that a log keeps could stay for ever.
  */
 import { LogError } from '../log/index.ts'
-import type { AppliedState } from './applied-state.ts'
+import type { Upkeep, UpkeepHost } from '../machine/index.ts'
+import type { StoreRecord } from './format.ts'
 
 /** A kept snapshot may be so many times as large as the state, and `snapshotBytes` more. */
 const OVERSIZE_FACTOR = 1.5
+/** A record without effect, which gives a snapshot a new offset. */
+const EMPTY_RECORD: StoreRecord = { writer: '0'.repeat(16) }
 
-interface ShrinkingHost {
-  /** Rejects with LogError. */
-  commit(change: unknown): Promise<unknown>
-  /** Stores a snapshot, or reports why it cannot. */
-  snapshot(): Promise<unknown>
-}
-
-/** It does nothing for a machine without a streamed format, which cannot tell its size. */
-export class Shrinking {
-  readonly #applied: AppliedState
-  readonly #host: ShrinkingHost
+export class Shrinking implements Upkeep {
+  readonly #host: UpkeepHost
   #running: Promise<void> | null = null
   /** After a failure, the next attempt waits for another snapshot, or until the state shrinks again. */
   #failed = { snapshotOffset: -1, sizeBytes: 0 }
   #isClosed = false
 
-  constructor(applied: AppliedState, host: ShrinkingHost) {
-    this.#applied = applied
+  constructor(host: UpkeepHost) {
     this.#host = host
   }
 
-  /** Call it after this instance's own changes and snapshots. */
   check(): void {
     if (this.#running !== null || this.#isClosed || !this.#isDue()) return
     this.#running = this.#replaceSnapshots().finally(() => (this.#running = null))
@@ -42,7 +34,7 @@ export class Shrinking {
   }
 
   #isDue(): boolean {
-    const { stateBytes, lastSnapshot, earlierSnapshotBytes, definition } = this.#applied
+    const { stateBytes, lastSnapshot, earlierSnapshotBytes, definition } = this.#host.applied
     if (stateBytes === null) return false
     const keptBytes =
       this.#failed.snapshotOffset === lastSnapshot.offset
@@ -52,13 +44,13 @@ export class Shrinking {
   }
 
   async #replaceSnapshots(): Promise<void> {
-    const applied = this.#applied
+    const { applied } = this.#host
     do {
       const { offset } = applied.lastSnapshot
       const sizeBytes = applied.stateBytes ?? 0
       try {
         // A snapshot at the same offset would replace the newest one, and leave the one before it.
-        if (applied.end === offset) await this.#host.commit(applied.definition.builtIn?.emptyChange)
+        if (applied.end === offset) await this.#host.commit(EMPTY_RECORD)
         await this.#host.snapshot()
       } catch (error) {
         if (!(error instanceof LogError)) throw error
