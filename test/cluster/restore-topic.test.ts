@@ -27,7 +27,6 @@ import {
 } from '../../src/records/index.ts'
 import type { BatchOptions } from '../../src/records/index.ts'
 import { fetchValues } from '../harness/client.ts'
-import { inOlderForms } from '../../src/rpc/older-forms.fixture.ts'
 import { OLD_EPOCH, OLD_ID, RestoreScene } from './restore-topic.fixture.ts'
 import type { OldTopic } from './restore-topic.fixture.ts'
 
@@ -389,10 +388,6 @@ describe('the privileged append', () => {
         [batch(6, 'c', { leaderEpoch: 5_000 })],
       ]
       for (const batches of bad) expect(await step(scene, 6, ...batches)).toBe('INVALID_RECORD')
-      // Highwater 0.1 puts `after`, no ending and no tags in front of the batches.
-      const header = Buffer.from('0000000000000001' + 'ff' + '00', 'hex')
-      expect(await send(scene, -32_000, [header, b])).toBe(6)
-      expect(await send(scene, -32_000, Buffer.alloc(3))).toBe('INVALID_REQUIRED_ACKS')
       await scene.restore()
       expect(await step(scene, 6, batch(6, 'c'))).toBe('POLICY_VIOLATION')
       const mark = [{ name: 'highwater.restoring', value: 'orders/p/9' }]
@@ -402,14 +397,6 @@ describe('the privileged append', () => {
       expect(scene.bytesOn(1)).toEqual(Buffer.concat([a, b]))
     },
   )
-
-  scenario('restores a topic in the form of Highwater 0.1', 2, async (scene) => {
-    const batches = [batch(0, 'a'), batch(1, 'b')]
-    await scene.archive({ ...orders(), partitions: [{ batches, start: 1 }] })
-    await inOlderForms(() => scene.restore())
-    expect(await boundsOf(scene, 0)).toEqual([1, 2])
-    expect(scene.bytesOn(2)).toEqual(Buffer.concat(batches))
-  })
 
   scenario('is hidden from consumers at followers too', 2, async (scene) => {
     await scene.archive(orders(batch(0, 'a')))

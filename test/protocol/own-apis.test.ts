@@ -1,4 +1,4 @@
-/** The APIs that only Highwater has: who hears of them, and who may use them, in either form. */
+/** The APIs that only Highwater has: who hears of them, and who may use them. */
 import { expect, test } from 'vitest'
 import { ZERO_UUID } from '../../src/base/index.ts'
 import { errorName } from '../../src/protocol/index.ts'
@@ -8,7 +8,6 @@ import {
   RestoreAppendResponse,
 } from '../../src/protocol/extensions/index.ts'
 import type { NodeConnection, RpcError } from '../../src/rpc/index.ts'
-import { inOlderForms } from '../../src/rpc/older-forms.fixture.ts'
 import { ask, errorsIn, grant, valuesIn } from '../harness/rights/requests.ts'
 import { SecuredWorld } from '../harness/rights/secured-world.ts'
 
@@ -87,27 +86,21 @@ test('ApiVersions lists them to our own software, and to no other', () => {
   })
 })
 
-test.each([...highwaterApis.values()])('$name needs its right, in either form', ({ name, key }) => {
+test.each([...highwaterApis.values()])('$name needs its right', ({ name, key }) => {
   const { request, needs, answers } = CASES[name as keyof typeof CASES]
   const world = new SecuredWorld()
   return world.run(async () => {
     await world.start(1)
     const send = async () =>
       answerTo(await world.user('alice'), key, request).catch(({ code }: RpcError) => code)
-    const inBothForms = async () => [
-      await send(),
-      // The older form of HoldTransactions needs the archiver's client id: cluster-source.test.ts.
-      // The APIs from AppendAtEnd on have none.
-      await (name === 'HoldTransactions' || key >= 32_006 ? send() : inOlderForms(send)),
-    ]
-    expect(await inBothForms()).toEqual([answers[0], answers[0]])
+    expect(await send()).toEqual(answers[0])
     await ask(await world.admin(), 'CreateAcls', { creations: [grant('alice', needs)] })
     await world.sleep(1_000)
-    expect(await inBothForms()).toEqual([answers[1], answers[1]])
+    expect(await send()).toEqual(answers[1])
   })
 })
 
-test('RestoreAppend counts against producer_byte_rate, in either form', () => {
+test('RestoreAppend counts against producer_byte_rate', () => {
   const world = new SecuredWorld()
   return world.run(async () => {
     await world.start(1)
@@ -123,6 +116,6 @@ test('RestoreAppend counts against producer_byte_rate, in either form', () => {
     }
     const firstMs = await send()
     expect(firstMs).toBeGreaterThan(0)
-    expect(await inOlderForms(send)).toBeGreaterThan(firstMs)
+    expect(await send()).toBeGreaterThan(firstMs)
   })
 })

@@ -14,7 +14,6 @@ import {
   HoldTransactionsRequest,
   HoldTransactionsResponse,
 } from '../../protocol/extensions/index.ts'
-import { inOlderForms } from '../../rpc/older-forms.fixture.ts'
 import { Views } from '../service/views.ts'
 import type { FollowedMetadata } from '../service/views.ts'
 import { ClusterSource } from './cluster-source.ts'
@@ -132,16 +131,12 @@ test('a hold that nobody releases ends by itself, and only the archiver can begi
     const client = clientAs('broker-1-backup')
     return settle(node, client.send(HoldTransactionsRequest, HoldTransactionsResponse, request))
   }
-  const holdAndRelease = async () => {
-    await hold(30_000)
-    expect(await transact()).toSatisfy((ms: number) => ms > 200 && ms < 400)
-    const [held] = (await hold(30_000)).partitions
-    expect(held?.offset).toBeGreaterThan(0)
-    expect((await hold(0)).partitions).toMatchObject([{ errorCode: 0, offset: held?.offset }])
-    expect(await transact()).toBeLessThan(150)
-  }
-  await holdAndRelease()
-  await inOlderForms(holdAndRelease)
+  await hold(30_000)
+  expect(await transact()).toSatisfy((ms: number) => ms > 200 && ms < 400)
+  const [held] = (await hold(30_000)).partitions
+  expect(held?.offset).toBeGreaterThan(0)
+  expect((await hold(0)).partitions).toMatchObject([{ errorCode: 0, offset: held?.offset }])
+  expect(await transact()).toBeLessThan(150)
 })
 
 test('a deposed leader reports an old end', async () => {

@@ -34,12 +34,7 @@ export class OffsetReader {
   }
 
   list(partitions: readonly LedPartition[], which: keyof typeof TIMESTAMPS): Promise<Offsets> {
-    return this.#askLeaders(partitions, (connection, led) =>
-      sendListOffsets(connection, {
-        partitions: led.map((one) => ({ ...one, leaderEpoch: one.epoch })),
-        timestamp: TIMESTAMPS[which],
-      }),
-    )
+    return this.#askLeaders(partitions, (connection, led) => listOffsets(connection, led, which))
   }
 
   /**
@@ -49,6 +44,10 @@ export class OffsetReader {
    */
   holdTransactions(partitions: readonly LedPartition[], holdMs: number): Promise<Offsets> {
     return this.#askLeaders(partitions, async (connection, led) => {
+      // Apache Kafka cannot hold its coordinators.
+      if (connection.versionOf(HoldTransactionsRequest) === null) {
+        return listOffsets(connection, led, 'end')
+      }
       const answer = await connection.send(HoldTransactionsRequest, HoldTransactionsResponse, {
         holdMs,
         partitions: led.map((it) => ({
@@ -80,6 +79,17 @@ export class OffsetReader {
     await Promise.all(asked)
     return offsets
   }
+}
+
+function listOffsets(
+  connection: NodeConnection,
+  led: readonly LedPartition[],
+  which: keyof typeof TIMESTAMPS,
+): Promise<OffsetResult[]> {
+  return sendListOffsets(connection, {
+    partitions: led.map((one) => ({ ...one, leaderEpoch: one.epoch })),
+    timestamp: TIMESTAMPS[which],
+  })
 }
 
 function offsetIn(answer: OffsetResult | undefined, leader: number): number | Reason {

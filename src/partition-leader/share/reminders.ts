@@ -52,6 +52,8 @@ const reminderApi: BatchedApi<SharePartitionKey, string, never> = {
   keyOf: shareKeyOf,
   isSame: () => true,
   async send(connection, keys) {
+    // Apache Kafka loads a share-partition only for a member.
+    if (connection.versionOf(LoadSharePartitionsRequest) === null) return new Map<string, never>()
     for (const [groupId, ofGroup] of Map.groupBy(keys, (key) => key.groupId)) {
       const topics = Array.from(
         Map.groupBy(ofGroup, (key) => key.topicId),
