@@ -217,7 +217,7 @@ export class ShareBench {
   }
 
   get group() {
-    return this.groups.states()[0]?.of(ShareGroups).byId.get('g')
+    return this.groups.states()[0]?.of(ShareGroups).groups.get('g')
   }
 
   records(): DraftRecord[] {

@@ -37,7 +37,7 @@ export function expireUnused(step: GroupStep): void {
 /** Call it in the step that would create a group. Counts over all shards of this broker. */
 export function checkRoom(groups: GroupCoordinator, step: GroupStep, id: string): Refusal | null {
   const countMax = step.config.settings().get('max.broker.share.groups')
-  const count = groups.states().reduce((sum, state) => sum + state.of(ShareGroups).byId.size, 0)
+  const count = groups.states().reduce((sum, state) => sum + state.of(ShareGroups).groups.size, 0)
   if (count < countMax) return null
   const message = `Cannot create another share group: its coordinator has ${count}, and max.broker.share.groups allows ${countMax}. Delete the groups that are no longer needed, or raise that setting`
   step.note('warn', 'group.share.too_many', message, { group: id })

@@ -31,7 +31,7 @@ export const share = {
   },
   apply: (state, record) => state.of(ShareGroups).apply(record),
   loaded(step) {
-    for (const group of step.state.of(ShareGroups).byId.values()) {
+    for (const group of step.state.of(ShareGroups).groups.values()) {
       forgetConnections(group)
       for (const memberId of group.members.keys()) restartSession(step, group.id, memberId)
     }

@@ -35,7 +35,7 @@ function replayCompacted(records: readonly DraftRecord[], random: Prng) {
     if (offset < cleanEnd && isReplaced) return
     groups.apply({ offset, key, value, transactionalProducerId: -1 })
   })
-  return groups.byId.get('g')
+  return groups.groups.get('g')
 }
 
 async function disturb(bench: ShareBench, random: Prng): Promise<unknown> {

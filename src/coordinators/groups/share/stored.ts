@@ -1,15 +1,11 @@
-/**
- * The share groups of one partition, as its records give them. Compaction may have removed any record
- * that a later one replaces, so each record creates the group and the member that it needs.
- */
-import type { LoggedRecord } from '../../runtime/index.ts'
+/** The share groups of one partition, and what their records mean. */
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import type { Connection } from '../epochs/disconnects.ts'
-import { readGroupKey, readSubjectKey } from '../epochs/records.ts'
-import { applyTargetEpoch, newEpochs, readTarget, SubscribedTopics } from '../epochs/target.ts'
+import { StoredGroups } from '../epochs/stored.ts'
+import type { RecordRules } from '../epochs/stored.ts'
+import { newEpochs, readTarget, SubscribedTopics } from '../epochs/target.ts'
 import type { GroupsState } from '../kind.ts'
-import { readKey } from '../records.ts'
 import {
   readCurrent,
   readGroupEpoch,
@@ -60,76 +56,54 @@ export class ShareGroup {
   constructor(id: string) {
     this.id = id
   }
+
+  /** Returns the member, and adds it if this is the first of its records. */
+  admit(memberId: string): Member {
+    let member = this.members.get(memberId)
+    if (member === undefined) {
+      const blank = { subscription: NO_SUBSCRIPTION, target: NO_PARTITIONS, current: NOTHING_YET }
+      member = { memberId, ...blank, waitingSinceMs: null }
+      this.members.set(memberId, member)
+    }
+    return member
+  }
+
+  remove(member: Member): void {
+    this.setSubscription(member, NO_SUBSCRIPTION)
+    this.members.delete(member.memberId)
+  }
+
+  setSubscription(member: Member, subscription: Subscription): void {
+    this.subscribed.count(member.subscription.topics, -1)
+    member.subscription = subscription
+    this.subscribed.count(subscription.topics, 1)
+  }
 }
 
-export class ShareGroups {
-  readonly byId = new Map<string, ShareGroup>()
-
-  apply({ key, value }: LoggedRecord): void {
-    const type = key.readInt16BE(0)
-    switch (type) {
-      case TYPES.subscription:
-      case TYPES.target:
-      case TYPES.current: {
-        const { groupId, subject } = readSubjectKey(key)
-        const group = this.#groupFor(groupId, value)
-        return group && applyToMember(group, subject, type, value)
-      }
-      case TYPES.groupEpoch:
-      case TYPES.targetEpoch:
-      case TYPES.statePartitions: {
-        const group = this.#groupFor(readGroupKey(key), value)
-        return group && this.#applyToGroup(group, type, value)
-      }
-      default: {
-        // As in Apache Kafka, a classic group's record or tombstone ends whatever had its id.
-        const other = this.byId.size === 0 ? null : readKey(key)
-        if (other?.kind === 'group') this.byId.delete(other.group)
-      }
-    }
-  }
-
-  /** A tombstone creates no group. */
-  #groupFor(groupId: string, value: Buffer | null): ShareGroup | undefined {
-    if (value !== null && !this.byId.has(groupId)) this.byId.set(groupId, new ShareGroup(groupId))
-    return this.byId.get(groupId)
-  }
-
-  #applyToGroup(group: ShareGroup, type: number, value: Buffer | null): void {
-    if (type === TYPES.targetEpoch) {
-      applyTargetEpoch(group.epochs, value)
-    } else if (type === TYPES.statePartitions) {
+const RULES: RecordRules<ShareGroup, Member> = {
+  types: { ...TYPES, profile: TYPES.subscription },
+  create: (groupId) => new ShareGroup(groupId),
+  setGroupEpoch({ epochs }, value) {
+    Object.assign(epochs, readGroupEpoch(value))
+  },
+  setProfile: (group, member, value) => group.setSubscription(member, readSubscription(value)),
+  setTarget(member, value) {
+    member.target = value === null ? NO_PARTITIONS : readTarget(value)
+  },
+  setCurrent(_, member, value) {
+    member.current = value === null ? NOTHING_YET : readCurrent(value)
+  },
+  others: {
+    [TYPES.statePartitions](group, { value }) {
       group.statePartitions = value === null ? new Map() : readStatePartitions(value)
       group.isTargetWhole = false
-    } else if (value === null) {
-      this.byId.delete(group.id)
-    } else {
-      Object.assign(group.epochs, readGroupEpoch(value))
-    }
-  }
+    },
+  },
 }
 
-function applyToMember(
-  group: ShareGroup,
-  memberId: string,
-  type: number,
-  value: Buffer | null,
-): void {
-  if (value !== null && !group.members.has(memberId)) {
-    const blank = { subscription: NO_SUBSCRIPTION, target: NO_PARTITIONS, current: NOTHING_YET }
-    group.members.set(memberId, { memberId, ...blank, waitingSinceMs: null })
-  }
-  const member = group.members.get(memberId)
-  if (member === undefined) return
-  if (type === TYPES.target) {
-    member.target = value === null ? NO_PARTITIONS : readTarget(value)
-  } else if (type === TYPES.current) {
-    member.current = value === null ? NOTHING_YET : readCurrent(value)
-  } else {
-    group.subscribed.count(member.subscription.topics, -1)
-    member.subscription = value === null ? NO_SUBSCRIPTION : readSubscription(value)
-    group.subscribed.count(member.subscription.topics, 1)
-    if (value === null) group.members.delete(memberId)
+export class ShareGroups extends StoredGroups<ShareGroup, Member> {
+  constructor() {
+    super(RULES)
   }
 }
 
@@ -138,12 +112,12 @@ function applyToMember(
  * the id to consumers, and the group's records are leftovers: see `../foreign/`.
  */
 export function findShareGroup(state: GroupsState, groupId: string): ShareGroup | undefined {
-  const group = state.of(ShareGroups).byId.get(groupId)
+  const group = state.of(ShareGroups).groups.get(groupId)
   return group === undefined || state.offsets.committed.has(groupId) ? undefined : group
 }
 
 export function* shareGroupsOf(state: GroupsState): Generator<ShareGroup, void, undefined> {
-  for (const [groupId, group] of state.of(ShareGroups).byId) {
+  for (const [groupId, group] of state.of(ShareGroups).groups) {
     if (!state.offsets.committed.has(groupId)) yield group
   }
 }
