@@ -1,17 +1,17 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { decodeText, toUtf8 } from './decode.ts'
+import { textOfFile } from '../text/index.ts'
+import { decodeSecretText, decodeText, toUtf8 } from './decode.ts'
 import { InputError } from './input-error.ts'
 
+const CAUSE = 'UTF-16 without a byte order mark'
 const TEXT = 'log.dirs=/srv/données\nname=Zürich\n'
 
 /** As Notepad, PowerShell and iconv save it. */
 const savedAs: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8': (text) => Buffer.from(text),
   'UTF-8 with a mark': (text) => Buffer.from(`\ufeff${text}`),
-  'UTF-16': (text) => Buffer.from(text, 'utf16le'),
   'UTF-16 with a mark': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  'UTF-16BE': (text) => Buffer.from(text, 'utf16le').swap16(),
   'UTF-16BE with a mark': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 }
 
@@ -19,9 +19,9 @@ async function* inPieces(bytes: Buffer, size: number): AsyncGenerator<Buffer> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
 }
 
-async function streamed(bytes: Buffer, size: number): Promise<Buffer> {
+async function streamed(bytes: Buffer, size: number, expectsZeros = false): Promise<Buffer> {
   const parts: Buffer[] = []
-  for await (const part of toUtf8(inPieces(bytes, size))) parts.push(part)
+  for await (const part of toUtf8(inPieces(bytes, size), expectsZeros)) parts.push(part)
   return Buffer.concat(parts)
 }
 
@@ -65,6 +65,18 @@ describe('a text', () => {
     expect(() => decodeText(bytes)).toThrow(cause)
   })
 
+  it.each([TEXT, 'a', 'Привет\nмир\n', '\n\nZürich'])(
+    'in UTF-16 without a mark is refused with its cause: %j',
+    async (text) => {
+      for (const bytes of [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+        for (const decode of [decodeText, decodeSecretText, textOfFile]) {
+          expect(() => decode(bytes)).toThrow(CAUSE)
+        }
+        await expect(streamed(bytes, 64)).rejects.toThrow(CAUSE)
+      }
+    },
+  )
+
   it('may contain U+FFFD, which is not mistaken for an invalid byte', () => {
     expect(decodeText(Buffer.from('a\ufffd'))).toBe('a\ufffd')
     const bytes = Buffer.concat([Buffer.from('\ufffd'), Buffer.of(0xe9)])
@@ -72,7 +84,7 @@ describe('a text', () => {
   })
 })
 
-describe('a byte stream that is not UTF-16', () => {
+describe('a byte stream whose fields zero bytes separate', () => {
   it.each([
     'k\0v\n',
     'k\0vv',
@@ -82,7 +94,7 @@ describe('a byte stream that is not UTF-16', () => {
     '\u00ff\n',
   ])('passes as it is: %j', async (text) => {
     const bytes = Buffer.from(text, 'latin1')
-    expect(await streamed(bytes, 100)).toEqual(bytes)
-    expect(await streamed(bytes, 1)).toEqual(bytes)
+    expect(await streamed(bytes, 100, true)).toEqual(bytes)
+    expect(await streamed(bytes, 1, true)).toEqual(bytes)
   })
 })

@@ -1,7 +1,7 @@
 /** Decodes text files in UTF-8 and UTF-16. Refuses other encodings rather than replace characters. */
 import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
-import { isPartOfMark, savedAs } from '../text/index.ts'
+import { isPartOfMark, savedAs, UNMARKED_UTF16 } from '../text/index.ts'
 import { InputError } from './input-error.ts'
 
 export const SAVE_AS_UTF8 =
@@ -11,16 +11,26 @@ export const SAVE_AS_UTF8 =
 export function decodeText(bytes: Buffer): string {
   const { encoding, markBytes } = readableAs(bytes)
   const body = bytes.subarray(markBytes)
+  // Before the decoding, which would blame the first letter that is not ASCII.
+  if (encoding === 'utf-8') refuseUnmarkedUtf16(body)
   const text = encoding === 'utf-8' ? decodeUtf8(body) : new Utf16Decoder(encoding).decode(body)
   const zeroAt = text.indexOf('\0')
   if (zeroAt < 0) return text
   const line = text.slice(0, zeroAt).split('\n').length
-  throw new InputError(`line ${line} holds a zero byte, so this is no text in UTF-8 or UTF-16`)
+  throw new InputError(`line ${line} holds a zero byte, ${UNMARKED_UTF16}`)
+}
+
+/** UTF-16 has a zero byte in its first line or right after it, because a line end has one. */
+function refuseUnmarkedUtf16(head: Buffer): void {
+  const lineLast = head.indexOf('\n')
+  if (!head.subarray(0, lineLast < 0 ? head.length : lineLast + 2).includes(0)) return
+  throw new InputError(`it begins with a line that holds a zero byte, ${UNMARKED_UTF16}`)
 }
 
 /** Like {@link decodeText}, but no error quotes any of the text. */
 export function decodeSecretText(bytes: Buffer): string {
   if (savedAs(bytes).encoding !== 'utf-8' || isUtf8(bytes)) return decodeText(bytes)
+  refuseUnmarkedUtf16(bytes)
   const line = bytes
     .toString('latin1')
     .split('\n')
@@ -58,9 +68,14 @@ const REPLACEMENT_BYTES = Buffer.from(REPLACEMENT)
 
 /**
  * The text of a stream as UTF-8 without its mark. Bytes that are not UTF-8 pass as they are. Throws
- * {@link InputError} for UTF-32 and for UTF-16 that is cut short.
+ * {@link InputError} for UTF-32, and for UTF-16 that has no mark or is cut short.
+ *
+ * @param expectsZeros true if zero bytes separate fields, so that they are no sign of UTF-16
  */
-export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+export async function* toUtf8(
+  chunks: AsyncIterable<Buffer>,
+  expectsZeros = false,
+): AsyncGenerator<Buffer> {
   let utf16: Utf16Decoder | null = null
   let isFirst = true
   for await (const chunk of withWholeMark(chunks)) {
@@ -68,6 +83,7 @@ export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buf
     if (isFirst) {
       const { encoding, markBytes } = readableAs(chunk)
       if (encoding !== 'utf-8') utf16 = new Utf16Decoder(encoding)
+      else if (!expectsZeros) refuseUnmarkedUtf16(chunk)
       bytes = chunk.subarray(markBytes)
       isFirst = false
     }

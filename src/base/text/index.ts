@@ -1,6 +1,6 @@
 /**
- * Text files as people save them: UTF-8 with or without a byte order mark, or UTF-16, which
- * PowerShell's `>` and "Unicode" in Windows' Save dialogs write. Pure: the console's page uses it too.
+ * Text files as people save them: UTF-8, or UTF-16 with a byte order mark, which PowerShell's `>`
+ * and "Unicode" in Windows' Save dialogs write. Pure: the console's page uses it too.
  */
 
 export interface Saved {
@@ -20,25 +20,29 @@ const MARKS: ReadonlyArray<readonly [mark: readonly number[], encoding: Saved['e
 
 const PLAIN: Saved = { encoding: 'utf-8', markBytes: 0 }
 
-/** How many bytes are examined to recognize UTF-16 without a byte order mark. */
-const HEAD_BYTES = 4096
+/** What a zero byte in a text usually means. */
+export const UNMARKED_UTF16 = 'as UTF-16 without a byte order mark does: save it as UTF-8'
 
-/** The text without its mark. Never throws: what is no character becomes U+FFFD. */
+/** The text without its mark. What is no character becomes U+FFFD. Throws for a zero byte. */
 export function textOfFile(bytes: Uint8Array): string {
+  const text = decodeByMark(bytes)
+  if (text.includes('\0')) throw new Error(`the file holds a zero byte, ${UNMARKED_UTF16}`)
+  return text
+}
+
+/** Like {@link textOfFile}, for a file that may be binary. */
+export function decodeByMark(bytes: Uint8Array): string {
   const { encoding } = savedAs(bytes)
   return new TextDecoder(encoding === 'utf-32' ? 'utf-8' : encoding).decode(bytes)
 }
 
 export function savedAs(bytes: Uint8Array): Saved {
   const [first = 1] = bytes
-  // Fast path: no byte order mark starts with this byte, and UTF-16 would contain zero bytes.
-  if (first !== 0 && first < 0xef && !bytes.includes(0)) return PLAIN
+  // No byte order mark starts with this byte.
+  if (first !== 0 && first < 0xef) return PLAIN
   for (const [mark, encoding] of MARKS) {
     if (mark.every((byte, at) => bytes[at] === byte)) return { encoding, markBytes: mark.length }
   }
-  const head = bytes.subarray(0, HEAD_BYTES)
-  if (looksLikeUtf16(head, 1)) return { encoding: 'utf-16le', markBytes: 0 }
-  if (looksLikeUtf16(head, 0)) return { encoding: 'utf-16be', markBytes: 0 }
   return PLAIN
 }
 
@@ -48,24 +52,3 @@ export function isPartOfMark(bytes: Uint8Array): boolean {
     ([mark]) => bytes.length < mark.length && bytes.every((it, at) => it === mark[at]),
   )
 }
-
-/**
- * In UTF-16 every ASCII character has a zero byte. Other input may contain zeros too, for example
- * between key and value, but not in every second position and not next to line ends.
- *
- * @param high index of the zero byte in a character: 0 for big-endian, 1 for little-endian
- */
-function looksLikeUtf16(head: Uint8Array, high: 0 | 1): boolean {
-  const units = head.length >> 1
-  let zeros = 0
-  for (let at = 0; at < units * 2; at += 2) {
-    const highByte = head[at + high]
-    const lowByte = head[at + 1 - high]
-    if (lowByte === 0 || highByte === NEWLINE) return false
-    if (highByte === 0) zeros += 1
-    else if (lowByte === NEWLINE) return false
-  }
-  return units >= 4 && zeros * 2 > units
-}
-
-const NEWLINE = 10

@@ -86,7 +86,7 @@ export function register(program: Command): void {
 }
 
 const INPUT_HELP = `
-Input: UTF-8 or UTF-16, with or without a byte order mark; lines may end as on Windows. Of text, all other bytes stay as
+Input: UTF-8, or UTF-16 with a byte order mark; lines may end as on Windows. Of text, all other bytes stay as
   they are, and with -D or --whole each of them.
 Keys: -K cuts a line at the first delimiter, and knows no quotes. A line without it is all value. Both get a warning.
 JSON records: {"key":"k","payload":"v","headers":["name","value"],"ts":1700000000000}

@@ -139,7 +139,8 @@ function piecesOf(chunks: AsyncIterable<Buffer>, options: InputOptions): AsyncGe
   const { isWhole, delimiter } = options
   const warn = skipsBlanks(options) ? () => {} : options.warn
   if (isWhole) return wholeOf(chunks)
-  return delimiter === null ? linesOf(toUtf8(chunks), warn) : splitAt(chunks, delimiter)
+  if (delimiter !== null) return splitAt(chunks, delimiter)
+  return linesOf(toUtf8(chunks, options.keyDelimiter?.includes(0)), warn)
 }
 
 async function* wholeOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {

@@ -51,7 +51,7 @@ test('records may have comments between them, and Ctrl-Z after the last', () => 
 test.for([
   ['UTF-8 with a mark', (text: string) => Buffer.from(`\uFEFF${text}`)],
   ['UTF-16', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
-  ['UTF-16BE without a mark', (text: string) => Buffer.from(text, 'utf16le').swap16()],
+  ['UTF-16BE', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
 ] as const)('a node reads its JAAS file and its secrets in %s', ([, encode]) => {
   const io = nodeIo()
   const jaas = saved(encode('KafkaServer {\r\n PlainLoginModule required user_a="ü";\r\n};'))

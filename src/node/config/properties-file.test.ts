@@ -25,7 +25,6 @@ describe('a server.properties', () => {
     ['UTF-8', Buffer.from(TEXT)],
     ['UTF-8 by Notepad', Buffer.from(`\ufeff${windowsText}`)],
     ['UTF-16 by PowerShell', Buffer.from(`\ufeff${windowsText}`, 'utf16le')],
-    ['UTF-16BE without a mark', Buffer.from(TEXT, 'utf16le').swap16()],
     ['Latin-1', Buffer.from(TEXT, 'latin1')],
     ['old Mac line ends', Buffer.from(TEXT.replaceAll('\n', '\r'))],
     ['escapes', Buffer.from('node.id=7\nlog.dirs=/srv/donn\\u00e9es')],
@@ -35,6 +34,10 @@ describe('a server.properties', () => {
     ],
   ])('is the same, saved as %s', (_, bytes) => {
     expect(read(bytes)).toEqual(WANTED)
+  })
+
+  it('is refused in UTF-16 without a byte order mark', () => {
+    expect(() => read(Buffer.from(TEXT, 'utf16le'))).toThrow('UTF-16 without a byte order mark')
   })
 
   it('is refused when Latin-1 has no letter for a byte', () => {

@@ -1,7 +1,7 @@
 /** Turns key stores and trust stores of any format into PEM. The content decides the format. */
 import { hash, X509Certificate } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { textOfFile } from '../../../base/index.ts'
+import { decodeByMark, UNMARKED_UTF16 } from '../../../base/index.ts'
 import { DiskError } from '../../../io/index.ts'
 import type { Disk, TlsOptions } from '../../../io/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
@@ -106,8 +106,11 @@ function isPem(content: Buffer | string): boolean {
 
 function readStore(bytes: Buffer, password: string): Store {
   if (bytes.subarray(0, JKS_HEADER.length).equals(JKS_HEADER)) return readJks(bytes, password)
-  const text = textOfFile(bytes)
-  return isPem(text) ? readPem(text) : readPkcs12(bytes, password)
+  const text = decodeByMark(bytes)
+  if (isPem(text)) return readPem(text)
+  if (isPem(text.replaceAll('\0', '')))
+    throw new StoreError(`it holds zero bytes, ${UNMARKED_UTF16}`)
+  return readPkcs12(bytes, password)
 }
 
 function firstKey([open]: Store['keys'], password: string): KeyObject {
