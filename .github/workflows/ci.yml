@@ -84,7 +84,6 @@ jobs:
           - platforms
           - sources
           - package
-          - earlier-manuals
           - docs-console
           - backup-queue
           - nodes

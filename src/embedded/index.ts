@@ -58,11 +58,8 @@ export type {
 } from '../machine/index.ts'
 // `machineIo` is the host's real file system, clock and random source.
 export { machineIo } from './program-io.ts'
-export type {
-  ProgramDisk as Disk,
-  ProgramFile as DiskFile,
-  ProgramIo as LogIo,
-} from '../machine/index.ts'
+export type { Disk, DiskFile } from '../io/index.ts'
+export type { LogIo } from '../machine/index.ts'
 export { openLog } from './open-log.ts'
 // `StateAt` is a snapshot: the application's serialized state, and the offset that it reflects.
 export type { LogEvent, OpenLogOptions, SnapshotHook, StateAt } from '../machine/index.ts'

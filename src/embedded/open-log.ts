@@ -97,11 +97,9 @@ export function validateOpenArguments(
 }
 
 /** The option `io`, or its default, as the engine calls it. Call it before the first `await`. */
-export function ioOf(options: Pick<OpenLogOptions, 'io' | 'onEvent'>, path: string): LogIo {
+export function ioOf(options: Pick<OpenLogOptions, 'io'>, path: string): LogIo {
   const io = options.io ?? machineIo
-  const disk = adaptDisk(io.disk, (message) =>
-    emitOrWarn({ level: 'warn', event: 'config.ignored', message }, options.onEvent),
-  )
+  const disk = adaptDisk(io.disk)
   const anchored = anchorDisk(disk, path, io.disk === machineIo.disk)
   return { clock: io.clock, entropy: io.entropy, disk: anchored }
 }

@@ -106,7 +106,6 @@ export type {
 } from './log/contracts.ts'
 export { buildOrThrow, encodeDrafts, encodeRecords, toRecordDrafts } from './log/encoding.ts'
 export type { Bytes, RecordInput, RecordParts } from './log/encoding.ts'
-export type { ProgramDisk, ProgramFile, ProgramIo } from './log/io-contracts.ts'
 export { DEFAULTS } from './log/options.ts'
 export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './log/options.ts'
 export { outOfRangeError } from './log/records.ts'

@@ -2,9 +2,8 @@
 import type { Clock, Disk, Entropy, LogLevel } from '../../io/index.ts'
 import type { LogError } from '../../log/index.ts'
 import type { Codec } from '../../records/index.ts'
-import type { ProgramIo } from './io-contracts.ts'
 
-/** The file system, clock and source of randomness as the engine calls them. */
+/** The file system, clock and source of randomness that the log uses. Tests can pass their own. */
 export interface LogIo {
   readonly disk: Disk
   readonly clock: Clock
@@ -92,7 +91,7 @@ export interface OpenLogOptions {
   /** Receives events for the operator. Without it, errors and warnings go to `process.emitWarning`. */
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */
-  readonly io?: ProgramIo
+  readonly io?: LogIo
   /** With `true`, you get a log that can only be read: see `ReadOnlyOptions`. */
   readonly readOnly?: false
 }

@@ -1,10 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  ApiVersionsRequest,
-  encodeRequest,
-  MetadataRequest,
-  SaslAuthenticateRequest,
-} from '../../protocol/index.ts'
+import { ApiVersionsRequest, encodeRequest, MetadataRequest } from '../../protocol/index.ts'
 import { ActAsUserRequest, HttpCallRequest } from '../../protocol/extensions/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { Message } from '../../wire/index.ts'
@@ -16,8 +11,6 @@ function frameOf<D>(request: Message<unknown, D>, draft: D): Buffer {
   return Buffer.concat(frame).subarray(4)
 }
 
-/** The user `User:a` at `::1` with the secret `s`, as Highwater 0.1 names one. */
-const MARKED_USER = Buffer.from('7d00' + '0006557365723a61' + '00033a3a31' + '000173', 'hex')
 const naming = (secret: string, principal = 'User:a') =>
   frameOf(ActAsUserRequest, { principal, clientHost: '::1', secret })
 const REQUEST = frameOf(MetadataRequest, { topics: [] })
@@ -76,16 +69,4 @@ test('a connection keeps its first user', async () => {
 test('only a connection that has named a user can call a route', async () => {
   expect(await lastAnswer([naming(''), CALL], 'IN')).toContain('routes')
   expect(await lastAnswer([CALL], 'IN')).not.toContain('routes')
-})
-
-test('a console of Highwater 0.1 names its user in SaslAuthenticate', async () => {
-  const frames = [frameOf(SaslAuthenticateRequest, { authBytes: MARKED_USER }), REQUEST]
-  expect(await lastAnswer(frames, 'IN', { secret: 's' })).toBe('User:a with routes')
-  await expect(lastAnswer(frames, 'IN', { secret: 'other' })).rejects.toThrow('only nodes')
-})
-
-test('an earlier console is told why it gets nothing', async () => {
-  const prefixed = (frame: Buffer) => [Buffer.concat([MARKED_USER, frame])]
-  expect(await lastAnswer(prefixed(CALL), 'IN')).toContain('later version of Highwater')
-  await expect(lastAnswer(prefixed(REQUEST), 'IN')).rejects.toThrow('later version of Highwater')
 })

@@ -1,32 +1,18 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import { restoreLog, startBackup } from '../../../src/archive/embedded/index.ts'
 import { machineIo, openLog } from '../../../src/embedded/index.ts'
 import type { Disk, DiskFile, LogEvent } from '../../../src/embedded/index.ts'
-import { projectRoot, temporaryFolder } from '../../harness/processes.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
 import { DISKS } from './own-disk.ts'
 
-async function disksWith(suffix: string): Promise<typeof DISKS> {
-  const code = readFileSync(join(import.meta.dirname, 'own-disk.ts'), 'utf8')
-  const file = join(temporaryFolder('program'), 'own-disk.mts')
-  writeFileSync(
-    file,
-    code.replaceAll('Later', suffix).replaceAll('../../..', pathToFileURL(projectRoot).href),
-  )
-  return ((await import(pathToFileURL(file).href)) as { DISKS: typeof DISKS }).DISKS
-}
-
-test.each(
-  ['Later', 'Async'].flatMap((suffix) => Object.keys(DISKS).map((style) => [suffix, style])),
-)(
-  'a writer, a reader and a restore call the methods …%s of a disk that %s',
-  async (suffix, style) => {
+test.each(Object.keys(DISKS))(
+  'a writer, a reader and a restore call the methods of a disk that %s',
+  async (style) => {
     const calls: string[] = []
     const io = {
       ...machineIo,
-      disk: (await disksWith(suffix))[style]?.((it) => calls.push(it)) as Disk,
+      disk: DISKS[style]?.((it) => calls.push(it)) as Disk,
     }
     const warnings: LogEvent[] = []
     const onEvent = (event: LogEvent) => event.level === 'info' || warnings.push(event)
@@ -63,11 +49,8 @@ test("no commit bypasses a file's overridden sync by a direct write", async () =
   await log.close()
 })
 
-test('a disk that overrides both names of a method causes one warning', async () => {
-  const rename = (): Disk['renameAsync'] => (from, to) => machineIo.disk.renameAsync(from, to)
-  const disk = { ...machineIo.disk, renameAsync: rename(), renameLater: rename() }
-  const events: string[] = []
-  const onEvent = ({ level, message }: LogEvent) => level === 'info' || events.push(message)
-  await (await openLog(temporaryFolder('log'), { io: { ...machineIo, disk }, onEvent })).close()
-  expect(events).toEqual([expect.stringContaining('renameLater')])
+test('a disk is refused if it has a method under a name that nothing calls', async () => {
+  const disk = { ...machineIo.disk, renameLater: () => Promise.resolve() }
+  const opening = openLog(temporaryFolder('log'), { io: { ...machineIo, disk } })
+  await expect(opening).rejects.toThrow('Name it renameAsync')
 })

@@ -1,7 +1,4 @@
-/**
- * A program with a disk of its own, in each of the usual styles. It is checked with these names,
- * and again with each `Later` replaced by `Async`.
- */
+/** A program with a disk of its own, in each of the usual styles. */
 import { machineIo } from '../../../src/embedded/index.ts'
 import type { Disk, DiskFile } from '../../../src/embedded/index.ts'
 
@@ -24,20 +21,20 @@ class OwnFile implements DiskFile {
   sync = () => this.#file.sync()
   syncNow = () => this.#file.syncNow()
   truncate = (sizeBytes: number) => this.#file.truncate(sizeBytes)
-  truncateLater = (sizeBytes: number) => this.#file.truncateLater(sizeBytes)
-  writeLater: DiskFile['writeLater'] = (buffers, position) =>
-    this.#file.writeLater(buffers, position)
+  truncateAsync = (sizeBytes: number) => this.#file.truncateAsync(sizeBytes)
+  writeAsync: DiskFile['writeAsync'] = (buffers, position) =>
+    this.#file.writeAsync(buffers, position)
   close = () => this.#file.close()
 
-  readLater(target: Uint8Array, position: number): Promise<number> {
+  readAsync(target: Uint8Array, position: number): Promise<number> {
     this.#note('read')
-    return this.#file.readLater(target, position)
+    return this.#file.readAsync(target, position)
   }
 }
 
 function patched(file: DiskFile, note: Note): DiskFile {
-  const read = file.readLater.bind(file)
-  file.readLater = (target, position) => read(target, position).finally(() => note('read'))
+  const read = file.readAsync.bind(file)
+  file.readAsync = (target, position) => read(target, position).finally(() => note('read'))
   return file
 }
 
@@ -46,9 +43,9 @@ function proxied(file: DiskFile, note: Note): DiskFile {
     get(_, name) {
       const member: unknown = Reflect.get(file, name)
       if (typeof member !== 'function') return member
-      if (name !== 'readLater') return member.bind(file) as unknown
-      return (...all: Parameters<DiskFile['readLater']>) =>
-        file.readLater(...all).finally(() => note('read'))
+      if (name !== 'readAsync') return member.bind(file) as unknown
+      return (...all: Parameters<DiskFile['readAsync']>) =>
+        file.readAsync(...all).finally(() => note('read'))
     },
   })
 }
@@ -58,11 +55,11 @@ const { disk } = machineIo
 function overrides(
   wrap: typeof patched,
   note: Note,
-): Pick<Disk, 'open' | 'openLater' | 'renameLater'> {
+): Pick<Disk, 'open' | 'openAsync' | 'renameAsync'> {
   return {
     open: (path, mode) => wrap(disk.open(path, mode), note),
-    openLater: (path, mode) => disk.openLater(path, mode).then((file) => wrap(file, note)),
-    renameLater: (from, to) => disk.renameLater(from, to).then(() => note('rename')),
+    openAsync: (path, mode) => disk.openAsync(path, mode).then((file) => wrap(file, note)),
+    renameAsync: (from, to) => disk.renameAsync(from, to).then(() => note('rename')),
   }
 }
 
@@ -78,14 +75,14 @@ export const DISKS: Record<string, (note: Note) => Disk> = {
     stat: (path) => disk.stat(path),
     list: (path) => disk.list(path),
     makeDirectory: (path) => disk.makeDirectory(path),
-    makeDirectoryLater: disk.makeDirectoryLater.bind(disk),
+    makeDirectoryAsync: disk.makeDirectoryAsync.bind(disk),
     rename: (from, to) => disk.rename(from, to),
     removeFile: (path) => disk.removeFile(path),
     removeTree: (path) => disk.removeTree(path),
-    removeLater: (path) => disk.removeLater(path),
+    removeAsync: (path) => disk.removeAsync(path),
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),
-    spaceLater: (path) => disk.spaceLater(path),
+    spaceAsync: (path) => disk.spaceAsync(path),
   }),
 }

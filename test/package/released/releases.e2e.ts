@@ -1,4 +1,4 @@
-/** A program that was written for a released build keeps compiling and running. */
+/** A program that was written for the last release keeps compiling and running. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -7,12 +7,12 @@ import { projectRoot, run, temporaryFolder } from '../../harness/processes.ts'
 import { bareProject } from '../installed.ts'
 import { findBreaks } from './compare.ts'
 import { describePackage, TYPE_ROOTS } from './describe.ts'
-import { breaksOfReleases, readRelease } from './releases.ts'
+import { breaksOfReleases } from './releases.ts'
 
 const LISTENER = `import type { Queue } from 'highwater/queue'
 export const listen = (queue: Queue) => process.on('SIGTERM', queue.close.bind(queue))`
 
-test('the package keeps every export, member and signature of the released builds', async () => {
+test('the package keeps every export, member and signature of the last release', async () => {
   const { folder } = await bareProject()
   expect(breaksOfReleases(await describePackage(join(folder, 'node_modules/highwater')))).toEqual(
     [],
@@ -26,8 +26,8 @@ async function expectProgramsCompile(bin: string): Promise<void> {
     "'highwater/log'",
   )
   const programs = {
-    'later.mts': code,
-    'async.cts': code.replaceAll('Later', 'Async'),
+    'disk.mts': code,
+    'disk.cts': code,
     'listener.mts': LISTENER,
   }
   for (const [name, text] of Object.entries(programs)) project.write(name, text)
@@ -44,20 +44,12 @@ async function expectProgramsCompile(bin: string): Promise<void> {
   expect(await run(join(bin, 'tsc'), ['-p', project.folder])).toMatchObject({ code: 0, stdout: '' })
 }
 
-test("programs with either name of a disk's methods compile", () =>
+test('programs with a disk of their own compile', () =>
   expectProgramsCompile(join(projectRoot, 'node_modules/.bin')))
 
 test('those programs compile with TypeScript 5', { tags: 'long' }, async () =>
   expectProgramsCompile(await installFromNpm(['typescript@5.9.3'])),
 )
-
-test('the comparison finds the members that b0ed1216 had renamed or removed', () => {
-  const gone = findBreaks(readRelease('c93a9008'), readRelease('b0ed1216')).filter((it) =>
-    it.endsWith('is gone'),
-  )
-  const count = (text: string): number => gone.filter((it) => it.includes(text)).length
-  expect([count('Later'), count('.uuid'), gone.length]).toEqual([11, 2, 13])
-})
 
 /** A function's type before and after, and the break. */
 const CHANGES: ReadonlyArray<readonly [string, string, string | null]> = [
