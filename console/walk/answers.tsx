@@ -7,10 +7,10 @@ export function Answers() {
       <section>
         <h2>Does acks=all wait for the disk?</h2>
         <p>
-          Not by itself. It waits until every replica in sync has the record in memory. It waits for
-          their disks only if <code>flush.before.ack</code> is on. That is slower, so it is on by
-          default only with one replica or one rack. Replicas in several racks rarely lose power
-          together.
+          Only with <code>flush.before.ack</code>. Otherwise it waits until every replica in sync
+          has the record in memory, as in Kafka. That is faster, and relies on racks that do not
+          lose power together. So the setting is on by default, unless the nodes name three racks.
+          Send a record each way to compare.
         </p>
       </section>
       <section>

@@ -39,19 +39,20 @@ export function WalkPanel() {
   )
 }
 
-/** The defaults are what a new topic gets on one node, and on a local cluster. */
-function useSettings(replicas: number): WalkSettings {
+/** The defaults are what a new topic gets: it flushes, unless its replicas are in three racks. */
+function useSettings(replicas: Walk['now']['replicas']): WalkSettings {
+  const count = replicas.length
+  const isSpread = new Set(replicas.flatMap(({ rack }) => rack ?? [])).size >= 3
   return {
     acks: useChoiceParam('acks', ['all', '1', '0']),
-    minInSync: Math.min(useNumberParam('min') || Math.max(1, replicas - 1), replicas),
-    flushBeforeAck:
-      useChoiceParam('flush', replicas === 1 ? ['on', 'off'] : ['off', 'on']) === 'on',
+    minInSync: Math.min(useNumberParam('min') || Math.max(1, count - 1), count),
+    flushBeforeAck: useChoiceParam('flush', isSpread ? ['off', 'on'] : ['on', 'off']) === 'on',
     flushMs: useNumberParam('flushMs'),
   }
 }
 
 function Controls({ topic, record, now: { replicas } }: Walk) {
-  const settings = useSettings(replicas.length)
+  const settings = useSettings(replicas)
   const task = useTask()
   return (
     <>

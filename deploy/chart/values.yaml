@@ -100,8 +100,7 @@ dnsCacheSeconds: 30
 # A stopping node hands over its leaderships and flushes.
 terminationGracePeriodSeconds: 120
 
-# Never put two nodes on one host. With false that is only preferred, as a test cluster needs,
-# and the nodes flush before they acknowledge (log.flush.before.ack).
+# Never put two nodes on one host. With false that is only preferred, as a test cluster needs.
 oneNodePerHost: true
 topologySpreadConstraints: []
 nodeSelector: {}

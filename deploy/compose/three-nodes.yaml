@@ -30,8 +30,6 @@ x-settings: &settings
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
-  # The nodes lose power together. In one rack they flush before they acknowledge.
-  KAFKA_BROKER_RACK: one-host
   HIGHWATER_SCHEMA_REGISTRY_LISTENER: 0.0.0.0:8081
   # The backup is off until the shell or the file .env beside this one sets these.
   HIGHWATER_BACKUP_URL:

@@ -81,8 +81,8 @@ export interface QueuePlan {
   readonly empties: boolean
   /** Only in seeds with aimed power cuts. */
   readonly cuts?: {
-    /** Another topic sets `flush.before.ack=true`, so the coordinators flush whatever the queue does. */
-    readonly hasFlushingNeighbour: boolean
+    /** The coordinators' topics set `flush.before.ack=true`, so a job's original is gone for good. */
+    readonly flushesProgress: boolean
     /** All jobs are on disk before the first worker starts. So a lost job is no unflushed tail. */
     readonly hasBacklog: boolean
     readonly erases: boolean
@@ -144,11 +144,11 @@ function drawWithCuts(seed: number, bounds: ProfileBounds): QueueProfile {
   const prng = new World({ seed }).prng('queue profile with cuts')
   const cluster = drawOfSize(seed, 3)
   const cuts = {
-    hasFlushingNeighbour: prng.chance(0.6),
+    flushesProgress: prng.chance(0.6),
     hasBacklog: prng.chance(0.6),
     erases: prng.chance(0.4),
   }
-  // These features need the shared state, whose topic sets `flush.before.ack` itself.
+  // These features need the shared state.
   const plain = {
     ownIdChance: 0,
     timing: null,

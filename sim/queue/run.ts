@@ -3,7 +3,12 @@ import { createTopic } from '../../src/client/admin/index.ts'
 import { KafkaError, isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { Producer } from '../../src/client/producer/index.ts'
-import { GROUP_VERSION, SHARE_VERSION } from '../../src/metadata/index.ts'
+import {
+  GROUP_VERSION,
+  OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
+  SHARE_VERSION,
+} from '../../src/metadata/index.ts'
 import { featureRecords } from '../cluster/cluster.ts'
 import { Scenario } from '../cluster/scenario.ts'
 import { clientOf } from '../cluster/workload.ts'
@@ -57,8 +62,8 @@ export class QueueScenario extends Scenario<Scene> {
     await scene.until(() => (cluster.isUp ? null : 'a node is down'))
     if (hasTopic) await this.#createTopic(ORDERS, 2)
     if (this.profile.queue.isOld) await this.#createTopic(LAYOUT.delayed, 20)
-    if (cuts?.hasFlushingNeighbour)
-      await this.#createTopic('payments', 1, { 'flush.before.ack': 'true' })
+    for (const topic of cuts?.flushesProgress ? [OFFSETS_TOPIC, SHARE_STATE_TOPIC] : [])
+      await this.#createTopic(topic, 2, { 'flush.before.ack': 'true' })
     if (cuts?.hasBacklog) await this.#fillBacklog()
     if (this.profile.queue.asksForResults) this.#askForResults = await new Results(scene).setUp()
   }

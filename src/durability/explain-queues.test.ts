@@ -22,11 +22,11 @@ function explain(state: Partial<Sketch>, offsets: Partial<Sketch>) {
 test('an accept survives every failure only if both internal topics flush', () => {
   const flushed = { flush: 'true' }
   expect(explain(flushed, flushed)).toEqual({ again: {}, advice: [] })
-  const ofQueue = "highwater config set topic <the queue's topic> flush.before.ack=true"
-  expect(explain({}, {})).toEqual({ again: { powerOfAllNodes: STATE }, advice: [ofQueue] })
+  const ofAll = 'highwater config set broker default log.flush.before.ack=true'
+  expect(explain({}, {})).toEqual({ again: { powerOfAllNodes: STATE }, advice: [ofAll] })
   expect(explain(flushed, { flush: 'false' })).toEqual({
     again: { powerOfAllNodes: OFFSETS },
-    advice: [ofQueue, `highwater config set topic ${OFFSETS} flush.before.ack=true`],
+    advice: [ofAll, `highwater config set topic ${OFFSETS} flush.before.ack=true`],
   })
 })
 
@@ -34,8 +34,7 @@ test('the advice names what is weak, in words that the cluster knows', () => {
   expect(explain({ flush: null, min: 1 }, { on: [1] })).toMatchObject({
     again: { powerOfOneNode: STATE, diskOfOneNode: OFFSETS },
     advice: [
-      "highwater config set topic <the queue's topic> flush.messages=1",
-      `highwater config set topic ${STATE} flush.messages=1`,
+      'highwater config set broker default log.flush.interval.messages=1',
       `highwater config set topic ${STATE} min.insync.replicas=2`,
       `highwater reassign plan ${OFFSETS} --replicas 3`,
     ],

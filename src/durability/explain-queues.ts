@@ -56,10 +56,11 @@ function adviceFor(store: TopicFacts, racks: Racks): string[] {
   const set = (setting: string): string => `highwater config set topic ${topic} ${setting}`
   const advice: string[] = []
   if (guards.some(({ flushedBy }) => flushedBy === 'nobody')) {
-    const flush = flushBeforeAck === null ? 'flush.messages=1' : 'flush.before.ack=true'
-    // Accepts must not outlive their records. On Highwater, the internal topics follow this one.
-    advice.push(`highwater config set topic <the queue's topic> ${flush}`)
-    if (flushBeforeAck === null || flushBeforeAck.origin === 'topic') advice.push(set(flush))
+    // All topics, because an accept must outlive neither its record nor what the worker has written.
+    const flush =
+      flushBeforeAck === null ? 'log.flush.interval.messages=1' : 'log.flush.before.ack=true'
+    advice.push(`highwater config set broker default ${flush}`)
+    if (flushBeforeAck?.origin === 'topic') advice.push(set('flush.before.ack=true'))
   }
   if (guards.some(({ replicas }) => replicas === 1)) {
     if (racks.size >= 3) advice.push(`highwater reassign plan ${topic} --replicas 3`)

@@ -11,12 +11,13 @@ const RACKS = new Map([
   [2, 'b'],
   [3, 'c'],
   [4, 'a'],
-  [5, null],
-  [6, null],
 ])
+const SOME_UNNAMED = new Map([...RACKS, [5, null], [6, null]])
 
 function explained(sketch: Sketch | TopicFacts, acks: Acks = 'all'): Explanation {
-  return explainDurability('topic' in sketch ? sketch : topicOf(sketch), RACKS, acks)
+  const topic = 'topic' in sketch ? sketch : topicOf(sketch)
+  const isNamed = topic.partitions.every(({ replicas }) => replicas.every((id) => RACKS.has(id)))
+  return explainDurability(topic, isNamed ? RACKS : SOME_UNNAMED, acks)
 }
 
 /** Kept, may lose, lost, unknown: for each failure in the order of the statements. */
@@ -48,13 +49,16 @@ describe('explainDurability', () => {
     ['one replica, flush.messages=1', { on: [1], flush: 'false', messages: 1 }, 'all', 'kkkkkL'],
     ['three racks, min ISR 2', { on: [1, 2, 3], min: 2 }, 'all', 'kkkkmk'],
     ['three racks, min ISR 2, flushed', { on: [1, 2, 3], min: 2, flush: 'true' }, 'all', 'kkkkkk'],
-    ['three racks, min ISR 1', { on: [1, 2, 3] }, 'all', 'kkmmmm'],
-    ['three racks, min ISR 1, flushed', { on: [1, 2, 3], flush: 'true' }, 'all', 'kkkkkm'],
-    ['two racks, min ISR 2', { on: [1, 4, 2], min: 2 }, 'all', 'kkkmmk'],
+    ['three racks, min ISR 1', { on: [1, 2, 3] }, 'all', 'kkkkkm'],
+    ['three racks, min ISR 1, page cache', { on: [1, 2, 3], flush: 'false' }, 'all', 'kkmmmm'],
+    ['two racks, min ISR 2', { on: [1, 4, 2], min: 2 }, 'all', 'kkkkkk'],
+    ['two racks, page cache', { on: [1, 4, 2], min: 2, flush: 'false' }, 'all', 'kkkmmk'],
     ['one rack, auto', { on: [1, 4], min: 2 }, 'all', 'kkkkkk'],
     ['one rack, page cache', { on: [1, 4], min: 2, flush: 'false' }, 'all', 'kkkmmk'],
-    ['no racks, min ISR 2', { on: [5, 6], min: 2 }, 'all', 'kkk?mk'],
-    ['a rack and none, min ISR 2', { on: [1, 5], min: 2 }, 'all', 'kkk?mk'],
+    ['no racks, min ISR 2', { on: [5, 6], min: 2 }, 'all', 'kkkkkk'],
+    ['no racks, page cache', { on: [5, 6], min: 2, flush: 'false' }, 'all', 'kkk?mk'],
+    ['a rack and none, min ISR 2', { on: [1, 5], min: 2 }, 'all', 'kkkkkk'],
+    ['a rack and none, Apache', { on: [1, 5], min: 2, flush: null }, 'all', 'kkk?mk'],
     [
       'unclean, min ISR 2',
       { on: [1, 2, 3], min: 2, unclean: true, flush: 'true' },
@@ -99,9 +103,21 @@ describe('explainDurability', () => {
     expect(behind.notes.join()).toContain('acks=all is refused now')
   })
 
+  it('says why auto flushes or does not, and how to get the other', () => {
+    const told = (on: number[]) => {
+      const explanation = explained({ on, min: 2 })
+      return [because(explanation, 'powerOfAllNodes')[0], explanation.notes.at(-1)].join()
+    }
+    expect(told([1, 2, 5])).toMatch(
+      /so true: the brokers do not all name a rack.*t flush.before.ack=false/,
+    )
+    expect(told([1, 2, 4])).toMatch(/so true: one rack has min.insync.*t flush.before.ack=false/)
+    expect(told([1, 2, 3])).toMatch(/so false: the brokers name three.*t flush.before.ack=true/)
+  })
+
   it('describes the least durable partition', () => {
     const topic = {
-      ...topicOf({ on: [1, 2, 3], min: 2 }),
+      ...topicOf({ on: [1, 2, 3], min: 2, flush: 'false' }),
       partitions: [partition(0, [1, 2, 3]), partition(1, [1, 4, 2]), partition(2, [1, 2, 3])],
     }
     const [, , , rack, all] = explained(topic).statements

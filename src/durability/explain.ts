@@ -3,7 +3,6 @@ import type { Setting } from '../client/admin/index.ts'
 import { survival } from './survival.ts'
 import type { Acks, FailureKind, Ground, Guard, Survival } from './survival.ts'
 import {
-  commonRack,
   effectiveMinIsr,
   flushOfPartition,
   guardOf,
@@ -196,14 +195,13 @@ function flushSettings(topic: TopicFacts, partition: PartitionFacts, racks: Rack
     setting: {},
     flushMessages,
     oneReplica: { value: 'auto, so true: one replica' },
-    oneRack: { value: `auto, so true: all in ${commonRack(partition, racks) ?? 'one rack'}` },
-    severalRacks: { value: 'auto, so false: not all in one named rack' },
+    fewRacks: { value: 'auto, so true: the brokers do not all name a rack, three or more in all' },
+    oneRack: { value: 'auto, so true: one rack has min.insync.replicas of the replicas' },
+    severalRacks: { value: 'auto, so false: the brokers name three racks or more' },
     jobQueue: { value: 'true', origin: `for the job queue ${cause}` },
     deadLetters: { value: 'true', origin: 'for the dead letters of share groups' },
     reassignment: { value: 'true', origin: 'until its reassignment ends' },
     restore: { value: 'true', origin: 'until the restore ends' },
-    shareGroups: { value: 'true', origin: `for share groups, because topic ${cause} sets it` },
-    transactions: { value: 'true', origin: `for transactions, because topic ${cause} flushes` },
     transactionState: { value: 'true', origin: 'for transactions' },
   }
   return [{ ...flushBeforeAck, ...shown[reason] }, ...(isFlushed ? [] : [flushMessages])]
@@ -213,6 +211,7 @@ function notesOn(topic: TopicFacts, racks: Racks, acks: Acks): string[] {
   const notes: string[] = []
   const guards = topic.partitions.map((partition) => guardOf(topic, partition, acks, racks))
   if (guards.some(({ flushedBy }) => flushedBy === 'nobody')) notes.push(howLongUnflushed(topic))
+  notes.push(...otherWay(topic, racks))
   const refused = topic.partitions.filter(
     (partition) => partition.inSync.length < effectiveMinIsr(topic, partition),
   )
@@ -228,6 +227,18 @@ function notesOn(topic: TopicFacts, racks: Racks, acks: Acks): string[] {
     )
   }
   return notes
+}
+
+/** Where the racks have decided, says how to get the other kind of acknowledgement. */
+function otherWay(topic: TopicFacts, racks: Racks): string[] {
+  if (topic.isInternal || topic.flushPurpose !== undefined) return []
+  const reasons = new Set(topic.partitions.map((it) => flushOfPartition(topic, it, racks).reason))
+  const set = `highwater config set topic ${topic.topic} flush.before.ack`
+  if (reasons.has('severalRacks')) return [`To wait for the disks in any racks: '${set}=true'.`]
+  if (!reasons.has('fewRacks') && !reasons.has('oneRack')) return []
+  return [
+    `Kafka acknowledges from the page cache, and relies on racks that do not lose power together. So does Highwater once every broker has a broker.rack, three or more in all, and no rack has min.insync.replicas of a partition's replicas. To take that risk without them: '${set}=false'.`,
+  ]
 }
 
 /** Values above this stand for Kafka's Long.MAX_VALUE, which means "no limit". */

@@ -1,6 +1,6 @@
 /** Finds topics that a power cut can set back further than the offsets of their writers. Pure. */
 import { OFFSETS_TOPIC } from '../metadata/index.ts'
-import { flushOfPartition, isFlushedBeforeAck } from './facts/topic-facts.ts'
+import { isFlushedBeforeAck } from './facts/topic-facts.ts'
 import type { Racks, TopicFacts } from './facts/topic-facts.ts'
 
 interface MixedFlushing {
@@ -18,23 +18,18 @@ export function findMixedFlushing(
   const known = topics.filter((it) => !it.areSettingsHidden)
   const offsets = known.find(({ topic }) => topic === OFFSETS_TOPIC)
   if (offsets === undefined) return null
-  const flush = offsets.partitions
-    .map((it) => flushOfPartition(offsets, it, racks))
-    .find(({ isFlushed }) => isFlushed)
+  const isFlushed = offsets.partitions.some((it) => isFlushedBeforeAck(offsets, it, racks))
   const unflushed = known.filter(
     (topic) =>
       !topic.isInternal && topic.partitions.some((it) => !isFlushedBeforeAck(topic, it, racks)),
   )
-  if (flush === undefined || unflushed.length === 0) return null
-  const { flushPurpose, flushBeforeAck } = offsets
-  const why =
-    flush.reason === flushPurpose?.reason ? `, because topic ${flushPurpose.cause} flushes` : ''
+  if (!isFlushed || unflushed.length === 0) return null
+  const { flushBeforeAck } = offsets
   const who = flushBeforeAck === null ? 'a program' : 'a program without transactions'
-  const setting =
-    flushBeforeAck === null ? 'log.flush.interval.messages=1' : 'log.flush.before.ack=true'
+  const setting = flushBeforeAck === null ? 'flush.messages=1' : 'flush.before.ack=true'
   return {
     topics: unflushed.map(({ topic }) => topic),
-    problem: `The offsets of all groups are flushed at once${why}. After a power cut of all nodes, ${who} that writes to an unflushed topic can resume past input whose output is lost`,
-    advice: `'highwater config set broker default ${setting}' flushes every topic that has no setting of its own`,
+    problem: `The offsets of all groups are flushed at once. After a power cut of all nodes, ${who} that writes to an unflushed topic can resume past input whose output is lost`,
+    advice: `Flush what such a program writes: 'highwater config set topic <topic> ${setting}'`,
   }
 }

@@ -48,8 +48,20 @@ export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/grou
 export { GroupSettings, groupSettings, shareOffsetReset } from './configs/group/group-settings.ts'
 export type { OffsetReset } from './configs/group/group-configs.ts'
 export { checkTopicConfigs } from './configs/checks/topic-check.ts'
-export { flushesTransactionsIn, flushOf, flushPurposeOf } from './configs/flush-rules.ts'
-export type { Flush, FlushFacts, FlushPartition, FlushPurpose } from './configs/flush-rules.ts'
+export {
+  flushesTransactionsIn,
+  flushOf,
+  flushPurposeOf,
+  hasEnoughRacks,
+  racksIn,
+} from './configs/flush-rules.ts'
+export type {
+  Flush,
+  FlushFacts,
+  FlushPartition,
+  FlushPurpose,
+  Racks,
+} from './configs/flush-rules.ts'
 export { resolveTopicConfig, topicSettings } from './configs/topic-settings.ts'
 export type { TopicCompressionType, TopicSettings } from './configs/topic-settings.ts'
 export { topicConfig, topicConfigNames } from './configs/topic/topic-configs.ts'

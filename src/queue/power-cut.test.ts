@@ -4,6 +4,7 @@ import { createTopics } from '../client/admin/index.ts'
 import { ClusterClient } from '../client/index.ts'
 import { gatherTopics } from '../durability/facts/gather-topics.ts'
 import { sleep } from '../io/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../metadata/index.ts'
 import { cluster } from '../node/storage/nodes.fixture.ts'
 import { FinalError } from './errors.ts'
 import { JobQueue } from './job-queue.ts'
@@ -13,13 +14,14 @@ import { layoutOf } from './storage/layout.ts'
 
 const BOTH = 'broker,controller'
 const SETTINGS = {
+  'log.flush.before.ack': 'false',
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
   'offsets.topic.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
 }
 
-/** Three nodes without racks, which by default acknowledge from the page cache. */
+/** Three nodes that acknowledge from the page cache. */
 async function threeNodes() {
   const nodes = await cluster([BOTH, BOTH, BOTH], SETTINGS)
   const [first, ...peers] = nodes
@@ -68,14 +70,18 @@ test('after a power cut of all nodes, a job that is added again under its id run
 })
 
 /** Makes the cluster flush all acceptances, so that a job's original is gone for good. */
-async function addFlushingNeighbour(client: ClusterClient): Promise<void> {
-  await createTopics(client, [{ name: 'orders', configs: { 'flush.before.ack': 'true' } }])
+async function flushProgress(client: ClusterClient): Promise<void> {
+  const configs = { 'flush.before.ack': 'true' }
+  await createTopics(
+    client,
+    [OFFSETS_TOPIC, SHARE_STATE_TOPIC].map((name) => ({ name, configs })),
+  )
 }
 
 test('waiting jobs survive a power cut while erase copies them forward', async () => {
   const { run, cutPower } = await threeNodes()
   await run(async (queue, client) => {
-    await addFlushingNeighbour(client)
+    await flushProgress(client)
     await Promise.all(Array.from({ length: 20 }, (_, index) => queue.add(`${index}`)))
     await sleep(client.io.clock, 8_000)
     void queue.erase()
@@ -95,7 +101,7 @@ test('waiting jobs survive a power cut while erase copies them forward', async (
 test('a failed job survives a power cut as a retry or a dead letter', async () => {
   const { run, cutPower } = await threeNodes()
   await run(async (queue, client) => {
-    await addFlushingNeighbour(client)
+    await flushProgress(client)
     for (let count = 0; count < 20; count++) await queue.add(count % 2 === 0 ? 'retry' : 'dead')
     await sleep(client.io.clock, 8_000)
     const fail = ({ value }: { value: string }) => {

@@ -1,11 +1,12 @@
-/** Whether a topic flushes may depend on other topics: see `metadata/configs/flush-rules.ts`. */
+/** Whether a topic flushes may depend on the brokers' racks, and on other topics: see `metadata/configs/flush-rules.ts`. */
 import { queueOfTopic, topicsOfQueue } from '../base/index.ts'
 import {
   flushesTransactionsIn,
+  hasEnoughRacks,
   isRestoring,
   OFFSETS_TOPIC,
+  racksIn,
   SHARE_STATE_TOPIC,
-  TRANSACTIONS_TOPIC,
 } from '../metadata/index.ts'
 import type { MetadataDelta, MetadataImage, TopicImage } from '../metadata/index.ts'
 
@@ -13,16 +14,25 @@ import type { MetadataDelta, MetadataImage, TopicImage } from '../metadata/index
 export function flushDependents(delta: MetadataDelta): TopicImage[] {
   const { topics } = delta.image
   const { created, removed } = delta.topics
+  if (changesRacksThatCount(delta)) return [...topics]
   // The frequent changes, of leaders and in-sync replicas, end here.
   if (delta.configs.length + created.length + removed.length === 0) return []
   if (flushesTransactionsIn(delta.image) !== flushesTransactionsIn(delta.before)) return [...topics]
-  const mayFollow = [TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC].some((it) => topics.byName(it))
   const names = new Set([
     ...topicsOfSameQueues(created, delta.image),
     ...topicsOfSameQueues(removed, delta.before),
-    ...(mayFollow || beginsOrEndsRestore(delta) ? [OFFSETS_TOPIC, SHARE_STATE_TOPIC] : []),
+    ...(beginsOrEndsRestore(delta) ? [OFFSETS_TOPIC, SHARE_STATE_TOPIC] : []),
   ])
   return [...names].flatMap((name) => topics.byName(name) ?? [])
+}
+
+/** A broker that only restarts, or is fenced, keeps its rack. */
+function changesRacksThatCount({ cluster, before, image }: MetadataDelta): boolean {
+  return (
+    cluster.brokers.some(
+      (id) => before.cluster.broker(id)?.rack !== image.cluster.broker(id)?.rack,
+    ) && [before, image].some((it) => hasEnoughRacks(racksIn(it)))
+  )
 }
 
 function topicsOfSameQueues(changed: readonly TopicImage[], { topics }: MetadataImage): string[] {

@@ -101,7 +101,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     await cluster.stop(WAIT_MS)
   })
 
-  it('says where it is, and is healthy with three brokers in three racks', async () => {
+  it('says where it is, and is healthy with three brokers that name no rack', async () => {
     expect(cluster.stdout).toMatch(/^Starting node 1: Kafka port \d+, HTTP port \d+, process \d+\n/)
     await expect.poll(() => cluster.stdout).toContain(`bootstrap.servers=${bootstrap}\n`)
     expect(await json(['cluster', 'health', '--nodes', '3', '--wait', '5m'])).toMatchObject({
@@ -109,7 +109,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       nodes: 3,
       fenced: [],
     })
-    const brokers = [1, 2, 3].map((id) => ({ id, rack: `rack-${id}`, isFenced: false }))
+    const brokers = [1, 2, 3].map((id) => ({ id, rack: null, isFenced: false }))
     expect(await json(['broker', 'list'])).toMatchObject({ brokers })
     expect(await json(['broker', 'describe', '2', '--replicas'])).toMatchObject({
       brokers: [{ id: 2, leads: 0, logDirs: [{ path: join(data, 'node-2'), error: null }] }],
@@ -152,8 +152,8 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
   it('explains three topics, and says what of them is on disks', async () => {
     const copied = ['-r', '3', '-c', 'min.insync.replicas=2']
     await createTopic('alone', '-r', '1', '-c', 'flush.before.ack=false')
-    await createTopic('copied', ...copied)
-    await createTopic('flushed', ...copied, '-c', 'flush.before.ack=true')
+    await createTopic('copied', ...copied, '-c', 'flush.before.ack=false')
+    await createTopic('flushed', ...copied)
     const names = ['alone', 'copied', 'flushed'].flatMap((name) => ['-t', name])
     // Of one node, of all; of one node, of one rack, of all; the disk of one.
     const kill = ['kept', 'kept']
@@ -161,7 +161,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(await json(['explain', 'durability', ...names])).toMatchObject({
       topics: [
         { topic: 'alone', statements: verdicts([...kill, ...MAY_LOSE, 'lost']) },
-        { topic: 'copied', statements: verdicts([...kill, 'kept', 'kept', 'may lose', 'kept']) },
+        { topic: 'copied', statements: verdicts([...kill, 'kept', 'unknown', 'may lose', 'kept']) },
         { topic: 'flushed', statements: verdicts([...kill, 'kept', 'kept', 'kept', 'kept']) },
       ],
     })
@@ -174,8 +174,8 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       line('power cut of all nodes', 'may lose .*flush.before.ack=false \\(topic\\)'),
     )
     expect(text).toMatch(line('loss of all disks', 'lost +backup.url=not set'))
-    expect(text).toMatch(line('power cut of one rack', 'kept .*min.insync.replicas=2 \\(topic\\)'))
-    expect(text).toMatch(line('power cut of all nodes', 'kept +flush.before.ack=true \\(topic\\)'))
+    expect(text).toMatch(line('power cut of one node', 'kept .*min.insync.replicas=2 \\(topic\\)'))
+    expect(text).toMatch(line('power cut of all nodes', 'kept +flush.before.ack=auto, so true'))
 
     for (const name of ['alone', 'copied', 'flushed']) {
       await ok(['produce', name], 'x\n'.repeat(100))
@@ -188,7 +188,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       allDisksLost: { verdict: 'lost', records: null },
       partitions: [
         { topic: 'alone', highWatermark: 100, disks: 1 },
-        { topic: 'copied', highWatermark: 100, lostWith: { 'rack-1': NOTHING }, disks: 2 },
+        { topic: 'copied', highWatermark: 100, disks: 2 },
         { topic: 'flushed', onNoDisk: 0, onFewerDisks: 0, lostWith: { '(all)': NOTHING } },
       ],
     })
@@ -212,8 +212,10 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     })
     const about = new Map(findings.map(({ check, evidence }) => [check, evidence.join()]))
     expect(about.get('one-replica')).toContain('alone: 1 of 1 partitions')
-    expect(about.get('page-cache-in-one-domain')).toMatch(/alone: .*flush.before.ack=false/)
-    expect([...about.values()].join()).not.toMatch(/copied|flushed/)
+    expect(about.get('page-cache-in-one-domain')).toMatch(
+      /alone: .*copied: .*flush.before.ack=false/,
+    )
+    expect([...about.values()].join()).not.toMatch(/flushed/)
   })
 
   it('plans, starts, checks and undoes moves of replicas', async () => {

@@ -181,7 +181,6 @@ test('a queue shows what is in flight, delivered again and dead, and can be move
       assert.deepEqual(row?.slice(3, 9), ['10', '3', '3', '0', '3', '2'])
     })
     assert.equal((await tab.cells('Members'))[0]?.at(-1), '3')
-    // Earlier checks may have made the internal topics flush.
     await site.cli('config', 'set', 'topic', '__share_group_state', 'flush.before.ack=false')
     await tab.sees('config set topic __share_group_state flush.before.ack=true')
     await tab.assertAccessible()

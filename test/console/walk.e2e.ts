@@ -18,7 +18,9 @@ async function assertAtAck(tab: Tab, verdicts: string[]): Promise<void> {
   })
 }
 
-test('walk: acks=all is answered before any disk has the record', async ({ tab }) => {
+test('walk: in three racks, acks=all is answered before any disk has the record', async ({
+  tab,
+}) => {
   await walk(
     tab,
     '',

@@ -97,12 +97,15 @@ export class HighwaterCluster {
     const ports = await freePorts(2 * nodes)
     const dataDir = options.dataDir ?? join(temporaryFolder('cluster'), 'data')
     const settingsOf = ({ id, properties }: LocalNode): Settings => ({
+      ...(options.hasDefaults !== true && { 'broker.rack': `rack-${id}` }),
       ...settings,
       ...options.settingsOf?.(id, properties),
     })
     const first = { nodes, dataDir, kafkaPort: 9092, httpPort: 9644, controllerPort: 9192 }
     const hosts = Array.from({ length: nodes }, (_, index) => placeOf(index + 1).host)
-    const plan = planLocalCluster(first).map((node) => withAddresses(node, hosts, ports))
+    const plan = planLocalCluster(first)
+      .map((node) => withAddresses(node, hosts, ports))
+      .map((node) => (options.hasDefaults === true ? withoutReplicaCounts(node) : node))
     await prepareLocalCluster(dataDir, plan)
     return new HighwaterCluster(
       plan.map((node) => new ClusterNode(node, settingsOf(node), placeOf(node.id), program)),
@@ -151,6 +154,11 @@ export class HighwaterCluster {
 
 export interface ClusterOptions {
   readonly nodes?: number
+  /**
+   * The nodes set neither racks nor numbers of replicas. Otherwise each names a rack of its own, so
+   * three acknowledge from the page cache.
+   */
+  readonly hasDefaults?: boolean
   /** Kafka's and our keys for every node, over the ones of a cluster on one machine. */
   readonly settings?: Settings
   /** And for one of them. `planned` is what it would have without any. */
@@ -171,6 +179,13 @@ export interface Place {
 }
 
 const HERE: Place = { host: '127.0.0.1', within: [] }
+
+function withoutReplicaCounts(node: LocalNode): LocalNode {
+  const kept = [...node.properties].filter(
+    ([key]) => !/replication\.factor|min\.(insync|isr)/.test(key),
+  )
+  return { ...node, properties: new Map(kept) }
+}
 
 /** The plan's addresses, which are of this host and follow one another, replaced by others. */
 function withAddresses(

@@ -44,10 +44,6 @@ transaction.state.log.replication.factor: {{ $copies }}
 transaction.state.log.min.isr: {{ $inSync }}
 share.coordinator.state.topic.replication.factor: {{ $copies }}
 share.coordinator.state.topic.min.isr: {{ $inSync }}
-{{- if not .Values.oneNodePerHost }}
-# One power cut may take all in-sync replicas, and the nodes cannot tell that they share a host.
-log.flush.before.ack: true
-{{- end }}
 {{- if .Values.tls.secret }}
 ssl.keystore.type: PEM
 ssl.keystore.location: {{ printf "/etc/highwater/tls/%s" .Values.tls.keystore | quote }}

@@ -6,7 +6,7 @@ export const retryNotFlushed: Exhibit = {
   source: 'Highwater 0.4',
   profile: 'queue',
   needs: ({ queue: { cuts, ownIdChance } }) =>
-    cuts?.hasBacklog === true && cuts.hasFlushingNeighbour && !cuts.erases && ownIdChance === 0,
+    cuts?.hasBacklog === true && cuts.flushesProgress && !cuts.erases && ownIdChance === 0,
   complaint: /^lost job:/,
   seeds: 20,
   patches: [

@@ -94,10 +94,7 @@ export function register(program: Command): void {
         "with --join: this machine's position in that list, from 1 (node.id)",
       ).conflicts(['nodes', 'again']),
     )
-    .option(
-      '--nodes <count>',
-      'a cluster of so many nodes on this machine, a process and a rack each',
-    )
+    .option('--nodes <count>', 'a cluster of so many nodes on this machine, a process each')
     .addOption(
       new Option(
         '--again <node>',

@@ -160,7 +160,11 @@ it('it warns of a topic whose writes will wait for the copy', () => {
 it('a grown cluster survives the loss of a machine, and is told about racks and flushing', () => {
   const { survivesMachineLoss, warnings, bootstrap } = outlookOf(GROWN)
   expect([survivesMachineLoss, bootstrap]).toEqual([true, 'm1:9092,m2:9092,m3:9092'])
-  expect(warnings.join()).toMatch(/broker\.rack.*flush\.before\.ack/)
+  expect(warnings).toEqual([expect.stringContaining('broker.rack')])
+  const running = GROWN.running.map((it) => ({ ...it, rack: `rack-${it.id}` }))
+  expect(outlookOf({ ...GROWN, running }).warnings).toEqual([
+    expect.stringContaining('flush.before.ack'),
+  ])
 })
 
 it.each<[string, Partial<ClusterState>]>([

@@ -139,8 +139,8 @@ function raiseOnBrokers({ running }: ClusterState, name: string, wanted: number)
 }
 
 /**
- * By default a single replica is flushed before it acknowledges. That would end as soon as a second
- * replica is assigned, even before it has a single record. So growing makes the flush explicit.
+ * By default a single replica is flushed before it acknowledges. With three racks that would end
+ * when it has three replicas, although its programs may rely on it. So growing makes the flush explicit.
  */
 function keepFlushing({ running, quorum, topics }: ClusterState): SettingChange[] {
   // Apache Kafka's brokers do not know the key.

@@ -10,10 +10,11 @@ const options = {
 }
 
 describe('a cluster on one machine', () => {
-  test('gives each node its own ports, directory and rack, and all the same voters', () => {
+  test('gives each node its own ports and directory, no rack, and all the same voters', () => {
     const nodes = planLocalCluster(options)
     expect(bootstrapOf(nodes)).toBe('127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094')
-    for (const key of ['node.id', 'broker.rack', 'listeners', 'http.listener', 'log.dirs'])
+    expect(nodes.filter(({ properties }) => properties.has('broker.rack'))).toEqual([])
+    for (const key of ['node.id', 'listeners', 'http.listener', 'log.dirs'])
       expect(new Set(nodes.map(({ properties }) => properties.get(key))).size).toBe(3)
     const voters = new Set(
       nodes.map(({ properties }) => properties.get('controller.quorum.voters')),

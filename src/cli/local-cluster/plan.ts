@@ -1,6 +1,6 @@
 /**
- * A cluster on one machine (`highwater start --nodes 3`): which node gets which ports, directory,
- * rack and configuration.
+ * A cluster on one machine (`highwater start --nodes 3`): which node gets which ports, directory
+ * and configuration. They name no racks, because they lose power together.
  */
 import { UsageError } from '../failure.ts'
 
@@ -47,7 +47,6 @@ export function planLocalCluster(options: LocalClusterOptions): LocalNode[] {
     const properties = new Map([
       ['process.roles', 'broker,controller'],
       ['node.id', String(id)],
-      ['broker.rack', `rack-${id}`],
       ['controller.listener.names', 'CONTROLLER'],
       ['controller.quorum.voters', voters],
       ['inter.broker.listener.name', 'PLAINTEXT'],

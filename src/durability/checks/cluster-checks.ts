@@ -115,10 +115,9 @@ function racks({ brokers }: ClusterFacts): Finding[] {
       unnamed.map(({ id }) => nameOf(id)),
       {
         check: 'racks-unnamed',
-        severity: 'warning',
-        problem:
-          'These brokers name no rack: replicas cannot be kept apart, and nobody knows what fails together',
-        advice: 'Set broker.rack to what loses power together: a rack, a room, a zone',
+        severity: 'note',
+        problem: 'These brokers name no rack, so the replicas of a partition may all be in one',
+        advice: 'If they are in different racks, rooms or zones, name those in broker.rack',
       },
     )
   }
@@ -128,7 +127,7 @@ function racks({ brokers }: ClusterFacts): Finding[] {
     check: 'one-rack',
     severity: 'note',
     problem: 'All brokers stand in one rack: it can take them all at once',
-    advice: 'Place brokers in several, or acknowledge after flush (flush.before.ack)',
+    advice: 'Place brokers in three racks, or keep a backup elsewhere',
   })
 }
 

@@ -149,10 +149,10 @@ describe('diagnose', () => {
       'warning page-cache-in-one-domain, note one-replica',
       { ...alone, topics: [topicOf({ on: [1], flush: 'false' })] },
     ],
-    ['warning racks-unnamed, warning page-cache-in-one-domain', { brokers: nameless }],
+    ['note racks-unnamed', { brokers: nameless }],
     [
-      'warning racks-unnamed',
-      { brokers: nameless, topics: [topicOf({ on: [1, 2, 3], min: 2, flush: 'true' })] },
+      'warning page-cache-in-one-domain, note racks-unnamed',
+      { brokers: nameless, topics: [topicOf({ on: [1, 2, 3], min: 2, flush: 'false' })] },
     ],
     [
       'note flush-ms-ignored',

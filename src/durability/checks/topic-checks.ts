@@ -150,7 +150,7 @@ function flushing(facts: ClusterFacts): Finding[] {
         problem:
           'Acknowledged from the page cache, and all replicas may lose power together: what was not flushed is gone then',
         advice:
-          'Name racks (broker.rack) and spread replicas over them; or, on Highwater, flush.before.ack=true',
+          'Name racks (broker.rack) and spread replicas over them; or, on Highwater, leave flush.before.ack at auto',
       },
     ),
     ...findingOf(

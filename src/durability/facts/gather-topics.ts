@@ -4,7 +4,7 @@ import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { TopicLayout } from '../../http/index.ts'
-import { COORDINATOR_TOPICS, flushPurposeOf } from '../../metadata/index.ts'
+import { flushPurposeOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
 import { QUEUE_TOPICS } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
@@ -45,12 +45,16 @@ export async function gatherTopics(
 ): Promise<TopicFacts[]> {
   const topics = await readTopics(client, names, skipsDenied)
   if (names === null) return withFlushPurposes(topics, topics)
-  const dependsOnAll = topics.some(
-    ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
-  )
-  const others = dependsOnAll ? null : await findTopicsOfSameQueues(client, topics)
-  if (others?.length === 0) return withFlushPurposes(topics, topics)
-  return withFlushPurposes(topics, await readTopics(client, others, true))
+  const others = await findTopicsOfSameQueues(client, topics)
+  // Whether transactions flush depends on both of their topics.
+  if (names.includes(TRANSACTIONS_TOPIC)) others.push(...(await existing(client, [OFFSETS_TOPIC])))
+  const read = others.length === 0 ? [] : await readTopics(client, others, true)
+  return withFlushPurposes(topics, [...topics, ...read])
+}
+
+async function existing(client: ClusterClient, names: readonly string[]): Promise<string[]> {
+  const { topics } = await client.metadata(names)
+  return topics.flatMap(({ errorCode, name }) => (errorCode === 0 ? (name ?? []) : []))
 }
 
 /** Asks nothing about a topic with retention, which no job queue has. */
@@ -78,8 +82,7 @@ export async function completeTopics(
 
 /** The topics with the progress of groups, as far as they exist and the caller may see them. */
 export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFacts[]> {
-  const { topics } = await client.metadata(QUEUE_TOPICS)
-  const names = topics.flatMap(({ errorCode, name }) => (errorCode === 0 ? (name ?? []) : []))
+  const names = await existing(client, QUEUE_TOPICS)
   return names.length === 0 ? [] : gatherTopics(client, names, { skipsDenied: true })
 }
 
@@ -92,9 +95,7 @@ function withFlushPurposes(
   all: readonly TopicFacts[],
 ): TopicFacts[] {
   const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
-  const ofLetters = new Set(
-    [...topics, ...all].flatMap((it) => (it.takesDeadLetters ? it.topic : [])),
-  )
+  const ofLetters = new Set(all.flatMap((it) => (it.takesDeadLetters ? it.topic : [])))
   const facts: FlushFacts = {
     exists: (topic) => settings.has(topic),
     ownSettingOf: (topic) => {
@@ -102,7 +103,6 @@ function withFlushPurposes(
       return setting?.origin === 'topic' ? setting.value.trim().toLowerCase() : undefined
     },
     takesDeadLetters: (topic) => ofLetters.has(topic),
-    findAskingTopic: () => all.find(({ topic }) => facts.ownSettingOf(topic) === 'true')?.topic,
   }
   return topics.map((it) => {
     const flushPurpose = it.flushBeforeAck === null ? null : flushPurposeOf(it.topic, facts)

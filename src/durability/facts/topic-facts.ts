@@ -1,7 +1,7 @@
 /** The facts that decide a topic's durability, and values derived from them. Pure. */
 import type { Setting } from '../../client/admin/index.ts'
 import { flushOf, OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
-import type { Flush, FlushPartition, FlushPurpose } from '../../metadata/index.ts'
+import type { Flush, FlushPartition, FlushPurpose, Racks } from '../../metadata/index.ts'
 import type { Acks, Guard } from '../survival.ts'
 
 /** Where share groups keep what they have done. */
@@ -34,8 +34,7 @@ export interface TopicFacts {
   readonly retentionMs: Setting
 }
 
-/** The rack of each registered broker; null if it has no `broker.rack`. */
-export type Racks = ReadonlyMap<number, string | null>
+export type { Racks }
 
 /** `min.insync.replicas`, capped at the partition's number of replicas. */
 export function effectiveMinIsr(
@@ -72,11 +71,13 @@ export function flushOfPartition(
   racks: Racks,
 ): Flush {
   const facts = {
+    name: topic.topic,
+    minInsyncReplicas: effectiveMinIsr(topic, partition),
     flushBeforeAck: topic.flushBeforeAck?.value.trim().toLowerCase() ?? 'false',
     flushMessages: Number(topic.flushMessages.value),
     purpose: topic.flushPurpose ?? null,
   }
-  return flushOf(facts, partition, (id) => racks.get(id) ?? null)
+  return flushOf(facts, partition, racks)
 }
 
 export function isFlushedBeforeAck(

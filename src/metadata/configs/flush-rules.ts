@@ -6,18 +6,25 @@
 import { queueOfTopic } from '../../base/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../coordinator-topics.ts'
 import type { MetadataImage } from '../image/image.ts'
+import { minIsrOf } from './replica-defaults.ts'
+
+/** A cluster with fewer racks cannot lose one and go on, so they are no independent sites. */
+const RACKS_MIN = 3
 
 /** A use of a topic that needs flushes, whatever the brokers' default says. */
 export interface FlushPurpose {
-  readonly reason: 'jobQueue' | 'deadLetters' | 'shareGroups' | 'transactions' | 'transactionState'
-  /** The job queue, the flushing topic that an internal topic follows, or else the topic itself. */
+  readonly reason: 'jobQueue' | 'deadLetters' | 'transactionState'
+  /** The job queue, or else the topic itself. */
   readonly cause: string
 }
 
 export interface FlushTopic {
+  readonly name: string
   /** `flush.before.ack`, of the topic or inherited: `true`, `false` or `auto`. */
   readonly flushBeforeAck: string
   readonly flushMessages: number
+  /** Null if it is set nowhere. */
+  readonly minInsyncReplicas: number | null
   /** From {@link flushPurposeOf}. */
   readonly purpose: FlushPurpose | null
   /** A restore writes to the topic: its records, or its groups' progress. */
@@ -39,50 +46,56 @@ export interface Flush {
     | 'setting'
     | 'flushMessages'
     | 'oneReplica'
+    | 'fewRacks'
     | 'oneRack'
     | 'severalRacks'
     | 'reassignment'
     | 'restore'
 }
 
-/** Null for a broker without `broker.rack`. */
-type RackOf = (brokerId: number) => string | null
+/** The rack of each registered broker, fenced ones too; null if it has no `broker.rack`. */
+export type Racks = ReadonlyMap<number, string | null>
 
 /** Of several reasons, this gives the first. */
-export function flushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
-  const lasting = lastingFlushOf(topic, partition, rackOf)
-  if (lasting.isFlushed) return lasting
-  // These copy records that may have long been on disk, so no setting turns their flushes off.
+export function flushOf(topic: FlushTopic, partition: FlushPartition, racks: Racks): Flush {
+  // A reassignment and a restore copy records that may have long been on disk, so no setting turns
+  // their flushes off.
   const { addingReplicas = [], removingReplicas = [] } = partition
   if (addingReplicas.length + removingReplicas.length > 0)
     return { isFlushed: true, reason: 'reassignment' }
-  return topic.isInRestore ? { isFlushed: true, reason: 'restore' } : lasting
-}
-
-function lastingFlushOf(topic: FlushTopic, partition: FlushPartition, rackOf: RackOf): Flush {
+  if (topic.isInRestore) return { isFlushed: true, reason: 'restore' }
   const { flushBeforeAck, flushMessages, purpose } = topic
   if (flushBeforeAck === 'true') return { isFlushed: true, reason: 'setting' }
-  const placement = flushBeforeAck === 'auto' ? sharedFailureDomain(partition, rackOf) : null
+  const placement = flushBeforeAck === 'auto' ? sharedFailureDomain(topic, partition, racks) : null
   if (placement !== null) return { isFlushed: true, reason: placement }
   if (flushMessages <= 1) return { isFlushed: true, reason: 'flushMessages' }
   if (purpose !== null) return { isFlushed: true, reason: purpose.reason }
   return { isFlushed: false, reason: flushBeforeAck === 'auto' ? 'severalRacks' : 'setting' }
 }
 
-/**
- * Whether one power cut can hit every copy. A reassignment may be cancelled or complete at any
- * time, so the old and the new replicas each count by themselves.
- */
+/** Why one power cut may hit every copy of an acknowledged record. Null if the racks rule it out. */
 function sharedFailureDomain(
-  { replicas, addingReplicas = [], removingReplicas = [] }: FlushPartition,
-  rackOf: RackOf,
-): 'oneReplica' | 'oneRack' | null {
-  for (const others of [addingReplicas, removingReplicas]) {
-    const racks = replicas.filter((id) => !others.includes(id)).map(rackOf)
-    if (racks.length <= 1) return 'oneReplica'
-    if (racks.every((rack) => rack !== null && rack === racks[0])) return 'oneRack'
-  }
-  return null
+  { name, minInsyncReplicas }: FlushTopic,
+  { replicas }: FlushPartition,
+  racks: Racks,
+): 'oneReplica' | 'fewRacks' | 'oneRack' | null {
+  if (replicas.length <= 1) return 'oneReplica'
+  if (!hasEnoughRacks(racks)) return 'fewRacks'
+  // If a group's progress flushed and its output did not, it would resume after what it has lost.
+  if (name === OFFSETS_TOPIC || name === SHARE_STATE_TOPIC) return null
+  const minIsr = minIsrOf(minInsyncReplicas, { replicas })
+  const byRack = Map.groupBy(replicas, (id) => racks.get(id))
+  return [...byRack.values()].some(({ length }) => length >= minIsr) ? 'oneRack' : null
+}
+
+/** Whether all brokers name a rack, three or more in all. Otherwise `auto` flushes everywhere. */
+export function hasEnoughRacks(racks: Racks): boolean {
+  const names = new Set(racks.values())
+  return names.size >= RACKS_MIN && !names.has(null) && !names.has('')
+}
+
+export function racksIn({ cluster }: MetadataImage): Racks {
+  return new Map(Array.from(cluster.brokers.values(), ({ id, rack }) => [id, rack]))
 }
 
 /** What {@link flushPurposeOf} needs to know of the cluster. */
@@ -92,8 +105,6 @@ export interface FlushFacts {
   ownSettingOf(topic: string): string | undefined
   /** The topic has `errors.deadletterqueue.group.enable=true`. */
   takesDeadLetters(topic: string): boolean
-  /** Any topic whose own setting is `true`. */
-  findAskingTopic(): string | undefined
 }
 
 /**
@@ -121,21 +132,5 @@ export function flushPurposeOf(topic: string, facts: FlushFacts): FlushPurpose |
   // A broker archives a rejected record as soon as its dead letter is acknowledged.
   if (own !== 'false' && facts.takesDeadLetters(topic))
     return { reason: 'deadLetters', cause: topic }
-  return own === undefined ? purposeOfProgressTopic(topic, facts) : null
-}
-
-/**
- * After a power cut, a share group would get accepted records again if they survived, but its state
- * did not, or the note in `__consumer_offsets` that it has state.
- *
- * Flushed offsets have a price: a program whose output does not flush resumes after what it has
- * lost. So plain commits flush only if somebody has set `flush.before.ack=true` on a topic.
- */
-function purposeOfProgressTopic(topic: string, facts: FlushFacts): FlushPurpose | null {
-  if (topic !== OFFSETS_TOPIC && topic !== SHARE_STATE_TOPIC) return null
-  const servesTransactions = topic === OFFSETS_TOPIC && facts.exists(TRANSACTIONS_TOPIC)
-  if (!servesTransactions && !facts.exists(SHARE_STATE_TOPIC)) return null
-  const cause = facts.findAskingTopic()
-  if (cause === undefined) return null
-  return { reason: servesTransactions ? 'transactions' : 'shareGroups', cause }
+  return null
 }

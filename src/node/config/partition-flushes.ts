@@ -6,14 +6,21 @@ import {
   flushPurposeOf,
   isRestoring,
   OFFSETS_TOPIC,
+  racksIn,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
-import type { BrokerSettings, Flush, FlushPartition, MetadataImage } from '../../metadata/index.ts'
+import type {
+  BrokerSettings,
+  Flush,
+  FlushPartition,
+  MetadataImage,
+  Racks,
+} from '../../metadata/index.ts'
 
 export class PartitionFlushes {
-  readonly #asking = new TopicSearch()
   readonly #restoring = new TopicSearch()
+  readonly #racks = new WeakMap<MetadataImage['cluster'], Racks>()
 
   of(
     image: MetadataImage,
@@ -28,12 +35,19 @@ export class PartitionFlushes {
       ownSettingOf,
       takesDeadLetters: (name) =>
         ownSettingOf(name, 'errors.deadletterqueue.group.enable') === 'true',
-      findAskingTopic: () => this.#asking.find(image, (name) => ownSettingOf(name) === 'true'),
     })
-    const { flushBeforeAck, flushMessages } = topicSettings(image.configs.ofTopic(topic), broker)
-    const rackOf = (id: number) => image.cluster.broker(id)?.rack ?? null
+    const { flushBeforeAck, flushMessages, minInsyncReplicas } = topicSettings(
+      image.configs.ofTopic(topic),
+      broker,
+    )
+    const racks = this.#racks.get(image.cluster) ?? racksIn(image)
+    this.#racks.set(image.cluster, racks)
     const isInRestore = this.#isInRestore(image, topic)
-    return flushOf({ flushBeforeAck, flushMessages, purpose, isInRestore }, partition, rackOf)
+    return flushOf(
+      { name: topic, flushBeforeAck, flushMessages, minInsyncReplicas, purpose, isInRestore },
+      partition,
+      racks,
+    )
   }
 
   #isInRestore(image: MetadataImage, topic: string): boolean {

@@ -12,7 +12,7 @@ import {
 import type { MetadataImage } from '../../metadata/index.ts'
 import { TopicPolicies } from './topic-policies.ts'
 
-const settings = new BrokerSettings(new Map())
+const settings = new BrokerSettings(new Map([['log.flush.before.ack', 'false']]))
 const transactions = { name: TRANSACTIONS_TOPIC, topicId: 'AAAAAAAAAAAAAAAAAAABAQ' }
 const first = applyRecords(emptyImage, [metadataRecord('topic', transactions)])
 
@@ -28,24 +28,18 @@ function withFlush(
   return applyRecords(image, records)
 }
 
-function flushesOffsets(policies: TopicPolicies, image: MetadataImage): boolean {
-  return policies.of(image, settings, OFFSETS_TOPIC, { replicas: [1, 2] }).log.flushBeforeAck
+function flushesOffsets(policies: TopicPolicies, image: MetadataImage, topic = OFFSETS_TOPIC) {
+  return policies.of(image, settings, topic, { replicas: [1, 2] }).log.flushBeforeAck
 }
 
-test('the offsets are flushed for as long as any topic asks for a flush', () => {
-  const policies = new TopicPolicies()
-  const steps = [
-    [['a', 'b'], 'false', false],
-    [['a', 'b'], 'true', true],
-    [['a'], 'false', true],
-    [['b'], 'false', false],
-    [['a'], 'true', true],
-  ] as const
-  let image = first
-  for (const [topics, value, isFlushed] of steps) {
-    image = withFlush(image, topics, value)
-    expect(flushesOffsets(policies, image)).toBe(isFlushed)
-  }
+test("a topic that flushes does not make the groups' progress flush, which would outlive their output", () => {
+  const created = metadataRecord('topic', {
+    name: SHARE_STATE_TOPIC,
+    topicId: 'AAAAAAAAAAAAAAAAAAABAg',
+  })
+  const image = withFlush(applyRecords(first, [created]), ['payments'], 'true')
+  for (const topic of [SHARE_STATE_TOPIC, OFFSETS_TOPIC])
+    expect(flushesOffsets(new TopicPolicies(), image, topic)).toBe(false)
 })
 
 test('a change of one topic does not read the settings of all others', () => {
@@ -60,19 +54,6 @@ test('a change of one topic does not read the settings of all others', () => {
   const reads = vi.spyOn(changed.configs, 'ofTopic')
   expect(flushesOffsets(policies, changed)).toBe(false)
   expect(reads.mock.calls.length).toBeLessThan(10)
-})
-
-test('share groups make their state and the offsets follow a topic that flushes', () => {
-  const created = metadataRecord('topic', { ...transactions, name: SHARE_STATE_TOPIC })
-  const flushes = (image: MetadataImage): boolean[] =>
-    [SHARE_STATE_TOPIC, OFFSETS_TOPIC].map(
-      (topic) =>
-        new TopicPolicies().of(image, settings, topic, { replicas: [1, 2] }).log.flushBeforeAck,
-    )
-  const shared = applyRecords(emptyImage, [created])
-  expect(flushes(shared)).toEqual([false, false])
-  expect(flushes(withFlush(emptyImage, ['jobs'], 'true'))).toEqual([false, false])
-  expect(flushes(withFlush(shared, ['jobs'], 'true'))).toEqual([true, true])
 })
 
 test.for([
@@ -90,13 +71,10 @@ test.for([
       [OFFSETS_TOPIC],
       ofOffsets,
     )
-    for (const value of ['auto', 'false']) {
-      const broker = new BrokerSettings(new Map([['log.flush.before.ack', value]]))
-      const logOf = (topic: string) =>
-        new TopicPolicies().of(image, broker, topic, { replicas: [1, 2] }).log
-      expect(logOf(TRANSACTIONS_TOPIC).flushBeforeAck).toBe(isFlushed)
-      for (const topic of [OFFSETS_TOPIC, 'off', 'other'])
-        expect(logOf(topic)).toMatchObject({ flushBeforeAck: false, flushTransactions: isFlushed })
-    }
+    const logOf = (topic: string) =>
+      new TopicPolicies().of(image, settings, topic, { replicas: [1, 2] }).log
+    expect(logOf(TRANSACTIONS_TOPIC).flushBeforeAck).toBe(isFlushed)
+    for (const topic of [OFFSETS_TOPIC, 'off', 'other'])
+      expect(logOf(topic)).toMatchObject({ flushBeforeAck: false, flushTransactions: isFlushed })
   },
 )

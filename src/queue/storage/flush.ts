@@ -21,7 +21,6 @@ export async function turnOnFlushing(
   const beforeAck = configs.find(({ name }) => name === 'flush.before.ack')
   if (beforeAck !== undefined) {
     const isOff = beforeAck.source === 'topic' && beforeAck.value?.trim().toLowerCase() === 'false'
-    // With `true`, the offsets of all groups in the cluster would flush too.
     return isOff ? 'flush.before.ack=auto' : null
   }
   if (messages?.source !== 'topic') {

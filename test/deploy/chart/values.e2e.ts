@@ -85,16 +85,12 @@ test('chart: renders a Job for each volume, and no node, during a restore', asyn
   }
 })
 
-test('chart: nodes that may share a host flush, unless the settings say otherwise', async () => {
-  const flushOf = async (values: object): Promise<string[] | null> => {
-    const { stdout } = await plane.helm('template', 'kafka', { ...BASE_VALUES, ...values })
+test('chart: names no rack and leaves log.flush.before.ack at auto, so the nodes flush', async () => {
+  for (const oneNodePerHost of [true, false]) {
+    const { stdout } = await plane.helm('template', 'kafka', { ...BASE_VALUES, oneNodePerHost })
     assert.match(stdout, /kind: StatefulSet/)
-    return stdout.match(/(?<=HIGHWATER_LOG_FLUSH_BEFORE_ACK\s+value: ")\w+/g)
+    assert.doesNotMatch(stdout, /BROKER_RACK|FLUSH_BEFORE_ACK/)
   }
-  assert.deepEqual(await flushOf({ oneNodePerHost: false }), ['true'])
-  const settings = { 'log.flush.before.ack': false }
-  assert.deepEqual(await flushOf({ oneNodePerHost: false, settings }), ['false'])
-  assert.equal(await flushOf({ oneNodePerHost: true }), null)
 })
 
 test('chart: gives the service account to the nodes and to each Job of a restore', async () => {

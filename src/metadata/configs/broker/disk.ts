@@ -9,7 +9,7 @@ export const diskConfigs = {
     importance: 'HIGH',
     update: CLUSTER,
     origin: 'Highwater',
-    doc: 'Whether records are on disk before they are acknowledged. The value auto means true for a partition with one replica, or with all in one named rack. Transactions flush with any value.',
+    doc: 'Whether records are on disk before they are acknowledged. The value auto means true, unless all brokers name a rack, three or more in all, and no rack has min.insync.replicas of the replicas. Transactions flush with any value.',
   }),
   'log.flush.journal.bytes': long(64 * 1024 * 1024, {
     min: 0,
