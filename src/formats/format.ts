@@ -21,7 +21,7 @@ export interface Comparison {
 
 /** One reason why a new schema is refused. Together, the texts are all that its author gets. */
 export interface Incompatibility {
-  /** Confluent's name for it, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
+  /** Confluent's name for it, if it has one, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
   readonly kind: string
   /** The field as its author would look for it, such as `Order.customer.email`. */
   readonly path: string

@@ -64,6 +64,14 @@ function wordsFor(mismatch: Mismatch, isBackward: boolean, around: readonly stri
         advice: `Keep "size": ${old}.`,
       }
     }
+    case 'LOGICAL_TYPE_MISMATCH': {
+      const { reader, writer } = mismatch
+      const [old, next] = isBackward ? [writer, reader] : [reader, writer]
+      return {
+        problem: `The logical type has changed from ${old} to ${next}. Avro does not convert the stored numbers, so readers would get wrong values.`,
+        advice: `Keep ${old}, and put other values into a new field with a default.`,
+      }
+    }
   }
 }
 

@@ -21,6 +21,8 @@ const decimal = (scale: number): object => ({
   precision: 9,
   scale,
 })
+const logical = (logicalType: string, type = 'long'): object => ({ type, logicalType })
+const [MILLIS, MICROS] = [logical('timestamp-millis'), logical('timestamp-micros')]
 const many = <T>(length: number, make: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => make(index))
 
@@ -30,7 +32,32 @@ test.each<[string, unknown, unknown, boolean, boolean]>([
   ['one more branch', 'string', ['null', 'string'], true, false],
   ['another order of branches', ['int', 'null'], ['null', 'int'], true, true],
   ['another namespace', record('a.R', []), record('b.R', []), true, true],
-  ['another scale', decimal(1), decimal(2), true, true],
+  ['another scale', decimal(1), decimal(2), false, false],
+  ['a scale that is left out', decimal(2), { ...decimal(0), scale: undefined }, false, false],
+  ['a scale of 0 that is left out', decimal(0), { ...decimal(0), scale: undefined }, true, true],
+  ['another precision', decimal(2), { ...decimal(2), precision: 12 }, true, true],
+  [
+    'another scale of a fixed',
+    { ...decimal(1), ...fixed(8) },
+    { ...decimal(2), ...fixed(8) },
+    false,
+    false,
+  ],
+  ['a decimal that carries its scale', decimal(2), logical('big-decimal', 'bytes'), false, false],
+  ['another unit of a timestamp', MILLIS, MICROS, false, false],
+  ['another unit of a time', logical('time-millis', 'int'), logical('time-micros'), false, false],
+  ['a timestamp for a date', logical('date', 'int'), MILLIS, false, false],
+  ['a local timestamp', MILLIS, logical('local-timestamp-millis'), false, false],
+  ['another unit beside a wider branch', ['double', MILLIS], ['double', MICROS], false, false],
+  [
+    'a date beside a timestamp',
+    [MILLIS, logical('date', 'int')],
+    [MILLIS, logical('date', 'int')],
+    true,
+    true,
+  ],
+  ['a unit for a plain number', 'long', MILLIS, true, true],
+  ['a logical type that does not fit', logical('date'), MILLIS, true, true],
   [
     'a map for an array',
     { type: 'array', items: 'int' },
@@ -66,6 +93,20 @@ test('a refusal leads through unions, arrays and maps to the cause', () => {
     },
   ])
 })
+
+test.each<Direction>(['backward', 'forward'])(
+  '%s, another scale names the old one',
+  (direction) => {
+    expect(compare(holding(decimal(2)), holding(decimal(4)), direction)).toEqual([
+      {
+        kind: 'LOGICAL_TYPE_MISMATCH',
+        path: 'Order.f',
+        problem: expect.stringContaining('from decimal with scale 2 to decimal with scale 4'),
+        advice: expect.stringContaining('Keep decimal with scale 2'),
+      },
+    ])
+  },
+)
 
 describe('following the advice passes', () => {
   /** Each piece of JSON that the advice offers, such as `"default": 0`, as keys to set. */

@@ -1,12 +1,13 @@
 /**
  * Finds what keeps a reader's schema from reading a writer's data. The verdict is that of Apache
- * Avro's `SchemaCompatibility`. Where that only says that no branch of a union fits, this goes on
- * into the branch that was meant, and names the cause.
+ * Avro's `SchemaCompatibility`, except that a number must keep its unit. Where that class only says
+ * that no branch of a union fits, this goes on into the branch that was meant, and names the cause.
  */
 import { Effort, InvalidSchema, NESTING_MAX } from '../format.ts'
 import { absoluteAlias } from './names.ts'
 import { branchesOf, isNamed } from './types.ts'
 import type { AvroType, Branch, Field, Name, NamedType, RecordType } from './types.ts'
+import { unitOf } from './units.ts'
 
 interface Pair<Type> {
   readonly reader: Type
@@ -32,6 +33,7 @@ export type Mismatch =
   | FieldMismatch
   | (Pair<NamedType> & { readonly kind: 'NAME_MISMATCH' })
   | (Pair<number> & { readonly kind: 'FIXED_SIZE_MISMATCH' })
+  | (Pair<string> & { readonly kind: 'LOGICAL_TYPE_MISMATCH' })
   | {
       readonly kind: 'MISSING_ENUM_SYMBOLS'
       readonly symbols: readonly string[]
@@ -77,7 +79,7 @@ class Resolver {
     const unread: Branch[] = []
     for (const branch of written) {
       this.#effort.spend()
-      let found = this.#anyOf(candidatesOf(branch), branch, depth)
+      let found = this.#anyOf(chosenOf(candidatesOf(branch), branch), branch, depth)
       const other = spare.at(-1)
       if (found === undefined && other !== undefined && isNamed(branch)) {
         const isOnlyChoice = reader.kind === branch.kind && writer.kind !== 'union'
@@ -123,7 +125,7 @@ class Resolver {
       const mark = reader.kind === 'array' ? '[]' : '{}'
       return within(mark, mark, this.types(reader.element, writer.element, depth + 1))
     }
-    if (!isNamed(reader) || !isNamed(writer)) return []
+    if (!isNamed(reader) || !isNamed(writer)) return units(reader, writer)
     const known = this.#known.get(reader) ?? new Map<NamedType, Findings>()
     this.#known.set(reader, known)
     let findings = known.get(writer)
@@ -158,7 +160,7 @@ class Resolver {
     if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) {
       return [{ kind: 'FIXED_SIZE_MISMATCH', reader: reader.size, writer: writer.size }]
     }
-    return []
+    return units(reader, writer)
   }
 
   #field(field: Field, reader: RecordType, writer: RecordType, depth: number): Findings {
@@ -181,6 +183,21 @@ class Resolver {
     this.#effort.spend(members.length)
     return 2 * members.filter((member) => kept.has(member)).length >= members.length
   }
+}
+
+/** Of the branches that can read a primitive type, a reader takes its own kind, or else the first. */
+function chosenOf(candidates: Iterable<Branch>, writer: Branch): Iterable<Branch> {
+  if (isNamed(writer)) return candidates
+  const all = [...candidates]
+  const own = all.find(({ kind }) => kind === writer.kind)
+  return own === undefined ? all.slice(0, 1) : [own]
+}
+
+/** Avro converts nothing, so the reader would take the stored number for one of its own unit. */
+function units(readerType: Branch, writerType: Branch): Findings {
+  const [reader, writer] = [unitOf(readerType), unitOf(writerType)]
+  if (reader === null || writer === null || reader === writer) return []
+  return [{ kind: 'LOGICAL_TYPE_MISMATCH', reader, writer }]
 }
 
 function within(reader: Name | string, writer: Name | string, findings: Findings): Findings {

@@ -145,7 +145,10 @@ function ourAnswer(pair: SchemaPair): Answer {
     schema ? [avroFormat.print(schema, false), avroFormat.render(schema, 'resolved')] : null
   const texts = { old: textsOf(old), next: textsOf(next) }
   if (!old || !next) return texts
+  // Apache Avro does not compare logical types.
   const passes = (direction: Direction): boolean =>
-    avroFormat.compare(next, old, { direction, isLenient: false }).length === 0
+    avroFormat
+      .compare(next, old, { direction, isLenient: false })
+      .every(({ kind }) => kind === 'LOGICAL_TYPE_MISMATCH')
   return { ...texts, backward: passes('backward'), forward: passes('forward') }
 }
