@@ -63,6 +63,11 @@ test.each([
   [{ authorizer: null, admitsAnonymous: false }, '/api/node', 'open'],
   [{ authorizer: null, admitsAnonymous: false }, '/', 401],
   [UNSECURED, '//other.example/metrics', 'open'],
+  [{ ...UNSECURED, ...LOOPBACK }, '//other.example/metrics', 403],
+  [{ ...UNSECURED, ...LOOPBACK }, '//other.example/api/node', 403],
+  [{ ...UNSECURED, ...LOOPBACK }, '//other.example/health/live', 'open'],
+  [{ ...UNSECURED, ...LOOPBACK }, '//localhost:1234/metrics', 'open'],
+  [{ ...UNSECURED, ...LOOPBACK }, '/metrics', 'open'],
 ])('with %j, %s without credentials gives %s', async (changes, path, expected) => {
   expect(await outcome(changes, path)).toBe(expected)
 })

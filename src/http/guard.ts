@@ -26,7 +26,7 @@ export interface GuardOptions extends HostRules {
   readonly clusterId: string
   readonly users: Users
   readonly authorizer: Authorizer | null
-  /** Host and Origin are checked on `/metrics` and `/api` too, and not only in the console. */
+  /** Host and Origin are checked on `/metrics` and `/api` also if the port is not on loopback. */
   readonly checksHost: boolean
   /** The console acts for a user, so it must know who that is. */
   readonly hasConsoleUsers: boolean
@@ -79,7 +79,7 @@ export class HttpGuard {
     const url = new URL(request.url)
     if (OPEN_PATHS.includes(url.pathname)) return routes(request, null)
     const asksWho = this.#isLocked || (options.hasConsoleUsers && isConsolePath(url.pathname))
-    if (asksWho || options.checksHost) {
+    if (asksWho || options.checksHost || isLoopback(options.boundHost)) {
       const foreign = whyForeignHost(options, url) ?? whyForeignOrigin(request, url)
       if (foreign !== null) return refuse(foreign)
     }

@@ -82,7 +82,7 @@ export const httpConfigs = {
   }),
   'http.allowed.hosts': list([], {
     origin: 'Highwater',
-    doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin even without an authorizer.',
+    doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin even beyond loopback and without an authorizer.',
   }),
   'console.access': choice('full', ['full', 'read', 'off'], {
     origin: 'Highwater',
