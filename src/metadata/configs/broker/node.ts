@@ -19,7 +19,7 @@ export const nodeConfigs = {
     doc: 'What this process is: a broker, a controller, or both. Without it and without voters or bootstrap servers of a quorum, the node is a cluster of its own and formats itself.',
   }),
   'broker.rack': text(null, {
-    doc: 'Name of the rack, room or zone of the broker. Replicas of a partition are spread over racks; where all are in one rack, flush.before.ack=auto means true.',
+    doc: 'Name of the rack, room or zone of the broker. Replicas of a partition are spread over racks. If all brokers name one, three or more in all, flush.before.ack=auto trusts that they do not lose power together.',
   }),
   'log.dir': list(['./data'], {
     nonEmpty: true,
