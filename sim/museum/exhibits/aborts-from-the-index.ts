@@ -13,8 +13,8 @@ export const abortsFromTheIndex: Exhibit = {
   patches: [
     {
       file: 'src/log/read/aborts.ts',
-      find: '  scan.trimBelow(offset)\n',
-      replace: `  aborted = []
+      find: '  let aborted = scan.overlapping(offset, offsetEnd)\n',
+      replace: `  let aborted = []
   for (const { baseOffset } of log.segments)
     aborted.push(...(yield* indexedAborts(log, baseOffset, Infinity)).filter((txn) => txn.lastOffset >= offset))
 `,

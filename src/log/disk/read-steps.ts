@@ -53,6 +53,12 @@ export function runReads<T>(steps: ReadSteps<T>, maybeRestart?: MaybeRestart<T>)
   return current.value
 }
 
+/** A step that reads nothing, and waits for reads that run elsewhere. It throws their error. */
+export function* waitForReads(reads: Promise<unknown>): ReadSteps<void> {
+  const file = { read: () => 0, readAsync: () => reads.then(() => 0) }
+  yield { file, position: 0, sizeBytes: 0, inPageCache: false }
+}
+
 type MaybeRestart<T> = () => T | Promise<T> | null
 
 /** Does all reads on the event loop, even those that must wait for the disk. */

@@ -2,108 +2,21 @@
  * What this process knows about the aborted transactions of a log, from the markers that it has
  * appended or read. Does no I/O: read/aborts.ts reads the markers, and says why no index is used.
  */
-import { countWhile } from '../../base/index.ts'
-import { offsetEndOf, wholeBatches } from '../../records/index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { OffsetRange } from './producers.ts'
-import { OpenTransactions } from './transactions.ts'
+import { AbortList } from './abort-list.ts'
+import { MarkerScan } from './marker-scan.ts'
 
-/** A list drops its oldest aborts in groups of this size, and keeps as many for slower readers. */
-const ABORTS_KEPT = 128
-/** How many readers at different places in a log can each go on with their own scan. */
-const SCANS_MAX = 16
-
-/** The aborted transactions that have a batch at or after {@link offset}, in the order of their markers. */
-export class AbortList {
-  offset: number
-  readonly #aborts: AbortedTxn[] = []
-
-  constructor(offset: number) {
-    this.offset = offset
-  }
-
-  add(txn: AbortedTxn): void {
-    this.#aborts.push(txn)
-  }
-
-  /** Those that overlap the offsets from `offset` to `offsetEnd`. */
-  overlapping(offset: number, offsetEnd: number): AbortedTxn[] {
-    const found: AbortedTxn[] = []
-    for (let index = this.#countBelow(offset); index < this.#aborts.length; index++) {
-      const txn = this.#aborts[index] as AbortedTxn
-      if (txn.firstOffset < offsetEnd) found.push(txn)
-      if (txn.lastStableOffset >= offsetEnd) break
-    }
-    return found
-  }
-
-  /** Bounds the memory for the aborts whose markers lie below `offset`. */
-  trimBelow(offset: number): void {
-    if (this.#aborts.length < 2 * ABORTS_KEPT) return
-    const count = this.#countBelow(offset) - ABORTS_KEPT
-    if (count < ABORTS_KEPT) return
-    this.offset = (this.#aborts.splice(0, count).at(-1) as AbortedTxn).lastOffset + 1
-  }
-
-  #countBelow(offset: number): number {
-    return countWhile(this.#aborts, ({ lastOffset }) => lastOffset < offset)
-  }
-}
-
-export interface SkippedRange extends OffsetRange {
-  /** The first offset of the transactions that were open at this range; Infinity if none was. */
-  readonly firstOpenOffset: number
-}
-
-/**
- * A forward pass over stored batches, which readers share and continue. It takes a transaction to
- * begin at the first batch that it meets, which makes no difference to a reader from there on.
- */
-export class MarkerScan extends AbortList {
-  /** The offset after the last batch that was scanned. */
-  offsetEnd: number
-  /** The corrupt ranges that the scan has passed over. They may hide markers. */
-  readonly skipped: SkippedRange[] = []
-  readonly #open = new OpenTransactions()
-
-  constructor(offset: number) {
-    super(offset)
-    this.offsetEnd = offset
-  }
-
-  /** True if the scan has found the marker of each transaction with a batch below `offsetEnd`. */
-  hasMarkersFor(offsetEnd: number): boolean {
-    return this.#open.firstOffset >= offsetEnd
-  }
-
-  /**
-   * Goes on with validated batches, which must leave out none after {@link offsetEnd}. Ignores
-   * those that another reader has scanned meanwhile.
-   */
-  addBatches(batches: Buffer): void {
-    for (const header of wholeBatches(batches)) {
-      if (offsetEndOf(header) <= this.offsetEnd) continue
-      // A batch that compaction has emptied has nothing to hide, so nobody waits for its marker.
-      const txn = header.recordCount === 0 ? null : this.#open.apply(batches, header)
-      if (txn !== null) this.add(txn)
-      this.offsetEnd = offsetEndOf(header)
-    }
-  }
-
-  skip({ offset, offsetEnd }: OffsetRange): void {
-    if (offsetEnd <= this.offsetEnd) return
-    this.skipped.push({ offset, offsetEnd, firstOpenOffset: this.#open.firstOffset })
-    this.offsetEnd = offsetEnd
-  }
-}
+/** Beyond either, a log keeps only what the present reader has ahead of it. */
+const ENTRIES_MAX = 8_192
+const SCANS_MAX = 256
 
 export class KnownAborts {
   /** The aborts among the batches that were appended since this object was made. */
   readonly appended: AbortList
   readonly #truncationCount: number
   readonly #swapCount: number
-  /** The least recently used comes first. */
-  #scans: MarkerScan[] = []
+  /** The scans do not overlap, and each points to the next. */
+  #firstScan: MarkerScan | null = null
 
   private constructor({ offsets, compaction }: LogWithKnownAborts) {
     this.appended = new AbortList(offsets.logEnd)
@@ -133,16 +46,36 @@ export class KnownAborts {
 
   /** A scan that has reached `offset`, or else a new one that begins there. */
   scanAt(offset: number): MarkerScan {
-    const scan =
-      this.#scans.findLast((one) => one.offset <= offset && offset <= one.offsetEnd) ??
-      new MarkerScan(offset)
-    if (scan !== this.#scans.at(-1))
-      this.#scans = [...this.#scans.filter((other) => other !== scan), scan].slice(-SCANS_MAX)
-    return scan
+    const before = this.#lastScanUpTo(offset)
+    if (before === null) return (this.#firstScan = new MarkerScan(offset, this.#firstScan))
+    return offset <= before.offsetEnd ? before : (before.next = new MarkerScan(offset, before.next))
   }
 
-  forget(scan: MarkerScan): void {
-    this.#scans = this.#scans.filter((other) => other !== scan)
+  /** Bounds the memory before a read at `offset`, unless another reader is scanning. */
+  makeRoom(offset: number): void {
+    let [scanCount, entryCount] = [0, 0]
+    for (let scan = this.#firstScan; scan !== null; scan = scan.next) {
+      if (scan.reading !== null) return
+      scanCount += 1
+      entryCount += scan.entryCount
+    }
+    if (scanCount <= SCANS_MAX && entryCount <= ENTRIES_MAX) return
+    const kept = this.scanAt(offset)
+    kept.next = null
+    kept.trimBelow(offset)
+    this.#firstScan = kept
+  }
+
+  forgetScans(): void {
+    this.#firstScan = null
+  }
+
+  #lastScanUpTo(offset: number): MarkerScan | null {
+    let last = null
+    for (let scan = this.#firstScan; scan !== null && scan.offset <= offset; scan = scan.next) {
+      last = scan
+    }
+    return last
   }
 }
 

@@ -9,7 +9,16 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 /** The transactions that have a data batch, but no commit or abort marker yet. */
 export class OpenTransactions {
   /** Producer id -> first offset, in ascending order of the offsets. */
-  readonly #firstOffsets = new Map<number, number>()
+  readonly #firstOffsets: Map<number, number>
+
+  constructor(firstOffsets = new Map<number, number>()) {
+    this.#firstOffsets = firstOffsets
+  }
+
+  /** Producer id -> first offset, the oldest first. */
+  get firstOffsets(): ReadonlyMap<number, number> {
+    return this.#firstOffsets
+  }
 
   /** The first offset of the oldest open transaction; Infinity if none is open. */
   get firstOffset(): number {

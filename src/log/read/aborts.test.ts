@@ -85,6 +85,46 @@ describe('after a start', () => {
   )
 })
 
+describe.each([100, 1_000])('in a transaction of %i batches, all readers together', (count) => {
+  const BATCH_BYTES = 10_000
+  const upwards = Array.from({ length: count }, (_, offset) => offset)
+  const half = upwards.slice(0, count / 2)
+  // The reads of an inner list run at the same time.
+  const orders: Record<string, number[][]> = {
+    'at two places': half.flatMap((offset) => [[offset], [offset + count / 2]]),
+    'from the end': upwards.toReversed().map((offset) => [offset]),
+    'in jumps': upwards.map((index) => [(index * 37) % count]),
+    'eight at once': [upwards.slice(0, 8)],
+  }
+  for (const [order, rounds] of Object.entries(orders))
+    test(
+      `cause one extra pass: ${order}`,
+      withRig(PLAIN, async (rig) => {
+        const text = `k=${'v'.repeat(BATCH_BYTES)}`
+        for (const offset of upwards) {
+          // Short transactions end meanwhile.
+          const others = [3, 4, 5].flatMap((id) => [inTransaction('k=v', id, offset), abort(id)])
+          rig.append([inTransaction(text, 1, offset), ...others], 0)
+        }
+        rig.append([abort(1)], 0)
+        await restart(rig)
+        const read = countReads(rig)
+        const bytesFor = async (options: Partial<ReadOptions>): Promise<number> => {
+          read.bytes = 0
+          for (const round of rounds) {
+            const lists = await Promise.all(round.map((at) => abortedAt(rig, 7 * at, options)))
+            if (options.abortedTransactions) expect(lists).toEqual(round.map(() => [1]))
+          }
+          return read.bytes
+        }
+        const extraBytes =
+          (await bytesFor({ abortedTransactions: true })) -
+          (await bytesFor({ abortedTransactions: false }))
+        expect(extraBytes).toBeLessThan(1.5 * count * BATCH_BYTES)
+      }),
+    )
+})
+
 test(
   'readers find more aborts than the log keeps in memory, in any order',
   withRig(PLAIN, async (rig) => {

@@ -5,23 +5,24 @@
  * Apache Kafka asks the transaction indexes. But nothing shows that one of those is missing, short
  * or old, and readers would then get aborted records. So the markers decide. The log remembers
  * those that it has appended lately. For older batches it reads on until each of their transactions
- * has ended, and the next read continues that scan.
+ * has ended. All readers share what these scans have learned (producers/marker-scan.ts).
  */
 import { NO_ITEMS } from '../../base/index.ts'
 import { hasTransactionalBatch } from '../../records/index.ts'
 import { corruptRangeAt } from '../damage/damage.ts'
+import { runReads, waitForReads } from '../disk/read-steps.ts'
 import type { ReadSteps } from '../disk/read-steps.ts'
 import { CorruptLogError, LogError } from '../errors.ts'
 import { segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { KnownAborts } from '../producers/known-aborts.ts'
-import type { MarkerScan } from '../producers/known-aborts.ts'
+import type { MarkerScan } from '../producers/marker-scan.ts'
 import type { OffsetRange } from '../producers/producers.ts'
 import type { AbortedTransaction, ReadBatches } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /** The markers mostly follow soon. So a scan first reads as much as the reader, and then doubles that. */
-const SCAN_READ_BYTES_MIN = 32 * 1024
+const SCAN_READ_BYTES_MIN = 4 * 1024
 const SCAN_READ_BYTES_MAX = 1024 * 1024
 
 export interface AbortSearch {
@@ -59,17 +60,17 @@ function* scanForAborts(
 ): ReadSteps<AbortedTxn[] | null> {
   const { offset, read } = search
   const { offsetEnd } = read
-  const scan = known.scanAt(offset)
-  if (scan.offsetEnd < offsetEnd) scan.addBatches(read.buffer)
-  if (!(yield* scanToMarkers(log, scan, search))) return null
+  known.makeRoom(offset)
+  const scan = yield* scanToMarkers(log, known, search)
+  if (scan === null) return null
   const isRepaired = scan.skipped.some(
     (range) => damageAt(log, range.offsetEnd - 1)?.offset !== range.offset,
   )
-  if (isRepaired) known.forget(scan)
-  // A reader further on may have trimmed the scan during this one's reads.
-  if (isRepaired || scan.offset > offset) return yield* scanForAborts(log, known, search)
+  if (isRepaired) {
+    known.forgetScans()
+    return yield* scanForAborts(log, known, search)
+  }
   let aborted = scan.overlapping(offset, offsetEnd)
-  scan.trimBelow(offset)
   for (const damage of scan.skipped) {
     if (damage.offset < offset || damage.firstOpenOffset >= offsetEnd) continue
     if (search.expectsRepair) {
@@ -83,25 +84,64 @@ function* scanForAborts(
 
 /**
  * Reads on until the transactions with a batch in the read have ended, or the log does.
- * Returns false if the batches were deleted meanwhile.
+ * Returns null if the batches were deleted meanwhile.
  */
-function* scanToMarkers(log: LogState, scan: MarkerScan, search: AbortSearch): ReadSteps<boolean> {
-  let maxBytes = Math.max(SCAN_READ_BYTES_MIN, search.read.buffer.length)
-  while (!scan.hasMarkersFor(search.read.offsetEnd) && scan.offsetEnd < log.offsets.logEnd) {
-    const offset = scan.offsetEnd
-    try {
-      const next = yield* search.readOn(offset, Math.min(maxBytes, SCAN_READ_BYTES_MAX))
-      if (next === null || offset < log.offsets.logStart) return false
-      if (next.buffer.length === 0) break
-      scan.addBatches(next.buffer)
-    } catch (error) {
-      const damage = error instanceof CorruptLogError ? damageAt(log, error.offset) : null
-      if (damage === null) throw error
-      scan.skip(damage)
-    }
-    maxBytes *= 2
+function* scanToMarkers(
+  log: LogState,
+  known: KnownAborts,
+  search: AbortSearch,
+): ReadSteps<MarkerScan | null> {
+  const { offset, read } = search
+  for (let maxBytes = Math.max(SCAN_READ_BYTES_MIN, read.buffer.length); ; maxBytes *= 2) {
+    // During a read, an earlier scan may have taken this one over.
+    const scan = known.scanAt(offset)
+    if (scan.offsetEnd < read.offsetEnd) scan.addBatches(read.buffer)
+    if (scan.hasMarkersFor(read.offsetEnd) || scan.offsetEnd >= log.offsets.logEnd) return scan
+    const steps = continueScan(log, scan, search, Math.min(maxBytes, SCAN_READ_BYTES_MAX))
+    const outcome = yield* readOnceFor(scan, () =>
+      // The readers begin anew after a truncation or a compaction.
+      runReads(steps, () => (KnownAborts.of(log) === known ? null : 'more')),
+    )
+    if (outcome === 'deleted') return null
+    if (outcome === 'end' && scan === known.scanAt(offset)) return scan
   }
-  return true
+}
+
+/** Starts `read`, unless another reader's is in flight, and waits for the one that runs. */
+function* readOnceFor(
+  scan: MarkerScan,
+  read: () => ScanOutcome | Promise<ScanOutcome>,
+): ReadSteps<ScanOutcome> {
+  let outcome: ScanOutcome = 'more'
+  if (scan.reading === null) {
+    const started = read()
+    if (!(started instanceof Promise)) return started
+    scan.reading = started.then((it) => (outcome = it)).finally(() => (scan.reading = null))
+  }
+  yield* waitForReads(scan.reading)
+  return outcome
+}
+
+type ScanOutcome = 'more' | 'end' | 'deleted'
+
+function* continueScan(
+  log: LogState,
+  scan: MarkerScan,
+  search: AbortSearch,
+  maxBytes: number,
+): ReadSteps<ScanOutcome> {
+  const offset = scan.offsetEnd
+  try {
+    const next = yield* search.readOn(offset, maxBytes)
+    if (next === null || offset < log.offsets.logStart) return 'deleted'
+    if (next.buffer.length === 0) return 'end'
+    scan.addBatches(next.buffer)
+  } catch (error) {
+    const damage = error instanceof CorruptLogError ? damageAt(log, error.offset) : null
+    if (damage === null) throw error
+    scan.skip(damage)
+  }
+  return 'more'
 }
 
 function damageAt(log: LogState, offset: number): OffsetRange | null {
