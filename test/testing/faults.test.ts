@@ -53,7 +53,8 @@ test(
   'unflushed records survive kill and the power cut of a rack, but not that of all',
   { tags: 'ci' },
   async () => {
-    const topics = { cached: {}, flushed: { config: { 'flush.before.ack': true } } }
+    // With two racks, a topic flushes by default.
+    const topics = { cached: { config: { 'flush.before.ack': false } }, flushed: {} }
     const kafka = await cluster({ topics, racks: ['east', 'west'] })
     const both = [kafka.topic('cached'), kafka.topic('flushed')]
     const values = (): Promise<unknown> => Promise.all(both.map((topic) => topic.values()))

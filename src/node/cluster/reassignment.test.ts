@@ -8,7 +8,11 @@ import {
 import { cluster } from '../storage/nodes.fixture.ts'
 import type { TestNode } from '../storage/nodes.fixture.ts'
 
-const SETTINGS = { 'log.dir.reserve.bytes': '0', 'log.flush.journal.bytes': '1048576' }
+const SETTINGS = {
+  'log.dir.reserve.bytes': '0',
+  'log.flush.journal.bytes': '1048576',
+  'log.flush.before.ack': 'false',
+}
 const RECORDS = 2
 
 /** Node 1 is the controller. Only the leader of `t-0` has flushed its records. */
@@ -63,10 +67,10 @@ async function started(replicas: number[], nodeCount: number, settings = {}) {
 test.for<[number[], number[], string]>([
   [[2], [3], 'auto'],
   [[2], [3], 'false'],
-  [[2, 3], [4, 5], 'auto'],
-  [[2, 3], [3, 4], 'auto'],
+  [[2, 3], [4, 5], 'false'],
+  [[2, 3], [3, 4], 'false'],
   [[2, 3], [3], 'false'],
-  [[2, 3, 4], [3, 4], 'auto'],
+  [[2, 3, 4], [3, 4], 'false'],
 ])('a move from %j to %j with flush.before.ack=%s ends on disk', async ([from, to, setting]) => {
   const scene = await started(from, Math.max(...to), { 'log.flush.before.ack': setting })
   for (const id of to) scene.node(id).machine.volume.extraSyncMs = 300

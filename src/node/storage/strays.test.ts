@@ -109,7 +109,9 @@ test.each([8, 30])(
 test.for([0.3, 0.7])(
   'a power cut before the first flush of new partitions leaves nothing to warn of, if %s of the unflushed changes survive',
   async (keepChance) => {
-    const [one, two] = await cluster(['broker,controller', 'broker'])
+    const [one, two] = await cluster(['broker,controller', 'broker'], {
+      'log.flush.before.ack': 'false',
+    })
     await one.start({}, [two])
     await one.create('t', ...Array.from({ length: 20 }, () => [1, 2]))
     await one.pass(2_000)

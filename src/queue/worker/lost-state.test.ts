@@ -15,6 +15,7 @@ import { JobQueue } from '../job-queue.ts'
 
 const BOTH = 'broker,controller'
 const SETTINGS = {
+  'log.flush.before.ack': 'false',
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
   'offsets.topic.num.partitions': '1',
