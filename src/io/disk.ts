@@ -31,7 +31,7 @@ export interface Disk {
   list(path: string): DirectoryEntry[]
   /** {@link list} off the event loop. Absent where it cannot wait for a server. */
   listAsync?(path: string): Promise<DirectoryEntry[]>
-  /** Creates the directory and its missing parents. */
+  /** Creates the directory and its missing parents. Only their owner and group may use them. */
   makeDirectory(path: string): void
   /** {@link makeDirectory} off the event loop. */
   makeDirectoryAsync(path: string): Promise<void>

@@ -27,7 +27,7 @@ import { NodeDiskFile } from './disk-file.ts'
 import { diskError } from '../errors.ts'
 import { logFilesMax } from '../process/limits.ts'
 import { lockFile } from './lock.ts'
-import { openLater } from './open.ts'
+import { openLater, permissionsNow } from './open.ts'
 import { attempt, fileStat, fileStatOf, isMissing, kindOf, readingDisk } from './reading-disk.ts'
 import { syncDirectory } from './sync-directory.ts'
 import { weakFlushWarning } from './weak-flush.ts'
@@ -39,7 +39,10 @@ const plainDisk: Disk = {
     return new NodeDiskFile(path, fd)
   },
   readFile: (path) => attempt('read', path, () => readFileSync(path)),
-  writeFile: (path, data) => attempt('write', path, () => writeFileSync(path, data)),
+  writeFile: (path, data) =>
+    attempt('write', path, () =>
+      writeFileSync(path, data, { mode: permissionsNow(path, 'create') | 0o020 }),
+    ),
   exists: (path) => existsSync(path),
   statAsync,
   listAsync,
@@ -139,13 +142,16 @@ function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
   return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other', isLink: true }
 }
 
+/** Others are left out. The group keeps what the umask gives. */
+const DIRECTORY_PERMISSIONS = 0o770
+
 /**
  * Also creates missing parents. Node's `recursive` option loops for ever under a directory that
  * allows no new entries, such as `/proc`.
  */
 function makeDirectories(path: string, mayLackParent = true): void {
   try {
-    mkdirSync(path)
+    mkdirSync(path, DIRECTORY_PERMISSIONS)
   } catch (error) {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
     const parent = dirname(path)
@@ -160,7 +166,9 @@ async function makeDirectoriesAsync(path: string): Promise<void> {
   const parent = dirname(path)
   if (parent !== path && !(await existsAsync(parent))) await makeDirectoriesAsync(parent)
   try {
-    await later('create directory', path, (done) => mkdir(path, (error) => done(error, undefined)))
+    await later('create directory', path, (done) =>
+      mkdir(path, DIRECTORY_PERMISSIONS, (error) => done(error, undefined)),
+    )
   } catch (error) {
     const isTaken = error instanceof DiskError && error.code === 'EXISTS'
     if (!isTaken || (await statAsync(path))?.kind !== 'directory') throw error

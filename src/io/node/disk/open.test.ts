@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import { chownSync, mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -39,5 +39,22 @@ describe.runIf(process.platform === 'linux').each(['write', 'create'] as const)(
         'null\n',
       )
     })
+  },
+)
+
+test.runIf(process.getuid?.() === 0)(
+  "root's new files are readable by others only in the directory of another user",
+  async () => {
+    const folder = join(oldFile(), '..')
+    const othersMay = async (name: string): Promise<number[]> => {
+      const [now = '', later = '', whole = ''] = [1, 2, 3].map((it) => join(folder, name + it))
+      nodeDisk.open(now, 'create').close()
+      ;(await nodeDisk.openAsync(later, 'exclusive')).close()
+      nodeDisk.writeFile(whole, Buffer.from('bytes'))
+      return [now, later, whole].map((path) => statSync(path).mode & 0o007)
+    }
+    expect(await othersMay('own')).toEqual([0, 0, 0])
+    chownSync(folder, 1234, 5678)
+    expect(await othersMay('foreign')).toEqual(Array(3).fill(0o004 & ~process.umask()))
   },
 )
