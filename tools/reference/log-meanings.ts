@@ -391,8 +391,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'See [the runbook](../operations/runbook.md#highwatercommitsstalled).',
   ],
   'partition.waiting': [
-    'The replica that should lead knows that it lacks records, and waits for the replicas that may have them.',
-    `Start the brokers that the message names, or accept the loss: see ${RECOVERY}.`,
+    'The replica that should lead knows that it lacks records, and waits for the replicas that may have them, or for an operator.',
+    `Start the brokers that the message names, put the files back, or accept the loss: see ${RECOVERY}.`,
   ],
   'partition.yielded': [
     'An elected replica has found one with more records, and hands the partition over to it.',

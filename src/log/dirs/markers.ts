@@ -70,17 +70,24 @@ export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): 
 }
 
 // `highwater.lost`, in a partition's directory, holds the end offset that the log had reached
-// before it lost records. The checkpoint files reveal the loss only until they are next
-// overwritten, but the loss must still be known after a restart.
+// before it lost records. If some of those were both flushed and committed, their end follows
+// after a space. The checkpoint files reveal the loss only until they are next overwritten, but
+// the loss must still be known after a restart.
 
-/**
- * Returns the end offset before the loss; 0 if the marker is missing or malformed. Throws
- * DiskError.
- */
-export function readDataLossMarker(disk: AsyncDisk, dir: string): number {
+/** Returns both offsets; 0 if the marker is missing or malformed. Throws DiskError. */
+export function readEndsBeforeLoss(
+  disk: AsyncDisk,
+  dir: string,
+): { readonly logEnd: number; readonly flushedCommittedEnd: number } {
   const path = `${dir}/${LOST_MARKER_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
-  return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
+  const [, logEnd = 0, flushedCommittedEnd = 0] = /^(\d{1,15})(?: (\d{1,15}))?\n$/.exec(text) ?? []
+  return { logEnd: Number(logEnd), flushedCommittedEnd: Number(flushedCommittedEnd) }
+}
+
+/** Returns the end offset before the loss, as {@link readEndsBeforeLoss} does. */
+export function readDataLossMarker(disk: AsyncDisk, dir: string): number {
+  return readEndsBeforeLoss(disk, dir).logEnd
 }
 
 /** @param logEndBeforeLoss 0 removes the marker */
@@ -88,9 +95,12 @@ export async function writeDataLossMarker(
   disk: AsyncDisk,
   dir: string,
   logEndBeforeLoss: number,
+  flushedCommittedEnd = 0,
 ): Promise<void> {
-  if (logEndBeforeLoss > 0)
-    return writeDurably(disk, dir, LOST_MARKER_FILE, `${logEndBeforeLoss}\n`)
+  if (logEndBeforeLoss > 0) {
+    const second = flushedCommittedEnd > 0 ? ` ${flushedCommittedEnd}` : ''
+    return writeDurably(disk, dir, LOST_MARKER_FILE, `${logEndBeforeLoss}${second}\n`)
+  }
   if (!disk.exists(`${dir}/${LOST_MARKER_FILE}`)) return
   await disk.removeAsync(`${dir}/${LOST_MARKER_FILE}`)
   await disk.syncDirectory(dir)

@@ -12,7 +12,7 @@ import { loadLog } from '../recovery/loader.ts'
 import { classifyDirContent } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
 import type { LogDir } from './log-dir.ts'
-import { readDataLossMarker, writeDataLossMarker } from './markers.ts'
+import { readDataLossMarker, readEndsBeforeLoss, writeDataLossMarker } from './markers.ts'
 import {
   readPartitionMetadata,
   syncPartitionMetadata,
@@ -49,6 +49,11 @@ export class StoredLog {
    * otherwise, and after {@link clearLossMarker}.
    */
   logEndBeforeLoss = 0
+  /**
+   * If some of the lost records were both flushed and committed: their end offset, otherwise 0. No
+   * power cut explains such a loss.
+   */
+  flushedCommittedEndBeforeLoss = 0
   readonly #options: LogManagerOptions
   readonly #origin: LogOrigin
   #topicId: Uuid | null = null
@@ -278,8 +283,9 @@ export class StoredLog {
     // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const markerLogEnd = readDataLossMarker(parentDir.disk, path)
-    const previousEnd = Math.max(this.#checkpointedEnd, markerLogEnd)
+    const marker = readEndsBeforeLoss(parentDir.disk, path)
+    const previousEnd = Math.max(this.#checkpointedEnd, marker.logEnd)
+    const flushedCommittedEnd = Math.max(this.#flushedCommittedEnd, marker.flushedCommittedEnd)
     const loaded = await loadLog({
       env: parentDir,
       path,
@@ -297,12 +303,17 @@ export class StoredLog {
         this.#origin === 'metadataLog' &&
         this.#needsNoRecovery &&
         this.#options.isOnlyMetadataCopy?.() === true,
+      beforeCheckpoints: async (logEnd) => {
+        if (logEnd < previousEnd) this.#reportLostRecords(logEnd, previousEnd)
+        if (logEnd < flushedCommittedEnd) this.flushedCommittedEndBeforeLoss = flushedCommittedEnd
+        const isMarkerCurrent =
+          this.logEndBeforeLoss === marker.logEnd &&
+          this.flushedCommittedEndBeforeLoss === marker.flushedCommittedEnd
+        if (!isMarkerCurrent) await this.#persistDataLossMarker()
+      },
     })
     this.openedLog = new PartitionLog(this, loaded, config === undefined ? configOf : null)
     this.#offsetsAndSizeWhileClosed = null
-    if (this.openedLog.logEnd < previousEnd)
-      this.#reportLostRecords(this.openedLog.logEnd, previousEnd)
-    if (this.logEndBeforeLoss !== markerLogEnd) await this.#persistDataLossMarker()
     this.#checkUsable()
     // `damage` lists the ranges of flushed records that were found corrupt.
     if (this.openedLog.damage.length > 0) parentDir.notifyDamage(name)
@@ -314,7 +325,7 @@ export class StoredLog {
    * was accepted.
    */
   clearLossMarker(): void {
-    this.logEndBeforeLoss = 0
+    this.logEndBeforeLoss = this.flushedCommittedEndBeforeLoss = 0
     if (!this.#isClosed) void this.#persistDataLossMarker()
   }
 
@@ -337,7 +348,14 @@ export class StoredLog {
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
       return this.#dataLossMarkerWrites
     return (this.#dataLossMarkerWrites = this.#dataLossMarkerWrites
-      .then(() => writeDataLossMarker(this.parentDir.disk, this.dir, this.logEndBeforeLoss))
+      .then(() =>
+        writeDataLossMarker(
+          this.parentDir.disk,
+          this.dir,
+          this.logEndBeforeLoss,
+          this.flushedCommittedEndBeforeLoss,
+        ),
+      )
       .catch((error: unknown) => void this.parentDir.health.handleError(error)))
   }
 
@@ -349,6 +367,15 @@ export class StoredLog {
     const isInCluster = this.#options.topicIdOf !== undefined
     if (!isInCluster) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
     return checkpoints.highestOffsetOf(this.name)
+  }
+
+  /** The end of the records that were flushed and committed, according to the checkpoints. */
+  get #flushedCommittedEnd(): number {
+    const { checkpoints } = this.parentDir
+    return Math.min(
+      checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0,
+      checkpoints.offsetOf(this.name, 'highWatermark') ?? 0,
+    )
   }
 
   #reportLostRecords(logEnd: number, previousEnd: number): void {

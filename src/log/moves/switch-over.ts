@@ -123,7 +123,12 @@ export class SwitchOver {
     // If the log has lost records, carry over the `highwater.lost` file, which holds the log end
     // offset from before the loss.
     await target.health.withErrorHandling(() =>
-      writeDataLossMarker(target.disk, copy.path, stored.logEndBeforeLoss),
+      writeDataLossMarker(
+        target.disk,
+        copy.path,
+        stored.logEndBeforeLoss,
+        stored.flushedCommittedEndBeforeLoss,
+      ),
     )
     await copy.finish()
     if (pause.requestsResumed === null) return false

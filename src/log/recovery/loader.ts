@@ -90,6 +90,11 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
    * range, or null if there is none.
    */
   readonly findSnapshotOffsetInRange?: LogManagerOptions['findSnapshotOffsetInRange']
+  /**
+   * Called with the recovered log end while the checkpoints still say how far the log once reached,
+   * so that the caller can keep the evidence of a loss.
+   */
+  readonly beforeCheckpoints?: (logEnd: number) => Promise<void>
 }
 
 export interface LoadedLog {
@@ -123,6 +128,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     for (const segment of damagedSegments)
       if (!segment.isRemoved) await runReadsAsync(checkAndReindex(log, segment))
     reportRecovery(log, outcome)
+    await request.beforeCheckpoints?.(log.offsets.logEnd)
     await registerWithLogDir(log)
     return { log, outcome }
   } catch (error) {

@@ -151,13 +151,74 @@ test('a log dir that is left out or empty is reported, and its partitions wait f
   expect([await node.produce('t', 1), node.warnings]).toEqual([1, []])
 })
 
-test('a log that ends before its checkpoints is reported', async () => {
-  const node = await used()
-  node.disk.removeFile('/a/t-0/00000000000000000000.log')
-  await node.start()
-  await node.produce('t')
-  expect(losses(node)).toEqual([expect.stringContaining('t-0 ends at offset 0, but had reached 1')])
-  expect(node.log).toContainEqual(expect.stringMatching(/^error partition.shortened: t-0 has lost/))
+describe('the only replica of a partition, whose segments are gone', () => {
+  const SEGMENT = '/a/t-0/00000000000000000000.log'
+  const leaderOf = (node: TestNode) =>
+    node.running.metadata.image.topics.byName('t')?.partitions[0]?.leader
+
+  test.each(['stop', 'kill'] as const)(
+    'has no leader, at every start after a %s, until the files are back',
+    async (end) => {
+      const node = await used()
+      const saved = node.disk.readFile(SEGMENT)
+      node.disk.removeFile(SEGMENT)
+      for (let i = 0; i < 3; i++) {
+        await node.start()
+        expect([await node.produce('t'), await node.produce('t', 1)]).toEqual([NO_LEADER, i + 1])
+        expect(leaderOf(node)).toBe(-1)
+        expect(losses(node)).toEqual([
+          expect.stringContaining('t-0 ends at offset 0, but had reached 1'),
+        ])
+        expect(node.log).toContainEqual(
+          expect.stringMatching(/^error partition.waiting: .* t-0: .*--accept-data-loss/),
+        )
+        await node[end]()
+      }
+      node.disk.writeFile(SEGMENT, saved)
+      await node.start()
+      expect([await node.produce('t'), losses(node)]).toEqual([1, []])
+    },
+  )
+
+  test('waits although a crash came before its first use', async () => {
+    const node = await used()
+    await node.start()
+    node.kill()
+    node.disk.removeFile(SEGMENT)
+    await node.start()
+    await node.pass(70_000)
+    node.kill()
+    await node.start()
+    expect(await node.produce('t')).toBe(NO_LEADER)
+  })
+
+  test.each([0, 1])('goes on after an unclean election, %i restarts later', async (restarts) => {
+    const node = await used()
+    node.disk.removeFile(SEGMENT)
+    await node.start()
+    expect(await node.produce('t')).toBe(NO_LEADER)
+    if (restarts > 0) {
+      await node.stop()
+      await node.start()
+    }
+    await node.electUnclean('t')
+    expect(await node.produce('t')).toBe(0)
+    expect(node.log).toContainEqual(
+      expect.stringMatching(/^error partition.shortened: t-0 has lost/),
+    )
+    await node.stop()
+    await node.start()
+    expect([await node.produce('t'), node.warnings]).toEqual([1, []])
+  })
+
+  test('does not wait if its topic allows unclean elections', async () => {
+    const node = await used({ 'unclean.leader.election.enable': 'true' })
+    node.disk.removeFile(SEGMENT)
+    await node.start()
+    await node.produce('t')
+    await node.pass(1_000)
+    expect(await node.produce('t')).toBeTypeOf('number')
+  })
 })
 
 describe('a topic that was deleted while the broker was down', () => {

@@ -27,6 +27,8 @@ const SETTINGS = {
 }
 /** Longer than a replica waits for a broker that is down. */
 const LONG_MS = 2_500
+/** By then the segments are flushed, and the checkpoints say so. */
+const FLUSHED_MS = 70_000
 
 /** A controller and three brokers with the partition `t-0`, which the first of them leads. */
 async function started(settings: Record<string, string> = {}) {
@@ -57,11 +59,15 @@ function shorten(node: TestNode, count: number): void {
 }
 
 /** A stopped cluster whose brokers have lost so many records each, and can tell. */
-async function shortened(counts: readonly number[], settings: Record<string, string> = {}) {
+async function shortened(
+  counts: readonly number[],
+  settings: Record<string, string> = {},
+  upMs = 700,
+) {
   const brokers = await started(settings)
   await fill(brokers[0])
   // The followers hear of the last commit, and all checkpoint it.
-  await brokers[0].pass(700)
+  await brokers[0].pass(upMs)
   await killAll(brokers)
   for (const [i, node] of brokers.entries()) shorten(node, counts[i] ?? 0)
   return brokers
@@ -138,6 +144,64 @@ describe('the last leader hands over to a replica with all records', () => {
   })
 })
 
+describe('a replica whose last batches are damaged', () => {
+  const EPOCHS = '/a/t-0/leader-epoch-checkpoint'
+  const COMMITS = '/a/replication-offset-checkpoint'
+
+  /** Keeps so many batches and half of the next, and the log's epochs as they were in `epochs`. */
+  function tear(node: TestNode, count: number, epochs: Buffer): void {
+    node.disk.removeTree('/a/highwater.journal')
+    const bytes = node.disk.readFile(SEGMENT)
+    node.disk.writeFile(SEGMENT, bytes.subarray(0, (bytes.length / RECORDS) * (count + 0.5)))
+    node.disk.writeFile(EPOCHS, epochs)
+  }
+
+  function segmentsOf(node: TestNode): Buffer {
+    const files = [...node.files('/a/t-0')].toSorted(([a], [b]) => a.localeCompare(b))
+    return Buffer.concat(files.flatMap(([name, bytes]) => (name.endsWith('.log') ? [bytes] : [])))
+  }
+
+  /** A stopped cluster whose last three records have a later epoch than the first two. */
+  async function withTwoEpochs() {
+    const [two, three, four] = await started()
+    await fill(two, 2)
+    for (const node of [four, three, two]) await node.stop()
+    const firstEpoch = two.disk.readFile(EPOCHS)
+    const firstCommits = four.disk.readFile(COMMITS)
+    await two.start({}, [three, four])
+    await two.pass(LONG_MS)
+    await fill(two, RECORDS - 2)
+    await two.pass(FLUSHED_MS)
+    await killAll([two, three, four])
+    // The followers have not heard that the last records are committed.
+    for (const { disk } of [three, four]) disk.writeFile(COMMITS, firstCommits)
+    return { two, three, four, firstEpoch, records: four.disk.readFile(SEGMENT) }
+  }
+
+  test.each([1, 2])(
+    'does not make the others cut the epoch that it hides (%i torn)',
+    async (torn) => {
+      const { two, three, four, firstEpoch, records } = await withTwoEpochs()
+      for (const node of [two, three].slice(0, torn)) tear(node, 1, firstEpoch)
+      await two.start({}, [three, four])
+      expect(await nextOffset(two, three, four)).toBe(RECORDS)
+      for (const node of [two, three, four])
+        expect(segmentsOf(node).subarray(0, records.length).equals(records)).toBe(true)
+    },
+  )
+
+  test('waits for the replica that can read them', async () => {
+    const { two, three, four, firstEpoch } = await withTwoEpochs()
+    tear(two, 1, firstEpoch)
+    tear(three, 3, firstEpoch)
+    await two.start({}, [three])
+    await two.pass(LONG_MS)
+    expect(imageOn(two)?.leader).toBe(-1)
+    await four.start()
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+})
+
 describe('a replica that knows that it is short', () => {
   test('waits for the others, also after a restart, until one has the records', async () => {
     const [two, three, four] = await shortened([2, 1])
@@ -195,6 +259,28 @@ describe('a replica that knows that it is short', () => {
     const [two, three] = await shortened([2, 1], { 'unclean.leader.election.enable': 'true' })
     await two.start({}, [three])
     expect(await nextOffset(two, three)).toBe(RECORDS - 1)
+  })
+
+  test('waits for the operator if all have lost flushed records, and then the longest leads', async () => {
+    const [two, three, four] = await shortened([3, 2, 1], {}, FLUSHED_MS)
+    await two.start({}, [three, four])
+    await two.pass(40_000)
+    expect(imageOn(two)).toMatchObject({ leader: -1 })
+    await two.electUnclean('t')
+    expect(await nextOffset(two, three, four)).toBe(RECORDS - 1)
+  })
+
+  test('goes on by itself once any replica has its files back', async () => {
+    const [two, three, four] = await shortened([], {}, FLUSHED_MS)
+    const records = four.disk.readFile(SEGMENT)
+    for (const node of [two, three, four]) shorten(node, RECORDS)
+    await two.start({}, [three, four])
+    await two.pass(LONG_MS)
+    expect(imageOn(two)?.leader).toBe(-1)
+    await four.stop()
+    four.disk.writeFile(SEGMENT, records)
+    await four.start()
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
   })
 
   test('lets the longest log lead if all are short, and says what is lost', async () => {

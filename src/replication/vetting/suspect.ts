@@ -30,11 +30,15 @@ export type VettingDecision =
    * replica withdraws only to be elected again in a new leader epoch.
    */
   | { readonly kind: 'withdraw'; readonly awaitedBrokers: readonly number[] }
+  /** No replica has records that were flushed and committed. Somebody must accept their loss. */
+  | { readonly kind: 'awaitOperator' }
 
 export interface VettingInput {
   readonly image: PartitionImage
   readonly cluster: ClusterImage
   readonly localLog: LogSummary
+  /** The end of the flushed and committed records that the local log has lost; 0 if it has none. */
+  readonly flushedCommittedEndBeforeLoss: number
   readonly minInsyncReplicas: number
   /** `unclean.leader.election.enable`: the topic accepts a loss of records to get a leader. */
   readonly allowsUncleanElection: boolean
@@ -133,14 +137,13 @@ export class SuspectReplica {
     if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
       return { kind: 'probe' }
     }
-    const lacksRecords = (bestPeerLog ?? localLog).logEnd < this.highestKnownLogEnd
-    if (
-      lacksRecords &&
-      unresponsivePeers.length > 0 &&
-      !allowsUncleanElection &&
-      !this.#isForcedElection
-    ) {
-      return { kind: 'withdraw', awaitedBrokers: unresponsivePeers }
+    const { logEnd } = bestPeerLog ?? localLog
+    const lacksRecords = logEnd < this.highestKnownLogEnd
+    if (lacksRecords && !allowsUncleanElection && !this.#isForcedElection) {
+      if (unresponsivePeers.length > 0)
+        return { kind: 'withdraw', awaitedBrokers: unresponsivePeers }
+      // A power cut may take records that were not flushed yet: the topic's settings allow that.
+      if (logEnd < input.flushedCommittedEndBeforeLoss) return { kind: 'awaitOperator' }
     }
     // Withdraw, so that the next election bumps the leader epoch. Clients, consumer groups and the
     // backup can tell new records from lost ones at the same offsets only if the leader epoch
@@ -162,7 +165,16 @@ export class SuspectReplica {
     this.#awaitedBrokers = new Map(
       awaited.map((id) => [id, cluster ? activeBrokerEpoch(cluster, id) : -1]),
     )
-    this.#electionRetryMs = nowMs + ELECTION_RETRY_MS
+    this.#electionRetryMs = awaited.length === 0 ? nowMs : nowMs + ELECTION_RETRY_MS
+  }
+
+  /**
+   * Like {@link withdraw}, until an unclean election, or until another replica restarts: its files
+   * may be back then.
+   */
+  awaitOperator({ replicas }: PartitionImage, cluster: ClusterImage): void {
+    const peers = replicas.filter((id) => id !== this.#nodeId && cluster.broker(id) !== undefined)
+    this.withdraw(peers, cluster, Infinity)
   }
 
   /**
@@ -170,7 +182,7 @@ export class SuspectReplica {
    * this time: for example, an awaited broker is active again or has been removed.
    */
   shouldRetryElection({ replicas }: PartitionImage, cluster: ClusterImage, nowMs: number): boolean {
-    if (this.#awaitedBrokers?.size === 0) return true
+    if (this.#awaitedBrokers?.size === 0) return nowMs >= this.#electionRetryMs
     return [...(this.#awaitedBrokers ?? [])].some(([id, epochAtWithdrawal]) => {
       if (!replicas.includes(id) || cluster.broker(id) === undefined) return true
       const epoch = activeBrokerEpoch(cluster, id)

@@ -9,7 +9,8 @@
  *
  * - It becomes leader.
  * - It hands the leadership over to a peer with a more complete log.
- * - It withdraws: it tells the controller not to elect it until an unreachable peer is back online.
+ * - It withdraws: it tells the controller not to elect it until an unreachable peer is back online,
+ *   or until an operator accepts the loss.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -23,7 +24,7 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Partition } from '../partition.ts'
 import { LeadershipTransfers } from './handovers-driver.ts'
 import type { HandoverEnv } from './handovers-driver.ts'
-import { probeAll } from './probes.ts'
+import { probeAll, summarizeLog } from './probes.ts'
 import type { ProbeTarget } from './probes.ts'
 import { activeBrokerEpoch, SuspectReplica } from './suspect.ts'
 import type { VettingDecision } from './suspect.ts'
@@ -125,18 +126,19 @@ export class Vetting {
     for (const topic of topics) {
       for (const image of topic.partitions) {
         const { index, replicas, isr, elr, lastKnownElr } = image
-        if (replicas.length < 2 || ![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
+        // A replica that withdraws because its log is incomplete reports the sentinel directory id
+        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one
+        // whose log dir is lost.
+        const wasWithdrawnBeforeRestart =
+          image.directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS
+        if (replicas.length < 2 && !wasWithdrawnBeforeRestart) continue
+        if (![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
         const hasLocalLog = logs.get(topic.name, index) !== null
         if (!this.#isEveryLogSuspect && hasLocalLog && isDirectoryOnline(cluster, image, nodeId))
           continue
         const { suspect } = this.#getOrCreateEntry(topic.id, index)
         // Records may be missing although no checkpoint shows it, as after a power failure.
         suspect.mayHaveSilentLoss = true
-        // A replica that withdraws because its log is incomplete reports the sentinel directory id
-        // `MISSING_RECORDS` to the controller. Such a replica starts as withdrawn, as does one
-        // whose log dir is lost.
-        const wasWithdrawnBeforeRestart =
-          image.directories[replicas.indexOf(nodeId)] === directoryIds.MISSING_RECORDS
         if (
           !wasWithdrawnBeforeRestart &&
           (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
@@ -186,14 +188,15 @@ export class Vetting {
     // `leaderEpochWithPossibleLoss` is the last leader epoch in which this replica was allowed to lead
     // despite possible data loss.
     if (leader !== null || partition.leaderEpochWithPossibleLoss === image.leaderEpoch) return true
-    const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.logEndBeforeLoss ?? 0
+    const stored = this.#env.logs.get(topic, index)
+    const endOffsetBeforeLoss = stored?.logEndBeforeLoss ?? 0
     const isSuspect =
       log.logEnd < endOffsetBeforeLoss ||
       image.leaderRecovering ||
       (this.#suspects.size > 0 && this.#findSuspect(topicId, index) !== undefined)
     if (!isSuspect) {
       // A single replica has no peer to compare with, so it leads even if an unclean shutdown has
-      // lost records. Only record that such a loss is possible.
+      // lost unflushed records. Only record that such a loss is possible.
       const isFirstRoleSinceOpen = partition.leaderEpoch < 0
       if (isFirstRoleSinceOpen && image.replicas.length === 1 && !this.#wasCleanShutdown)
         partition.leaderEpochWithPossibleLoss = image.leaderEpoch
@@ -204,8 +207,13 @@ export class Vetting {
       entry.suspect.highestKnownLogEnd,
       endOffsetBeforeLoss,
     )
+    const isOnlyReplica = image.replicas.length === 1
+    const hasLostFlushedRecords = log.logEnd < (stored?.flushedCommittedEndBeforeLoss ?? 0)
+    // After a crash, the controller may itself mark the election of the only replica as unclean.
+    if (isOnlyReplica && hasLostFlushedRecords) entry.suspect.mayHaveSilentLoss = true
+    const canSkipVetting =
+      isOnlyReplica && !hasLostFlushedRecords && !this.#mayReuseLeaderEpoch(image)
     // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
-    const canSkipVetting = image.replicas.length === 1 && !this.#mayReuseLeaderEpoch(image)
     if (canSkipVetting || policy.isRestoring === true) {
       this.#allowToLead(entry, partition, image.leaderEpoch)
       return true
@@ -350,10 +358,7 @@ export class Vetting {
     const { leaderEpoch } = image
     if (suspect.leaderEpoch !== leaderEpoch || this.#findSuspect(topicId, index) !== suspect)
       return null
-    const { log } = partition
-    const { logStart, logEnd, highWatermark } = log
-    const lastEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
-    const localLog = { lastEpoch, logStart, logEnd, highWatermark }
+    const localLog = summarizeLog(partition.log)
     return { entry, topic, image, partition, leaderEpoch, localLog }
   }
 
@@ -381,10 +386,16 @@ export class Vetting {
     const nowMs = this.#env.clock.monotonicMs()
     const { uncleanLeaderElection: allowsUncleanElection, minInsyncReplicas } =
       this.#settingsOf(topic)
-    const decision = entry.suspect.decide({
+    const { suspect } = entry
+    // The log ends in damage, which holds committed records.
+    if (partition.log.highWatermark > localLog.logEnd)
+      suspect.highestKnownLogEnd = Math.max(suspect.highestKnownLogEnd, partition.log.highWatermark)
+    const decision = suspect.decide({
       image,
       cluster,
       localLog,
+      flushedCommittedEndBeforeLoss:
+        this.#env.logs.get(topic.name, image.index)?.flushedCommittedEndBeforeLoss ?? 0,
       minInsyncReplicas,
       allowsUncleanElection,
       mayReuseLeaderEpoch: this.#mayReuseLeaderEpoch(image),
@@ -400,7 +411,10 @@ export class Vetting {
         this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
         return this.#handovers.propose(partition, image, decision.to.nodeId)
       case 'withdraw':
-        entry.suspect.withdraw(decision.awaitedBrokers, cluster, nowMs)
+        suspect.withdraw(decision.awaitedBrokers, cluster, nowMs)
+        return this.#replicaManager.withdrawFromElection(partition)
+      case 'awaitOperator':
+        suspect.awaitOperator(image, cluster)
         return this.#replicaManager.withdrawFromElection(partition)
       case 'lead':
         this.#allowToLead(entry, partition, image.leaderEpoch)
@@ -425,19 +439,19 @@ export class Vetting {
   }
 
   #logDecision({ entry, topic, localLog }: ElectedSuspect, decision: VettingDecision): void {
-    if (decision.kind !== 'handOver' && decision.kind !== 'withdraw') return
+    if (decision.kind === 'lead' || decision.kind === 'probe') return
     if (decision.kind === 'withdraw' && decision.awaitedBrokers.length === 0) return
     const name = partitionName(topic.name, entry.index)
     const reason =
       decision.kind === 'handOver'
         ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over as leader`
-        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaitedBrokers.join(' or ')}, which may have the missing records. ${OPERATOR_HINT}`
+        : `${describeKnownEnd(entry.suspect)}. ${describeWait(decision)}. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
     const fields = { partition: name, logEnd: localLog.logEnd }
     const { telemetry } = this.#env
-    if (decision.kind === 'withdraw')
+    if (decision.kind !== 'handOver')
       return telemetry.log('error', 'partition.waiting', message, fields)
     // `partition.yielded` is the event for a leadership handover.
     telemetry.log('warn', 'partition.yielded', message, fields)
@@ -467,4 +481,10 @@ function describeKnownEnd({ highestKnownLogEnd }: SuspectReplica): string {
   return highestKnownLogEnd === Infinity
     ? 'the partition had reached a higher offset'
     : `the partition had reached ${highestKnownLogEnd}`
+}
+
+function describeWait(decision: VettingDecision): string {
+  return decision.kind === 'withdraw'
+    ? `The partition waits for broker ${decision.awaitedBrokers.join(' or ')}, which may have the missing records`
+    : 'No replica has the missing records, so the partition waits until you stop the node and put its files back'
 }
