@@ -37,7 +37,12 @@ function openFolder(): string {
 function readableIn(folder: string): string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => {
     const found = statSync(join(folder, name), { throwIfNoEntry: false })
-    return found !== undefined && found.size > 0 && (found.mode & 0o007) !== 0 && !/lock/.test(name)
+    return (
+      found !== undefined &&
+      found.size > 0 &&
+      (found.mode & 0o007) !== 0 &&
+      !/lock|holder/.test(name)
+    )
   })
 }
 
