@@ -1,7 +1,13 @@
 /** Images and contexts for the controller's tests. */
 import { Prng, randomUuid } from '../base/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
-import { applyRecords, BrokerSettings, emptyImage, metadataRecord } from '../metadata/index.ts'
+import {
+  applyRecords,
+  BrokerSettings,
+  configResourceTypes,
+  emptyImage,
+  metadataRecord,
+} from '../metadata/index.ts'
 import type { MetadataImage, MetadataRecord, RecordValue } from '../metadata/index.ts'
 import type { ControllerContext } from './decision.ts'
 
@@ -81,10 +87,14 @@ export function withTopic(
   return applyRecords(image, [metadataRecord('topic', { name, topicId }), ...records])
 }
 
-/** With eligible leader replicas finalized. */
-export function withElr(image: MetadataImage): MetadataImage {
+/** With eligible leader replicas finalized, and the cluster's `min.insync.replicas` if it has one. */
+export function withElr(image: MetadataImage, value: string | null = '2'): MetadataImage {
   const name = 'eligible.leader.replicas.version'
-  return applyRecords(image, [metadataRecord('featureLevel', { name, featureLevel: 1 })])
+  const resource = { resourceType: configResourceTypes.BROKER, resourceName: '' }
+  return applyRecords(image, [
+    metadataRecord('featureLevel', { name, featureLevel: 1 }),
+    metadataRecord('config', { ...resource, name: 'min.insync.replicas', value }),
+  ])
 }
 
 /** Time that passes when the test says so. */

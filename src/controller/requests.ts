@@ -28,7 +28,6 @@ import {
 } from './partitions/reassignments.ts'
 import { createPartitions } from './topics/create-partitions.ts'
 import { createTopics } from './topics/create-topics.ts'
-import type { TopicSize } from './topics/create-topics.ts'
 import { deleteTopics } from './topics/delete-topics.ts'
 
 /** Who sends the request. Clients go through any broker; brokers and controllers send directly. */
@@ -112,7 +111,6 @@ export interface ClusterController {
 
 interface TopicWish {
   readonly configs?: Readonly<Record<string, string>>
-  readonly size?: TopicSize
   /** The request of the client that needs the topic. The log names that client. */
   readonly causedBy?: RequestInfo | null
   /** The caller tries other configs after INVALID_CONFIG, so that refusal is not logged. */

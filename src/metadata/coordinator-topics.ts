@@ -3,7 +3,11 @@
  * all need these facts; the state machines are in the room `coordinators`.
  */
 import { INT32_MIN } from '../base/index.ts'
+import type { BrokerConfigName } from './configs/broker/broker-configs.ts'
 import type { BrokerSettings } from './configs/broker-settings.ts'
+
+/** A setting that gives new topics their number of replicas. */
+export type ReplicationKey = Extract<BrokerConfigName, `${string}.replication.factor`>
 
 /** A topic that the brokers create for themselves. */
 export interface InternalTopic {
@@ -11,7 +15,7 @@ export interface InternalTopic {
   /** What cannot work without it. */
   readonly feature: string
   /** The setting that gives its replication factor. */
-  readonly replicationKey: string
+  readonly replicationKey: ReplicationKey
 }
 
 export interface CoordinatorTopic extends InternalTopic {

@@ -42,6 +42,14 @@ export {
 } from './configs/ineffective.ts'
 export { planListeners, securityProtocolIds } from './configs/listeners.ts'
 export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listeners.ts'
+export {
+  assuredMinIsr,
+  defaultMinIsr,
+  fewerReplicasWarning,
+  minIsrOf,
+  withReplicaDefaults,
+} from './configs/replica-defaults.ts'
+export type { ReplicationKey } from './coordinator-topics.ts'
 export { convertSynonym, synonymsOfTopicKey } from './configs/synonyms.ts'
 export { checkGroupConfigs } from './configs/checks/group-check.ts'
 export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/group/group-configs.ts'
@@ -163,4 +171,3 @@ export type { CommittedBatch } from './loader.ts'
 export { metadataRecord, metadataRecords, recordSchemas } from './records/record.ts'
 export type { MetadataRecord, MetadataRecordType, RecordOf, RecordValue } from './records/record.ts'
 export { partitionRecord, snapshotRecords } from './snapshot.ts'
-export { minIsrOf } from './configs/replica-defaults.ts'

@@ -73,9 +73,9 @@ async function load(
       settings: () => metadata.settings,
       flushesBeforeAck: (topic, partition) =>
         policies.of(metadata.image, metadata.settings, topic, partition).log.flushBeforeAck,
-      createTopic: (name, configs, size) => {
+      createTopic: (name, configs) => {
         const mayRefuseConfigs = 'flush.before.ack' in configs
-        return controller.ensureTopic(name, { configs, size, mayRefuseConfigs })
+        return controller.ensureTopic(name, { configs, mayRefuseConfigs })
       },
       storeSetting: (...setting) => storeSetting(controller, String(identity.nodeId), ...setting),
     },

@@ -9,6 +9,7 @@ export interface EffectiveTopicConfig {
   /** `log.flushBeforeAck` is the setting `flush.before.ack`, with `auto` resolved to a boolean. */
   readonly log: LogConfig
   readonly validationConfig: TopicValidationConfig
+  /** The setting, or else the default for this partition's replicas. */
   readonly minInsyncReplicas: number
   /**
    * True while the topic is being restored from a backup. It then accepts only batches from the

@@ -553,6 +553,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Correct them before the old ones expire or the node restarts.',
   ],
   'tls.reloaded': ['A listener uses new certificates or TLS settings for new connections.'],
+  'topic.fewer_replicas': [
+    'A topic is created with fewer replicas than `replication.factor`, because the cluster has too few brokers.',
+    'Add brokers, and run `highwater cluster grow`.',
+  ],
   'topic.not_created': [
     'The controller refuses an internal topic, or one that is created automatically. If too few brokers are the cause, `setting` names the replication factor.',
     'Start more brokers, or change what the message names. Clients go on by themselves then.',

@@ -14,6 +14,7 @@ import {
   directoryIds,
   hasDirectory,
   isDirectoryOnline,
+  minIsrOf,
   LOG_DIRECTORIES_SINCE,
   replicasToRemain,
 } from '../../metadata/index.ts'
@@ -105,7 +106,7 @@ function assignOne(
   const partition = topic.partitions[index]
   if (partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (!partition.replicas.includes(brokerId)) return errorCodes.NOT_LEADER_OR_FOLLOWER
-  const { minInSyncReplicas } = rulesOf(topic)
+  const minInSyncReplicas = rulesOf(topic).minInSyncReplicas ?? minIsrOf(null, partition)
   if (!isAllowed(image, assigned, partition, minInSyncReplicas)) {
     // These rules elect another leader, and the ISR stays.
     return handsOver(image, assigned, partition, minInSyncReplicas)

@@ -55,6 +55,16 @@ describe('fencing', () => {
     ])
   })
 
+  it("makes no replica eligible by a min.insync.replicas that is not stored: the leader's may be lower", () => {
+    const three = withTopic(clusterOf(3), 'orders', directoryOf(50), [
+      { replicas: [1, 2, 3], isr: [1, 2] },
+    ])
+    for (const config of [{}, { 'min.insync.replicas': '2' }]) {
+      const fenced = after(fence, withElr(three, null), 2, config)
+      expect(fenced.topics.byName('orders')?.partitions).toMatchObject([{ isr: [1], elr: [] }])
+    }
+  })
+
   it('keeps replicas eligible that leave an ISR below min.insync.replicas', () => {
     const fenced = after(fence, withElr(image), 1)
     expect(statesOf(fenced)).toEqual([

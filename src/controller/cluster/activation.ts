@@ -46,7 +46,8 @@ export function activationRecords(
 
 /**
  * Eligible leader replicas need one min.insync.replicas for the whole cluster (KIP-966). These
- * records set the cluster-wide value and remove per-broker overrides.
+ * records set the cluster-wide value and remove per-broker overrides. A default is not stored,
+ * because it depends on each partition's replicas.
  */
 export function elrSafetyRecords(
   { configs }: MetadataImage,
@@ -55,7 +56,7 @@ export function elrSafetyRecords(
   const { BROKER: resourceType } = configResourceTypes
   const name = MIN_IN_SYNC_REPLICAS
   const records: MetadataRecord[] = []
-  if (!configs.ofDefaultBroker().has(name)) {
+  if (broker.isSet(name) && !configs.ofDefaultBroker().has(name)) {
     const value = String(broker.get(name))
     records.push(metadataRecord('config', { resourceType, resourceName: '', name, value }))
   }

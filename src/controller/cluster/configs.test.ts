@@ -218,7 +218,8 @@ describe('min.insync.replicas with eligible leader replicas', () => {
 
   it('is one value for all brokers, and never taken away', () => {
     expect(edit(BROKER, '1', [[key, SET, '2']], withElr).error).toBe('INVALID_CONFIG')
-    expect(edit(BROKER, '', [[key, DELETE, null]], withElr).error).toBe('INVALID_CONFIG')
+    const { after } = edit(BROKER, '', [[key, SET, '2']], withElr)
+    expect(edit(BROKER, '', [[key, DELETE, null]], after).error).toBe('INVALID_CONFIG')
     expect(edit(BROKER, '', [[key, DELETE, null]]).error).toBe('NONE')
   })
 })

@@ -245,8 +245,8 @@ function brokerError(
 }
 
 /**
- * With eligible leader replicas there is one value for the whole cluster (KIP-966): it is always
- * set, and brokers have none.
+ * With eligible leader replicas there is one value for the whole cluster (KIP-966): once it is
+ * set it stays, and brokers have none.
  */
 function minInSyncReplicasError(
   image: MetadataImage,
@@ -259,7 +259,8 @@ function minInSyncReplicasError(
   if (name !== '') {
     return { code, message: `Cannot set ${MIN_IN_SYNC_REPLICAS} for broker ${name}: ${why}` }
   }
-  if (changes.get(MIN_IN_SYNC_REPLICAS) !== null) return null
+  const isStored = image.configs.ofDefaultBroker().has(MIN_IN_SYNC_REPLICAS)
+  if (changes.get(MIN_IN_SYNC_REPLICAS) !== null || !isStored) return null
   return { code, message: `Cannot take ${MIN_IN_SYNC_REPLICAS} away: ${why}` }
 }
 

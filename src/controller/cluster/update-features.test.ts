@@ -252,9 +252,9 @@ describe('eligible leader replicas', () => {
     ])
   })
 
-  it('begin with one min.insync.replicas for all brokers', () => {
+  it('begin with one min.insync.replicas for all brokers, and store no default', () => {
     const own = applyRecords(capable, [minIsr('1', '2')])
-    expect(begin(own)).toMatchObject({ error: 'NONE', ofAll: '1', ofOne: undefined })
+    expect(begin(own)).toMatchObject({ error: 'NONE', ofAll: undefined, ofOne: undefined })
     const set = applyRecords(capable, [minIsr('', '3')])
     expect(begin(set)).toMatchObject({ error: 'NONE', ofAll: '3' })
     expect(begin(set).records).toHaveLength(1)

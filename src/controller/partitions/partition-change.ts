@@ -39,8 +39,10 @@ export interface PartitionRules {
   readonly metadataVersion: number
   /** `eligible.leader.replicas.version` is finalized. */
   readonly hasElr: boolean
-  /** `min.insync.replicas` */
-  readonly minInSyncReplicas: number
+  /** `min.insync.replicas`; null if it is set nowhere. */
+  readonly minInSyncReplicas: number | null
+  /** No leader commits with fewer replicas in sync, unless the partition has fewer. */
+  readonly assuredMinIsr: number
   readonly election: ElectionKind
   /** The broker is active and the replica's directory is online. */
   readonly canLead: (partition: PartitionImage, brokerId: number) => boolean
@@ -66,8 +68,8 @@ export function changePartition(
     isr: presentIsr(placed, target, topicRules),
   })
   // No more than the leader demands, or a replica would stay eligible while the leader commits.
-  const minInSyncReplicas = Math.min(topicRules.minInSyncReplicas, replicationFactorOf(wanted))
-  const rules = { ...topicRules, minInSyncReplicas }
+  const assuredMinIsr = Math.min(topicRules.assuredMinIsr, replicationFactorOf(wanted))
+  const rules = { ...topicRules, assuredMinIsr }
   const elr = nextElr(before, wanted, target, rules)
   const elected = electLeader(placed, wanted.replicas, wanted.isr, elr, rules)
   const isElected = elected.leader !== before.leader
@@ -175,11 +177,11 @@ function nextElr(
   before: PartitionImage,
   { isr, replicas }: Wanted,
   { uncleanShutdown }: PartitionTarget,
-  { hasElr, minInSyncReplicas }: PartitionRules,
+  { hasElr, assuredMinIsr }: PartitionRules,
 ): readonly number[] {
   // With ELR off, a non-empty ISR may have committed records that the eligible replicas lack.
   const areCurrent = hasElr || before.isr.length === 0
-  if (!areCurrent || isr.length >= (hasElr ? minInSyncReplicas : 1)) return []
+  if (!areCurrent || isr.length >= (hasElr ? assuredMinIsr : 1)) return []
   const candidates = new Set([...before.elr, ...(hasElr ? before.isr : [])])
   return [...candidates].filter(
     (id) => replicas.includes(id) && !isr.includes(id) && id !== uncleanShutdown,
@@ -191,12 +193,12 @@ function afterElection(
   { leader, unclean }: { readonly leader: number; readonly unclean: boolean },
   isr: readonly number[],
   elr: readonly number[],
-  { hasElr, minInSyncReplicas }: PartitionRules,
+  { hasElr, assuredMinIsr }: PartitionRules,
 ): { readonly isr: readonly number[]; readonly elr: readonly number[] } {
   if (unclean) return { isr: [leader], elr: [] }
   if (!elr.includes(leader)) return { isr, elr }
   // If the leader can commit alone, the other replicas fall behind and stop being eligible.
-  const staysEligible = hasElr && minInSyncReplicas > 1
+  const staysEligible = hasElr && assuredMinIsr > 1
   return { isr: [leader], elr: staysEligible ? elr.filter((id) => id !== leader) : [] }
 }
 

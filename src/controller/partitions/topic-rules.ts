@@ -1,13 +1,18 @@
 /** Derives a topic's `PartitionRules` from its configuration, the features and the brokers. */
 import type { Uuid } from '../../base/index.ts'
-import { directoryIds, isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
+import {
+  assuredMinIsr,
+  directoryIds,
+  isDirectoryOnline,
+  topicSettings,
+} from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   ClusterImage,
   MetadataImage,
   TopicImage,
 } from '../../metadata/index.ts'
-import { ELR_FEATURE } from '../cluster/activation.ts'
+import { ELR_FEATURE, MIN_IN_SYNC_REPLICAS } from '../cluster/activation.ts'
 import type { ElectionKind } from './elections.ts'
 import type { PartitionRules } from './partition-change.ts'
 
@@ -46,12 +51,16 @@ function partitionRules(
   options: RuleOptions,
 ): PartitionRules {
   const { cluster } = image
-  const settings = topicSettings(image.configs.ofTopic(topic.name), broker)
+  const own = image.configs.ofTopic(topic.name)
+  const settings = topicSettings(own, broker)
+  // The leader's file may differ from this node's.
+  const isStored = [own, image.configs.ofDefaultBroker()].some((it) => it.has(MIN_IN_SYNC_REPLICAS))
   const { isActive = (id: number) => cluster.isActive(id) } = options
   return {
     metadataVersion: image.features.metadataVersion,
     hasElr: hasElr(image),
     minInSyncReplicas: settings.minInsyncReplicas,
+    assuredMinIsr: assuredMinIsr(isStored ? settings.minInsyncReplicas : null),
     election: options.election ?? (settings.uncleanLeaderElection ? 'unclean' : 'online'),
     canLead: (partition, id) => isActive(id) && isDirectoryOnline(cluster, partition, id),
     defaultDirectory: (id) => defaultDirectory(cluster, id),

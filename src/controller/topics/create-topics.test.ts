@@ -35,6 +35,27 @@ function create(
   return createTopics(image, requestOf(topics), context)
 }
 
+describe('a topic without a replication factor', () => {
+  const replicasOn = (image: MetadataImage) => {
+    const { records } = create(image, [{ name: 'a' }])
+    return applyRecords(image, records).topics.byName('a')?.partitions[0]
+  }
+
+  it('gets a replica on each broker, up to three', () => {
+    expect([1, 2, 3, 5].map((it) => replicasOn(clusterOf(it))?.replicas.length)).toEqual([
+      1, 2, 3, 3,
+    ])
+  })
+
+  it('gets one on a broker that shuts down, but none on a cordoned one', () => {
+    const stopping = applyRecords(clusterOf(2), [brokerRecord(3, { inControlledShutdown: true })])
+    expect(replicasOn(stopping)?.replicas).toHaveLength(3)
+    expect(replicasOn(stopping)?.isr.toSorted((a, b) => a - b)).toEqual([1, 2])
+    const cordon = brokerRecord(3, { cordonedLogDirs: [directoryOf(3)] })
+    expect(replicasOn(applyRecords(clusterOf(2), [cordon]))?.replicas).toHaveLength(2)
+  })
+})
+
 /** `NONE` or the name of the error, by topic. */
 function outcomes(decision: Decision<Response>): Record<string, string> {
   const entries = decision.response.topics.map(({ name, errorCode }) => [

@@ -8,7 +8,9 @@ import {
   configResourceTypes,
   COORDINATOR_TOPICS,
   coordinatorTopics,
+  defaultMinIsr,
   describeTopicConfigs,
+  fewerReplicasWarning,
   conflictingTopicConfigs,
   joinWarnings,
   metadataRecord,
@@ -16,6 +18,7 @@ import {
   ineffectiveConfigsWarning,
   RESTORE_KEY,
   restoreMarkOf,
+  SCHEMAS_TOPIC,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
@@ -35,6 +38,7 @@ import {
   newPartition,
   PartitionAllowance,
   placeAssignments,
+  settingsForNewTopics,
 } from './partition-records.ts'
 import type { Assignments } from './partition-records.ts'
 import { CaselessNames, collidingTopics, METADATA_TOPIC, topicNameProblem } from './topic-names.ts'
@@ -59,9 +63,10 @@ interface Plan {
 export function createTopics(
   image: MetadataImage,
   request: Request,
-  context: ControllerContext,
+  given: ControllerContext,
   { admit }: Pick<RequestInfo, 'admit'> = {},
 ): Decision<Response> {
+  const context = { ...given, broker: settingsForNewTopics(image.cluster, given.broker) }
   const { unique, repeated } = splitRepeated(request.topics, ({ name }) => name)
   const twice = { code: errorCodes.INVALID_REQUEST, message: 'The topic is named more than once' }
   const answers: TopicResponse[] = repeated.map(({ name }) => refuse(name, twice))
@@ -89,9 +94,15 @@ export function createTopics(
     caseless?.add(topic.name)
     const topicId = context.newUuid()
     records.push(...topicRecords(image, topicId, plan))
-    answers.push(success(topicId, plan, describe(plan.configs), context.broker))
+    const warning = takesDefaultReplicas(topic) ? fewerReplicasWarning(context.broker) : null
+    answers.push(success(topicId, plan, describe(plan), context.broker, warning))
   }
   return { records: request.validateOnly ? [] : records, response: { topics: answers } }
+}
+
+/** True if the request leaves the topic's number of replicas to the cluster. */
+export function takesDefaultReplicas({ replicationFactor, assignments }: Creatable): boolean {
+  return replicationFactor === DEFAULT && assignments.length === 0
 }
 
 function refuse(name: string, error: ApiError): TopicResponse {
@@ -175,7 +186,8 @@ function assignmentsOf(
       : topic.replicationFactor
   const error = allowance.refusalOf(topic.name, partitionCount)
   if (error !== null) return { ok: false, error }
-  return placeAssignments(image.cluster, partitionCount, replicationFactor, random)
+  const followsBrokers = takesDefaultReplicas(topic) && !broker.isSet('default.replication.factor')
+  return placeAssignments(image.cluster, partitionCount, replicationFactor, random, followsBrokers)
 }
 
 function manualAssignments(
@@ -217,18 +229,19 @@ function* topicRecords(
 }
 
 /** Describes equal configurations once: a request may have thousands, each with dozens of rows. */
-function configDescriber(broker: BrokerSettings): (configs: Configs) => ConfigRows {
+function configDescriber(broker: BrokerSettings): (plan: Plan) => ConfigRows {
   const known = new Map<string, ConfigRows>()
-  return (configs) => {
-    const key = JSON.stringify([...configs])
-    const rows = known.get(key) ?? configRows(configs, broker)
+  return ({ configs, assignments }) => {
+    const replicaCount = assignments[0]?.length ?? 0
+    const key = JSON.stringify([replicaCount, ...configs])
+    const rows = known.get(key) ?? configRows(configs, broker, replicaCount)
     known.set(key, rows)
     return rows
   }
 }
 
-function configRows(configs: Configs, broker: BrokerSettings): ConfigRows {
-  const rows = describeTopicConfigs(configs, broker).map((row) => ({
+function configRows(configs: Configs, broker: BrokerSettings, replicaCount: number): ConfigRows {
+  const rows = describeTopicConfigs(configs, broker, null, replicaCount).map((row) => ({
     name: row.name,
     value: row.value,
     readOnly: row.readOnly,
@@ -243,6 +256,7 @@ function success(
   { name, configs, assignments }: Plan,
   rows: ConfigRows,
   broker: BrokerSettings,
+  warning: string | null,
 ): TopicResponse {
   const replicationFactor = assignments[0]?.length ?? 0
   return {
@@ -251,6 +265,7 @@ function success(
     ...errorFields({
       code: errorCodes.NONE,
       message: joinWarnings(
+        warning,
         ineffectiveConfigsWarning(configs, whyIneffectiveOnTopic),
         conflictingConfigsWarning(conflictingTopicConfigs(configs, broker, replicationFactor)),
       ),
@@ -261,26 +276,28 @@ function success(
   }
 }
 
-export interface TopicSize {
-  readonly partitionCount: number
-  readonly replicationFactor: number
-}
-
 /** The layout of an auto-created topic: -1 asks for the node's default. */
 const DEFAULTS = { partitionCount: -1, replicationFactor: -1, configs: {} }
 
-/** The CreateTopics request for a coordinator's topic or an auto-created one. */
+function layoutOf(name: string, broker: BrokerSettings) {
+  const internal = Object.values(coordinatorTopics).find((topic) => topic.name === name)
+  if (name !== SCHEMAS_TOPIC) return internal?.layout(broker) ?? DEFAULTS
+  const replicationFactor = broker.get('offsets.topic.replication.factor')
+  const configs = { 'min.insync.replicas': String(defaultMinIsr(replicationFactor)) }
+  return { partitionCount: 1, replicationFactor, configs }
+}
+
+/**
+ * The CreateTopics request for an internal topic or an auto-created one.
+ *
+ * @param broker from `settingsForNewTopics`
+ */
 export function ensureTopicRequest(
   name: string,
   broker: BrokerSettings,
   ownConfigs: Readonly<Record<string, string>> = {},
-  size?: TopicSize,
 ): RequestOf<typeof CreateTopicsRequest> {
-  const internal = Object.values(coordinatorTopics).find((topic) => topic.name === name)
-  const { partitionCount, replicationFactor, configs } = internal?.layout(broker) ?? {
-    ...DEFAULTS,
-    ...size,
-  }
+  const { partitionCount, replicationFactor, configs } = layoutOf(name, broker)
   const topic = {
     name,
     numPartitions: partitionCount,

@@ -2,7 +2,7 @@
  * Replicas of new partitions: explicit assignments, placement, and the records that create them.
  */
 import type { Uuid } from '../../base/index.ts'
-import { COORDINATOR_TOPICS, partitionRecord } from '../../metadata/index.ts'
+import { COORDINATOR_TOPICS, partitionRecord, withReplicaDefaults } from '../../metadata/index.ts'
 import type {
   BrokerImage,
   BrokerSettings,
@@ -26,16 +26,30 @@ function refuse(code: number, message: string): Assignments {
   return { ok: false, error: { code, message } }
 }
 
-/** Places replicas automatically, or refuses with INVALID_REPLICATION_FACTOR. */
+/** The settings with the defaults that follow the registered brokers. Cordoned ones do not count. */
+export function settingsForNewTopics(
+  { brokers }: ClusterImage,
+  settings: BrokerSettings,
+): BrokerSettings {
+  return withReplicaDefaults(settings, [...brokers.values()].filter((it) => !isCordoned(it)).length)
+}
+
+/**
+ * Places replicas automatically, or refuses with INVALID_REPLICATION_FACTOR.
+ *
+ * @param followsBrokers the factor has counted the brokers that shut down, so they take replicas as
+ *   fenced ones do
+ */
 export function placeAssignments(
   cluster: ClusterImage,
   partitionCount: number,
   replicationFactor: number,
   random: () => number,
+  followsBrokers = false,
 ): Assignments {
   const brokers: UsableBroker[] = [...cluster.brokers.values()]
-    .filter(takesReplicas)
-    .map(({ id, rack, fenced }) => ({ id, rack, fenced }))
+    .filter((it) => (followsBrokers ? !isCordoned(it) : takesReplicas(it)))
+    .map(({ id, rack }) => ({ id, rack, fenced: !cluster.isActive(id) }))
   const placement = placeReplicas(brokers, partitionCount, replicationFactor, random)
   if (placement.ok) return placement
   const why = withCordons(cluster, placement.message)

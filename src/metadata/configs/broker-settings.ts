@@ -29,6 +29,8 @@ type Properties = ReadonlyMap<string, string>
 /** The text of a key, without defaults; undefined if it is not set. */
 export type KeyLookup = (key: string) => string | undefined
 
+type Defaults = Readonly<Partial<Record<BrokerConfigName, number>>>
+
 const NOTHING: Properties = new Map()
 
 /**
@@ -40,6 +42,7 @@ export class BrokerSettings {
   readonly #levels: ReadonlyArray<readonly [ConfigSource, Properties]>
   readonly #fixed: Properties
   readonly #values = new Map<string, unknown>()
+  #defaults: Defaults = {}
 
   /**
    * @param fixed the node's own configuration, checked by `checkBrokerConfigs`
@@ -74,6 +77,14 @@ export class BrokerSettings {
   withStatic(key: BrokerConfigName, value: string): BrokerSettings {
     const [dynamic, dynamicDefault] = this.#levels.map(([, properties]) => properties)
     return new BrokerSettings(new Map(this.#fixed).set(key, value), dynamic, dynamicDefault)
+  }
+
+  /** A copy with other built-in defaults. Copies of that copy have the declared ones again. */
+  withDefaults(defaults: Defaults): BrokerSettings {
+    const [dynamic, dynamicDefault] = this.#levels.map(([, properties]) => properties)
+    const copy = new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
+    copy.#defaults = defaults
+    return copy
   }
 
   /** A copy of the static configuration with both `node.id` and `broker.id` set. */
@@ -137,7 +148,7 @@ export class BrokerSettings {
       }
     }
     for (const key of keys) {
-      const text = formatConfig(definitionOf(key), brokerConfigs[key].defaultValue)
+      const text = formatConfig(definitionOf(key), this.#defaultOf(key))
       if (text !== null) found.push({ key, text, source: configSources.DEFAULT_CONFIG })
     }
     return found
@@ -162,7 +173,11 @@ export class BrokerSettings {
         if (parsed.ok) return parsed.value
       }
     }
-    return definition.defaultValue
+    return this.#defaultOf(key)
+  }
+
+  #defaultOf(key: BrokerConfigName): unknown {
+    return this.#defaults[key] ?? definitionOf(key).defaultValue
   }
 }
 

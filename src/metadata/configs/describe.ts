@@ -18,6 +18,7 @@ import {
   whyIneffectiveOnGroup,
   whyIneffectiveOnTopic,
 } from './ineffective.ts'
+import { defaultMinIsr } from './replica-defaults.ts'
 import { synonymsOfBrokerKey, synonymsOfTopicKey } from './synonyms.ts'
 import { inheritedTopicValues, resolveTopicConfig } from './topic-settings.ts'
 import { topicConfig, topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
@@ -72,11 +73,13 @@ export interface DescribedConfig {
  *
  * @param overrides the topic's own values, from the image
  * @param names the keys to describe; null: all. Unknown ones are left out, unless they are set.
+ * @param replicaCount the lowest replication factor of its partitions
  */
 export function describeTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
   names: readonly string[] | null = null,
+  replicaCount = 1,
 ): DescribedConfig[] {
   const wanted = names === null ? null : new Set(names)
   const isListed = ({ name, source }: DescribedConfig): boolean =>
@@ -87,6 +90,9 @@ export function describeTopicConfigs(
   const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))
+    .map((row) =>
+      row.name === 'min.insync.replicas' ? withDefault(row, defaultMinIsr(replicaCount)) : row,
+    )
     .map((row) => withHindrance(row, hindered.get(row.name)))
   const unknown = [...overrides]
     .filter(([name]) => topicConfig(name) === undefined && (wanted === null || wanted.has(name)))
@@ -94,6 +100,12 @@ export function describeTopicConfigs(
       unknownRow(name, text, configSources.TOPIC_CONFIG, whyIneffectiveOnTopic),
     )
   return [...known.filter(isListed), ...unknown]
+}
+
+function withDefault(row: DescribedConfig, value: number): DescribedConfig {
+  const replace = <T extends ConfigSynonym>(it: T): T =>
+    it.source === configSources.DEFAULT_CONFIG ? { ...it, value: String(value) } : it
+  return { ...replace(row), synonyms: row.synonyms.map(replace) }
 }
 
 function withHindrance(row: DescribedConfig, reason: string | undefined): DescribedConfig {

@@ -37,7 +37,7 @@ const DEFAULTS: TopicSettings = {
   timestampType: 'CreateTime',
   timestampBeforeMaxMs: INT64_MAX,
   timestampAfterMaxMs: HOUR_MS,
-  minInsyncReplicas: 1,
+  minInsyncReplicas: null,
   uncleanLeaderElection: false,
 }
 

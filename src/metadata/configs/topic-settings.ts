@@ -1,3 +1,4 @@
+import { configSources } from './broker-settings.ts'
 import type { BrokerSettings, SourcedValue } from './broker-settings.ts'
 import type { ConfigDefinition } from './definition.ts'
 import { convertSynonym, synonymsOfTopicKey } from './synonyms.ts'
@@ -40,7 +41,8 @@ export interface TopicSettings {
   readonly timestampType: 'CreateTime' | 'LogAppendTime'
   readonly timestampBeforeMaxMs: number
   readonly timestampAfterMaxMs: number
-  readonly minInsyncReplicas: number
+  /** Null if it is set nowhere: see `replica-defaults.ts`. */
+  readonly minInsyncReplicas: number | null
   readonly uncleanLeaderElection: boolean
 }
 
@@ -151,9 +153,22 @@ function build(
     timestampType: get('message.timestamp.type'),
     timestampBeforeMaxMs: get('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: get('message.timestamp.after.max.ms'),
-    minInsyncReplicas: get('min.insync.replicas'),
+    minInsyncReplicas: isSet('min.insync.replicas', overrides, broker)
+      ? get('min.insync.replicas')
+      : null,
     uncleanLeaderElection: get('unclean.leader.election.enable'),
   }
+}
+
+function isSet(
+  key: TopicConfigName,
+  overrides: ReadonlyMap<string, string>,
+  broker: BrokerSettings,
+): boolean {
+  return (
+    ownValue(key, overrides) !== undefined ||
+    inheritedTopicValues(key, broker).some(({ source }) => source !== configSources.DEFAULT_CONFIG)
+  )
 }
 
 const GZIP_DEFAULT_LEVEL = -1

@@ -7,13 +7,7 @@ import type { Environment } from './server-properties.ts'
 
 const PREFIX = 'KAFKA_CFG_'
 
-/** The image's defaults. The replication values come from Apache Kafka's server.properties. */
-const DEFAULTS: ReadonlyMap<string, string> = new Map([
-  ['listeners', 'PLAINTEXT://:9092'],
-  ['offsets.topic.replication.factor', '1'],
-  ['transaction.state.log.replication.factor', '1'],
-  ['transaction.state.log.min.isr', '1'],
-])
+const DEFAULT_LISTENERS = 'PLAINTEXT://:9092'
 
 /** The image's volume, which holds the data directory. */
 const VOLUME = '/bitnami/kafka'
@@ -62,7 +56,7 @@ export function readBitnami(
   for (const name of names) set(keyOfVariable(name), name)
   const old = [...OLD_NAMES].filter(([name]) => isSet(name))
   for (const [name, key] of old) set(key, name)
-  for (const [key, value] of DEFAULTS) if (!properties.has(key)) properties.set(key, value)
+  if (!properties.has('listeners')) properties.set('listeners', DEFAULT_LISTENERS)
   // Set log.dir, so that log.dirs from any source overrides it.
   if (!properties.has('log.dir') && exists(VOLUME) && !exists(OWN_DATA)) {
     properties.set('log.dir', DATA_DIR)

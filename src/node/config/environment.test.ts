@@ -8,6 +8,18 @@ const read = (environment: Environment): [string, string][] => [
   ...fromEnvironment(environment).properties,
 ]
 
+test.each(['KAFKA_REPLICATION_FACTOR', 'KAFKA_CFG_REPLICATION_FACTOR'])(
+  "%s may be an application's, so replication.factor comes from the file",
+  (name) => {
+    const { settings, warnings } = readNodeConfig([
+      fromFile('replication.factor=5'),
+      fromEnvironment({ [name]: '1' }),
+    ])
+    expect(settings.get('replication.factor')).toBe(5)
+    expect(warnings).toEqual([expect.stringContaining(`Ignoring ${name}`)])
+  },
+)
+
 test('variables map to keys as in the container images', () => {
   const { properties, variables } = fromEnvironment({
     KAFKA_LOG_DIRS: '/kafka',
@@ -98,17 +110,9 @@ describe("variables of bitnami's image", () => {
       ['', 9092],
       ['', 9093],
     ])
-    // Three would be the default of the key: no group could commit its offsets on a single node.
-    expect(settings.get('offsets.topic.replication.factor')).toBe(1)
+    // That image's 1 would leave a cluster with one copy of its offsets.
+    expect(settings.isSet('offsets.topic.replication.factor')).toBe(false)
     expect([told.warnings, told.refusals]).toEqual([[], []])
-  })
-
-  test('give the state of queues as many replicas as the offsets', () => {
-    const counts = [{}, { KAFKA_CFG_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' }].map((more) => {
-      const { settings } = start({ ...BITNAMI, ...more })
-      return settings.get('share.coordinator.state.topic.replication.factor')
-    })
-    expect(counts).toEqual([1, 3])
   })
 
   test('name protocols with an underscore', () => {

@@ -55,6 +55,9 @@ export const NOT_KEYS: ReadonlySet<string> = new Set([
 const SERVICE_LINK = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/
 const SERVICE_ADDRESS = /^(tcp|udp|sctp):\/\//
 
+/** Applications set this key for their own topics, and often share their environment with a node. */
+const SHARED_KEY = 'replication.factor'
+
 function isKey(name: string, value: string): boolean {
   if (NOT_KEYS.has(name) || SERVICE_LINK.test(name)) return false
   return !(name.endsWith('_PORT') && SERVICE_ADDRESS.test(value))
@@ -94,6 +97,15 @@ export function fromEnvironment(
       variables.set(key, name)
     }
   }
+  const shared = variables.get(SHARED_KEY)
+  properties.delete(SHARED_KEY)
+  variables.delete(SHARED_KEY)
+  const ignored =
+    shared === undefined
+      ? []
+      : [
+          `Ignoring ${shared}: it may be an application's. A node reads ${SHARED_KEY} from its file; in the environment, set default.replication.factor`,
+        ]
   const clusterId = CLUSTER_ID_NAMES.map((name) => environment[name]?.trim()).find(Boolean)
   const java = readJavaOptions(environment['KAFKA_OPTS'])
   const log4j = readLog4jVariables(environment)
@@ -106,7 +118,7 @@ export function fromEnvironment(
     javaProperties: java.properties,
     bitnamiUsers: users,
     logLevels: log4j.levels,
-    warnings: [...bitnami.warnings, ...java.warnings, ...log4j.problems],
+    warnings: [...ignored, ...bitnami.warnings, ...java.warnings, ...log4j.problems],
   }
 }
 

@@ -25,10 +25,6 @@ it('a list of machines and a node id give a node its roles, listeners and quorum
   expect(read({ 'node.id': '7' }).controllerEndpoints).toMatchObject([{ host: 'fd00::3' }])
 })
 
-it('internal topics can be created before the other machines have joined', () => {
-  expect(read().settings.get('offsets.topic.replication.factor')).toBe(1)
-})
-
 it('a node that listens on all interfaces advertises its entry of the list', () => {
   const { properties } = read({
     listeners: 'PLAINTEXT://0.0.0.0:19092',

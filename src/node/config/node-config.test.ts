@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest'
 import { readNodeConfig, serverSettings } from './node-config.ts'
 import { ConfigError, fromCommandLine } from './server-properties.ts'
 
-const SHARE_FACTOR = 'share.coordinator.state.topic.replication.factor'
 const CONTROLLER = {
   'node.id': '1',
   'process.roles': 'controller',
@@ -27,16 +26,6 @@ function read(properties: Readonly<Record<string, string>>) {
     fromCommandLine(Object.entries(properties).map(([key, value]) => `${key}=${value}`)),
   ])
 }
-
-test.each([
-  [{}, 3],
-  [{ 'offsets.topic.replication.factor': '1' }, 1],
-  [{ 'offsets.topic.replication.factor': '2' }, 2],
-  [{ 'offsets.topic.replication.factor': '5' }, 3],
-  [{ 'offsets.topic.replication.factor': '1', [SHARE_FACTOR]: '3' }, 3],
-])('with %j the state of queues has %i replicas', (given, count) => {
-  expect(read({ ...COMBINED, ...given }).settings.get(SHARE_FACTOR)).toBe(count)
-})
 
 describe('the roles of a node', () => {
   test('a node without settings is standalone and has both roles', () => {

@@ -69,32 +69,6 @@ const CLUSTER_KEYS = [
 ]
 
 /**
- * Defaults of a standalone node, which can hold only one replica of each internal topic. They stay
- * with `cluster.join`, until `highwater cluster grow` overrides them for all brokers.
- */
-const ALONE: ReadonlyMap<string, string> = new Map([
-  ['offsets.topic.replication.factor', '1'],
-  ['transaction.state.log.replication.factor', '1'],
-  ['transaction.state.log.min.isr', '1'],
-  ['share.coordinator.state.topic.replication.factor', '1'],
-  ['share.coordinator.state.topic.min.isr', '1'],
-])
-
-/**
- * A queue is no safer than `__consumer_offsets`, so by default its state has no more replicas. A small
- * cluster that can serve consumer groups can then serve queues too.
- */
-function shareStateDefaults(given: ReadonlyMap<string, string>): Map<string, string> {
-  const key = 'share.coordinator.state.topic.replication.factor'
-  const count = Number(given.get('offsets.topic.replication.factor'))
-  if (given.has(key) || (count !== 1 && count !== 2)) return new Map()
-  return new Map([
-    [key, String(count)],
-    ['share.coordinator.state.topic.min.isr', String(count)],
-  ])
-}
-
-/**
  * Throws {@link ConfigError} that names every mistake, and the variable of a value from the
  * environment.
  */
@@ -113,14 +87,12 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   const standsAlone = isAlone(given)
   const javaProperties = new Map(sources.flatMap((source) => [...(source.javaProperties ?? [])]))
   const members = readMembers(given)
-  const defaults = standsAlone || members.length > 0 ? ALONE : shareStateDefaults(given)
-  const own = new Map([...defaults, ...given])
   const users = settingsOfUsers(
     sources.find((it) => it.bitnamiUsers)?.bitnamiUsers,
-    own,
+    given,
     javaProperties,
   )
-  const properties = new Map([...users.defaults, ...own])
+  const properties = new Map([...users.defaults, ...given])
   const { settings, errors, refusals, warnings } = checkBrokerConfigs(properties, variables)
   if (errors.length > 0) {
     throw new ConfigError(errors.map(({ message }) => message).join('\n'))

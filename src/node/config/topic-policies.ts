@@ -3,6 +3,7 @@ import {
   COORDINATOR_TOPICS,
   flushesTransactionsIn,
   isRestoring,
+  minIsrOf,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
@@ -45,20 +46,22 @@ export class TopicPolicies {
     const settings = topicSettings(own, broker)
     const { isFlushed } = this.#flushes.of(image, broker, topic, partition)
     const flushed = isFlushed ? 'all' : flushesTransactionsIn(image) ? 'transactional' : 'none'
+    const minIsr = settings.minInsyncReplicas ?? minIsrOf(null, partition)
     if (isRestoring(own)) {
       const untouched = { ...settings, cleanupDelete: false, cleanupCompact: false }
-      return { ...policyOf(untouched, flushed), isRestoring: true }
+      return { ...policyOf(untouched, flushed, minIsr), isRestoring: true }
     }
     const isShrunk = settings.cleanupCompact || topic === SHARE_STATE_TOPIC
     if (isShrunk && COORDINATOR_TOPICS.includes(topic)) {
       const segmentBytesMax = Math.max(COORDINATOR_SEGMENT_BYTES, settings.maxMessageBytes)
       const segmentBytes = Math.min(settings.segmentBytes, segmentBytesMax)
-      return policyOf({ ...settings, segmentBytes }, flushed)
+      return policyOf({ ...settings, segmentBytes }, flushed, minIsr)
     }
     const known = this.#known.get(settings) ?? new Map<string, EffectiveTopicConfig>()
     this.#known.set(settings, known)
-    const policy = known.get(flushed) ?? policyOf(settings, flushed)
-    known.set(flushed, policy)
+    const key = `${flushed} ${minIsr}`
+    const policy = known.get(key) ?? policyOf(settings, flushed, minIsr)
+    known.set(key, policy)
     return policy
   }
 }
@@ -67,7 +70,11 @@ function limit(value: number): number {
   return value >= NO_LIMIT ? Infinity : value
 }
 
-function policyOf(settings: TopicSettings, flushed: FlushedBatches): EffectiveTopicConfig {
+function policyOf(
+  settings: TopicSettings,
+  flushed: FlushedBatches,
+  minInsyncReplicas: number,
+): EffectiveTopicConfig {
   return {
     log: logConfigOf(settings, flushed),
     validationConfig: {
@@ -83,7 +90,7 @@ function policyOf(settings: TopicSettings, flushed: FlushedBatches): EffectiveTo
         ? {}
         : { compressionLevel: settings.compressionLevel }),
     },
-    minInsyncReplicas: settings.minInsyncReplicas,
+    minInsyncReplicas,
     isRestoring: false,
   }
 }

@@ -1,4 +1,5 @@
-import type { TopicCreator } from '../../controller/index.ts'
+import { controllerRequests, takesDefaultReplicas } from '../../controller/index.ts'
+import type { RequestOf, TopicCreator } from '../../controller/index.ts'
 import {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
@@ -7,11 +8,13 @@ import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../../protocol/index.ts'
+import type { CreateTopicsRequest } from '../../protocol/index.ts'
 import type { KnownLeader, Quorum } from '../../quorum/index.ts'
 import type { QuorumAdmin } from '../../server/index.ts'
 import type { NodeCore } from '../node-core.ts'
 import { ControllerChannel } from './controller-channel.ts'
 import { Forwarder } from './forwarder.ts'
+import { NewTopicDefaults } from './new-topic-defaults.ts'
 import { RemoteController } from './remote-controller.ts'
 import { topicCreator } from './topic-creator.ts'
 
@@ -49,13 +52,19 @@ export function openClusterAccess(core: NodeCore): ClusterAccess {
   const forwarder = new Forwarder(channels.forwarding, () => controller.isActive)
   const remote = new RemoteController({ ...channels, forwarder, local: controller })
   const settings = () => metadata.settings
+  const defaults = new NewTopicDefaults(core)
   return {
     controller: {
       registerBroker: remote.registerBroker,
       brokerHeartbeat: remote.brokerHeartbeat,
       lacksAuthorizer: () => remote.lacksAuthorizer(),
-      ensureTopic: topicCreator({ io, local: controller, remote, changes, settings }),
-      submit(what, request, by) {
+      ensureTopic: topicCreator({ io, local: controller, remote, changes, defaults, settings }),
+      async submit(what, request, by) {
+        if (what.key === controllerRequests.createTopics.key) {
+          const { topics } = request as RequestOf<typeof CreateTopicsRequest>
+          if (topics.some(takesDefaultReplicas))
+            await defaults.whenSettled('default.replication.factor')
+        }
         const answer = remote.submit(what, request, by)
         return by === undefined ? answer : changes.watch(what, request, answer, { by })
       },

@@ -29,6 +29,7 @@ async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> 
     local,
     remote: controller,
     changes: { watch: (_what: unknown, _request: unknown, response: unknown) => response },
+    defaults: { whenSettled: () => Promise.resolve(new BrokerSettings(new Map())) },
     settings: () => new BrokerSettings(new Map()),
   } as unknown as TopicCreatorOptions)
   const { topics } = await controller.submit(controllerRequests.createTopics, {

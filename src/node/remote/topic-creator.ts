@@ -11,6 +11,7 @@ import { ANONYMOUS } from '../../security/index.ts'
 import { whoIs } from '../reports/change-log.ts'
 import type { ChangeLog } from '../reports/change-log.ts'
 import { quoted } from '../reports/changes.ts'
+import type { NewTopicDefaults } from './new-topic-defaults.ts'
 
 export interface TopicCreatorOptions {
   readonly io: Pick<Io, 'clock' | 'telemetry'>
@@ -18,6 +19,7 @@ export interface TopicCreatorOptions {
   /** Reaches the active controller, and logs nothing. */
   readonly remote: ClusterController
   readonly changes: ChangeLog
+  readonly defaults: NewTopicDefaults
   settings(): BrokerSettings
 }
 
@@ -27,10 +29,12 @@ const { createTopics } = controllerRequests
 const LOG_EVERY_MS = 60_000
 
 export function topicCreator(options: TopicCreatorOptions): TopicCreator['ensureTopic'] {
-  const { io, changes } = options
+  const { io, changes, defaults } = options
   const limiter = new LogLimiter(io.telemetry, io.clock, LOG_EVERY_MS)
-  return async (name, { configs, size, causedBy: by = null, mayRefuseConfigs = false } = {}) => {
-    const request = ensureTopicRequest(name, options.settings(), configs, size)
+  return async (name, { configs, causedBy: by = null, mayRefuseConfigs = false } = {}) => {
+    const internal = INTERNAL_TOPICS.find((topic) => topic.name === name)
+    const replicationKey = internal?.replicationKey ?? 'default.replication.factor'
+    const request = ensureTopicRequest(name, await defaults.whenSettled(replicationKey), configs)
     const answer = submit(options, request, by)
     const { topics } = await changes.watch(createTopics, request, answer, { by, isAutomatic: true })
     const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, errorMessage: told } = topics[0] ?? {}
@@ -38,14 +42,10 @@ export function topicCreator(options: TopicCreatorOptions): TopicCreator['ensure
     // The code goes into a Metadata response, where clients retry this one.
     if (errorCode === errorCodes.REQUEST_TIMED_OUT) return errorCodes.LEADER_NOT_AVAILABLE
     if (errorCode === errorCodes.INVALID_CONFIG && mayRefuseConfigs) return errorCode
-    const internal = INTERNAL_TOPICS.find((topic) => topic.name === name)
     // A client's bad name is its own problem, and its answer says so.
     if (errorCode === errorCodes.INVALID_TOPIC_EXCEPTION && by !== null && !internal)
       return errorCode
-    const setting =
-      errorCode === errorCodes.INVALID_REPLICATION_FACTOR
-        ? (internal?.replicationKey ?? 'default.replication.factor')
-        : undefined
+    const setting = errorCode === errorCodes.INVALID_REPLICATION_FACTOR ? replicationKey : undefined
     const sentences = [
       `Cannot create topic ${quoted(name)}${by === null ? '' : ` for ${whoIs(by)}`}${internal ? `, so ${internal.feature} cannot work` : ''}`,
       (told ?? errorMessage(errorCode)).replace(/\.$/, ''),

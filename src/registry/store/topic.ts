@@ -19,29 +19,22 @@ export interface Cluster {
   settings(): BrokerSettings
   flushesBeforeAck(topic: string, partition: PartitionImage): boolean
   /** Resolves with 0 if the topic exists afterwards, otherwise with an error code. */
-  createTopic(
-    name: string,
-    configs: Readonly<Record<string, string>>,
-    size: { readonly partitionCount: number; readonly replicationFactor: number },
-  ): Promise<number>
+  createTopic(name: string, configs: Readonly<Record<string, string>>): Promise<number>
   /** Changes a dynamic setting of this broker. */
   storeSetting(key: string, value: string): Promise<SettingFailure | null>
 }
 
 /** Resolves with 0 or an error code. This node may learn of the topic a moment later. */
 export async function createTopic(cluster: Cluster): Promise<number> {
-  const replicationFactor = cluster.settings().get('offsets.topic.replication.factor')
-  const size = { partitionCount: 1, replicationFactor }
   const configs = {
     'cleanup.policy': 'compact',
-    'min.insync.replicas': replicationFactor >= 3 ? '2' : '1',
     'unclean.leader.election.enable': 'false',
   }
   const flushed = { ...configs, 'flush.before.ack': 'true' }
-  const errorCode = await cluster.createTopic(SCHEMAS_TOPIC, flushed, size)
+  const errorCode = await cluster.createTopic(SCHEMAS_TOPIC, flushed)
   // Apache Kafka's controllers do not know that key. The brokers' default must then ask for a flush.
   if (errorCode !== errorCodes.INVALID_CONFIG) return errorCode
-  return cluster.createTopic(SCHEMAS_TOPIC, configs, size)
+  return cluster.createTopic(SCHEMAS_TOPIC, configs)
 }
 
 export interface Topic {

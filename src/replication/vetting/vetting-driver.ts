@@ -17,7 +17,12 @@ import type { Uuid } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { LogManager } from '../../log/index.ts'
-import { directoryIds, isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
+import {
+  assuredMinIsr,
+  directoryIds,
+  isDirectoryOnline,
+  topicSettings,
+} from '../../metadata/index.ts'
 import type { BrokerSettings, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
@@ -335,7 +340,7 @@ export class Vetting {
       )
     }
     // The local log no longer exists. If each committed record has a second copy
-    // (`min.insync.replicas` is above 1), no log dir here has failed, and all other replicas are
+    // (`min.insync.replicas` is set above 1), no log dir here has failed, and all other replicas are
     // online, the partition need not wait for the lost log: this replica is elected with an empty
     // log, and hands the leadership over to the replica with the longest log.
     const isUsable = (id: number): boolean =>
@@ -467,8 +472,12 @@ export class Vetting {
     this.#env.telemetry.log('error', 'partition.shortened', message, { partition, logEnd })
   }
 
-  #settingsOf({ name }: TopicImage): ReturnType<typeof topicSettings> {
-    return topicSettings(this.#env.image().configs.ofTopic(name), this.#env.settings())
+  #settingsOf({ name }: TopicImage): { uncleanLeaderElection: boolean; minInsyncReplicas: number } {
+    const { uncleanLeaderElection, minInsyncReplicas } = topicSettings(
+      this.#env.image().configs.ofTopic(name),
+      this.#env.settings(),
+    )
+    return { uncleanLeaderElection, minInsyncReplicas: assuredMinIsr(minInsyncReplicas) }
   }
 
   #closeConnections(): void {

@@ -2,7 +2,7 @@
  * DescribeConfigs (32): the configs of a resource with their values, sources, synonyms and
  * documentation (KIP-226, KIP-569).
  */
-import { topicNameProblem } from '../../controller/index.ts'
+import { settingsForNewTopics, topicNameProblem } from '../../controller/index.ts'
 import { Yielder } from '../../io/index.ts'
 import {
   configResourceTypes,
@@ -10,6 +10,7 @@ import {
   describeDefaultBrokerConfigs,
   describeGroupConfigs,
   describeTopicConfigs,
+  replicationFactorOf,
 } from '../../metadata/index.ts'
 import type { DescribedConfig } from '../../metadata/index.ts'
 import { DescribeConfigsApi, errorCodes, errorMessage } from '../../protocol/index.ts'
@@ -107,19 +108,23 @@ function configRowsOrError(
   switch (resourceType) {
     case configResourceTypes.TOPIC: {
       if (topicNameProblem(resourceName) !== null) return errorCodes.INVALID_TOPIC_EXCEPTION
-      if (image.topics.byName(resourceName) === undefined)
-        return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
+      const topic = image.topics.byName(resourceName)
+      if (topic === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
       return describeTopicConfigs(
         image.configs.ofTopic(resourceName),
         services.brokerSettings(),
         names,
+        topic.partitions.reduce((count, it) => Math.min(count, replicationFactorOf(it)), Infinity),
       )
     }
     case configResourceTypes.BROKER:
       if (resourceName === '')
         return describeDefaultBrokerConfigs(image.configs.ofDefaultBroker(), names)
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
-      return describeBrokerConfigs(services.brokerSettings(), names)
+      return describeBrokerConfigs(
+        settingsForNewTopics(image.cluster, services.brokerSettings()),
+        names,
+      )
     case configResourceTypes.BROKER_LOGGER:
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
       return describeLoggers(services, names)

@@ -3,7 +3,12 @@
  * here runs only during a scrape.
  */
 import type { Samples } from '../../io/index.ts'
-import { isDirectoryOnline, replicationFactorOf, topicSettings } from '../../metadata/index.ts'
+import {
+  isDirectoryOnline,
+  minIsrOf,
+  replicationFactorOf,
+  topicSettings,
+} from '../../metadata/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import {
   countRecordsLostOnPowerLoss,
@@ -197,7 +202,7 @@ function isAtMinIsr(partition: PartitionImage, topic: TopicImage, broker: Broker
 
 function minIsr(partition: PartitionImage, { name }: TopicImage, broker: Broker): number {
   const settings = topicSettings(broker.image().configs.ofTopic(name), broker.brokerSettings())
-  return Math.min(settings.minInsyncReplicas, replicationFactorOf(partition))
+  return minIsrOf(settings.minInsyncReplicas, partition)
 }
 
 /** For a replica that is not open, the metadata tells whether its log dir has failed. */

@@ -18,6 +18,9 @@ const SIZES: Units = [
   ['KiB', 2 ** 10],
 ]
 const LARGEST: readonly unknown[] = [INT32_MAX, INT64_MAX, Number.MAX_VALUE]
+/** Their descriptions give the rule. */
+const FOLLOWS_BROKERS = /\.replication\.factor$/
+const FOLLOWS_REPLICAS = /\.min\.isr$|^min\.insync\.replicas$/
 
 export function codes(names: Iterable<string>): string {
   return Array.from(names, code).join(', ')
@@ -25,6 +28,8 @@ export function codes(names: Iterable<string>): string {
 
 export function defaultOf(key: string, definition: ConfigDefinition): string {
   const { defaultValue } = definition
+  if (FOLLOWS_BROKERS.test(key)) return 'by the brokers'
+  if (FOLLOWS_REPLICAS.test(key)) return 'by the replicas'
   if (LARGEST.includes(defaultValue)) return 'max'
   const text = formatConfig(definition, defaultValue)
   if (text === null) return 'not set'

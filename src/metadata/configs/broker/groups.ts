@@ -114,7 +114,7 @@ export const offsetConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Number of replicas with which __consumer_offsets is created. It is created only when that many brokers exist.',
+    doc: 'Number of replicas with which __consumer_offsets is created. If it is set, the topic is created only when that many brokers exist. Otherwise it gets a replica on each registered broker, up to 3.',
   }),
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,

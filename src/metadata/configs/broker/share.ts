@@ -122,13 +122,13 @@ export const shareConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Number of replicas with which __share_group_state is created. It is created only when that many brokers exist. If this is not set, a lower offsets.topic.replication.factor counts.',
+    doc: 'Number of replicas with which __share_group_state is created. If it is set, the topic is created only when that many brokers exist. Otherwise it follows offsets.topic.replication.factor, up to 3.',
   }),
   'share.coordinator.state.topic.min.isr': short(2, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'The min.insync.replicas with which __share_group_state is created. The default is 1 if the topic follows offsets.topic.replication.factor=1.',
+    doc: 'The min.insync.replicas with which __share_group_state is created. Its default follows the replicas as that of transaction.state.log.min.isr does.',
   }),
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, {
     min: 1,

@@ -1,4 +1,4 @@
-import { bool, choice, int, long } from '../definition.ts'
+import { bool, choice, int, long, short } from '../definition.ts'
 import { RECORD_BYTES_MAX } from '../topic/topic-configs.ts'
 
 const CLUSTER = 'cluster-wide'
@@ -26,13 +26,19 @@ export const topicDefaultConfigs = {
   }),
   'default.replication.factor': int(1, {
     update: CLUSTER,
-    doc: 'Number of replicas of a topic that is created without one. The value of the active controller counts.',
+    doc: 'Number of replicas of a topic that is created without one. Unless it is set, such a topic gets a replica on each registered broker, up to replication.factor. The value of the active controller counts.',
+  }),
+  'replication.factor': short(3, {
+    min: 1,
+    update: CLUSTER,
+    origin: 'Highwater',
+    doc: 'Number of replicas of a topic that is created without one, unless default.replication.factor is set. Unlike that key, it lets a smaller cluster create topics, with a replica on each broker. It is not read from the environment, where applications use that name. The value of the active controller counts.',
   }),
   'min.insync.replicas': int(1, {
     min: 1,
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'How many replicas must be in sync for a write with acks=all. A partition with fewer replicas than this needs all that it has.',
+    doc: 'How many replicas must be in sync for a write with acks=all. A partition with fewer replicas than this needs all that it has. Unless it is set, it is 2 for a partition with three replicas or more, and otherwise 1.',
   }),
   'unclean.leader.election.enable': bool(false, {
     importance: 'HIGH',

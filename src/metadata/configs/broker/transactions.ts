@@ -28,13 +28,13 @@ export const transactionConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Number of replicas with which __transaction_state is created. It is created only when that many brokers exist.',
+    doc: 'Number of replicas with which __transaction_state is created. If it is set, the topic is created only when that many brokers exist. Otherwise it gets a replica on each registered broker, up to 3.',
   }),
   'transaction.state.log.min.isr': int(2, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'The min.insync.replicas with which __transaction_state is created.',
+    doc: 'The min.insync.replicas with which __transaction_state is created. Unless it is set, it is 2, or 1 if the topic gets one replica, or gets two only because the cluster has two brokers.',
   }),
   'transaction.state.log.num.partitions': int(50, {
     min: 1,

@@ -103,7 +103,6 @@ describe('keys that Highwater does not have', () => {
     'status.storage.replication.factor',
     'confluent.license.topic.replication.factor',
     'confluent.metrics.reporter.topic.replicas',
-    'replication.factor',
     'acks',
     'producer.acks',
     'flush.ms',

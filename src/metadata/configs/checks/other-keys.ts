@@ -61,6 +61,9 @@ function isMeantForBackup(key: string, properties: ReadonlyMap<string, string>):
   return closestKey(key, Object.keys(backupConfigs), WRONG_LETTERS_MAX) !== undefined
 }
 
+/** Lists of safe settings often name these beside the brokers' keys. */
+const PRODUCER_KEYS = ['acks', 'enable.idempotence']
+
 export interface OtherKeys {
   readonly errors: readonly ConfigProblem[]
   /** See `CheckedBrokerConfigs`. */
@@ -96,6 +99,10 @@ export function checkOtherKeys(
       refusals.push(problem(key, refuseZooKeeper(name, text)))
     } else if (reason !== null) {
       refusals.push(problem(key, `Cannot set ${name}: ${reason}`))
+    } else if (PRODUCER_KEYS.includes(key)) {
+      warnings.push(
+        problem(key, `Ignoring ${name}: it belongs to producers, so set it in each of them`),
+      )
     } else if (isOwn(key) ? isWithoutEffect(key) : foreignKey(key) !== undefined) {
       // A template that left a foreign key empty asks for nothing.
       if (isOwn(key) || text.trim() !== '') withoutEffect.push(name)

@@ -69,7 +69,7 @@ const throttled = {
 export const topicReplicationConfigs = {
   'min.insync.replicas': int(1, {
     min: 1,
-    doc: 'How many replicas must be in sync for a write with acks=all; a partition with fewer replicas needs all that it has. With three replicas, 2 lets one of them fail without stopping writers or risking acknowledged records.',
+    doc: 'How many replicas must be in sync for a write with acks=all; a partition with fewer replicas needs all that it has. Unless it is set, it is 2 for a partition with three replicas or more, and otherwise 1.',
   }),
   'unclean.leader.election.enable': bool(false, {
     doc: 'Lets a replica that is out of sync become leader when no other is left: the partition is available again, and acknowledged records may be lost.',

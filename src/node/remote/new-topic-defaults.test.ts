@@ -1,0 +1,182 @@
+/** The copies that whole nodes keep when they have only the keys that Apache Kafka requires. */
+import { expect, test } from 'vitest'
+import { brokerSettings, createTopic, describeTopicConfigs } from '../../client/admin/index.ts'
+import { ClusterClient } from '../../client/index.ts'
+import { Producer } from '../../client/producer/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
+import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../protocol/index.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../test-world.fixture.ts'
+import type { Settings } from '../test-world.fixture.ts'
+
+const SMALL = {
+  'log.flush.journal.bytes': '0',
+  'log.dir.reserve.bytes': '0',
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+}
+const INTERNAL = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC]
+
+class Cluster extends TestWorld {
+  /** Nodes 1 to 3 are the voters. */
+  start(ids: readonly number[], roles = 'broker,controller', settings: Settings = {}) {
+    const starts = ids.map((id) => {
+      const listeners = [
+        ...(roles.includes('broker') ? [`PLAINTEXT://m${id}:9092`] : []),
+        ...(roles.includes('controller') ? [`CONTROLLER://m${id}:9093`] : []),
+      ]
+      const source = sourceOf({
+        ...SMALL,
+        'node.id': String(id),
+        'process.roles': roles,
+        listeners: listeners.join(),
+        'controller.quorum.voters': '1@m1:9093,2@m2:9093,3@m3:9093',
+        'controller.listener.names': 'CONTROLLER',
+        ...settings,
+      })
+      return this.node(id).launch({ ...source, clusterId: CLUSTER_ID })
+    })
+    return Promise.all(starts)
+  }
+
+  client(id = 1): ClusterClient {
+    const io = { ...this.io, fetchJson: () => Promise.reject(new Error('There is no HTTP')) }
+    return new ClusterClient(io, [{ host: `m${id}`, port: 9092 }], 30_000, 'test')
+  }
+
+  /** Has broker `id` create topics in each way, all at once. Resolves with their numbers of replicas. */
+  async useTopics(id = 1): Promise<Array<number | undefined>> {
+    const keys = ['group', 'transaction', `group:${CLUSTER_ID}:0`]
+    const asked = keys.map(async (key, keyType) =>
+      (await this.connectTo(id)).send(FindCoordinatorRequest, FindCoordinatorResponse, {
+        keyType,
+        coordinatorKeys: [key],
+      }),
+    )
+    await Promise.all([
+      ...asked,
+      createTopic(this.client(id), { name: 'created' }),
+      this.client(id).metadata(['used'], true),
+    ])
+    await this.sleep(500)
+    return ['created', 'used', ...INTERNAL].map((it) => this.partitionOf(it, id)?.replicas.length)
+  }
+
+  partitionOf(topic: string, id = 1) {
+    return this.node(id).running.metadata.image.topics.byName(topic)?.partitions[0]
+  }
+
+  /** True if a record with acks=all is acknowledged. */
+  async takes(topic: string): Promise<boolean> {
+    const options = { acks: -1, codec: 'gzip', compressionLevel: null, idempotence: 'off' } as const
+    const producer = await Producer.open(this.client(4), topic, options)
+    producer.add({ key: null, value: Buffer.from('a'), headers: [] })
+    return producer.flush().then(
+      () => true,
+      (error: Error) => (expect(error.message).toContain('NOT_ENOUGH_REPLICAS'), false),
+    )
+  }
+}
+
+function inCluster(work: (cluster: Cluster) => Promise<void>): () => Promise<void> {
+  return () => {
+    const cluster = new Cluster()
+    return cluster.run(() => work(cluster))
+  }
+}
+
+test(
+  'three nodes keep three copies of every topic, also if the third starts some seconds late',
+  inCluster(async (cluster) => {
+    await cluster.start([1, 2])
+    const third = cluster.sleep(5_000).then(() => cluster.start([3]))
+    expect(await cluster.useTopics()).toEqual([3, 3, 3, 3, 3])
+    await third
+  }),
+)
+
+test(
+  'a fenced broker counts towards the default number of replicas',
+  inCluster(async (cluster) => {
+    await cluster.start([1, 2, 3])
+    cluster.node(3).kill()
+    await cluster.sleep(30_000)
+    expect(await cluster.useTopics()).toEqual([3, 3, 3, 3, 3])
+  }),
+)
+
+test(
+  'one broker with three controllers creates all topics, after a bounded wait for others',
+  inCluster(async (cluster) => {
+    await cluster.start([1, 2, 3], 'controller')
+    await cluster.start([4], 'broker')
+    const startMs = cluster.io.clock.monotonicMs()
+    expect(await cluster.useTopics(4)).toEqual([1, 1, 1, 1, 1])
+    expect(cluster.io.clock.monotonicMs() - startMs).toBeLessThan(12_000)
+    expect(await cluster.takes('created')).toBe(true)
+  }),
+)
+
+test(
+  'three replicas need two in sync, two go on with one, and DescribeConfigs gives both as defaults',
+  inCluster(async (cluster) => {
+    await cluster.start([1, 2, 3], 'controller')
+    await cluster.start([4, 5, 6], 'broker')
+    const client = cluster.client(4)
+    const created = await createTopic(client, { name: 'three' })
+    await createTopic(client, { name: 'two', assignments: [[4, 5]] })
+    await createTopic(client, { name: 'set', configs: { 'min.insync.replicas': '1' } })
+    await cluster.sleep(500)
+    const described = await describeTopicConfigs(
+      client,
+      ['three', 'two', 'set'],
+      ['min.insync.replicas'],
+    )
+    expect([...described.values()].flat().map(({ value, source }) => `${value} ${source}`)).toEqual(
+      ['2 default', '1 default', '1 topic'],
+    )
+    expect(created.configs).toContainEqual(
+      expect.objectContaining({ name: 'min.insync.replicas', value: '2', configSource: 5 }),
+    )
+    const keys = ['default.replication.factor', 'min.insync.replicas']
+    const ofBroker = await brokerSettings(await cluster.connectTo(4), 4, keys)
+    expect([...ofBroker.values()].map(({ value, origin }) => `${value} ${origin}`)).toEqual([
+      '3 default',
+      '2 default',
+    ])
+
+    cluster.node(5).kill()
+    await cluster.sleep(30_000)
+    expect([await cluster.takes('three'), await cluster.takes('two')]).toEqual([true, true])
+    cluster.node(6).kill()
+    await cluster.sleep(30_000)
+    expect([await cluster.takes('three'), await cluster.takes('set')]).toEqual([false, true])
+  }),
+)
+
+test(
+  'with the five settings that people paste, one node creates topics at once and says what it cannot do',
+  inCluster(async (cluster) => {
+    await cluster.node(1).launch(
+      sourceOf({
+        ...SMALL,
+        listeners: 'PLAINTEXT://m1:9092',
+        'replication.factor': '3',
+        'min.insync.replicas': '2',
+        acks: 'all',
+        'unclean.leader.election.enable': 'false',
+        'enable.idempotence': 'true',
+      }),
+    )
+    const startMs = cluster.io.clock.monotonicMs()
+    expect(await cluster.useTopics()).toEqual([1, 1, 1, 1, 1])
+    expect(cluster.io.clock.monotonicMs() - startMs).toBeLessThan(2_000)
+    const fewer = 'New topics get 1 replica(s), not the 3 of replication.factor'
+    expect((await createTopic(cluster.client(), { name: 'a' })).errorMessage).toContain(fewer)
+    expect(cluster.log.filter((line) => /^warn (config|topic)/.test(line))).toEqual([
+      expect.stringContaining('Ignoring acks: it belongs to producers'),
+      expect.stringContaining('Ignoring enable.idempotence: it belongs to producers'),
+      expect.stringContaining(fewer),
+    ])
+  }),
+)

@@ -1,0 +1,63 @@
+/**
+ * A topic keeps the replicas with which it is created, and by default their number follows the
+ * registered brokers. So while a cluster starts, a broker holds such a creation back for a while.
+ */
+import { settingsForNewTopics } from '../../controller/index.ts'
+import { LogLimiter, sleep } from '../../io/index.ts'
+import { fewerReplicasWarning, withReplicaDefaults } from '../../metadata/index.ts'
+import type { BrokerSettings, ReplicationKey } from '../../metadata/index.ts'
+import type { NodeCore } from '../node-core.ts'
+
+/** From this node's first contact with a controller. Clients wait 30 s for an answer by default. */
+const WAIT_MS = 10_000
+const POLL_MS = 100
+const LOG_EVERY_MS = 60_000
+
+type Sources = Pick<NodeCore, 'io' | 'config' | 'quorum' | 'metadata' | 'teardown'>
+
+export class NewTopicDefaults {
+  readonly #core: Sources
+  readonly #limiter: LogLimiter
+  #waitEndMs = Infinity
+
+  constructor(core: Sources) {
+    const { clock, telemetry } = core.io
+    this.#core = core
+    this.#limiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
+    const endIn = (delayMs: number): void => {
+      this.#waitEndMs = Math.min(this.#waitEndMs, clock.monotonicMs() + delayMs)
+    }
+    // It rejects when the node stops.
+    core.quorum.whenCaughtUp().then(
+      () => endIn(WAIT_MS),
+      () => endIn(0),
+    )
+    core.teardown.push(() => endIn(0))
+  }
+
+  /** Resolves with the settings for a new topic that gets its number of replicas from `key`. */
+  async whenSettled(key: ReplicationKey): Promise<BrokerSettings> {
+    const { clock } = this.#core.io
+    while (clock.monotonicMs() < this.#waitEndMs && this.#mayRise(key)) await sleep(clock, POLL_MS)
+    const settings = this.#settings()
+    const warning = key === 'default.replication.factor' ? fewerReplicasWarning(settings) : null
+    if (warning !== null) this.#limiter.log('warn', 'topic.fewer_replicas', warning)
+    return settings
+  }
+
+  #settings(): BrokerSettings {
+    const { image, settings } = this.#core.metadata
+    return settingsForNewTopics(image.cluster, settings)
+  }
+
+  /** No metadata tells a voter's roles, so each one that is no broker yet may become one. */
+  #mayRise(key: ReplicationKey): boolean {
+    const { config, quorum, metadata } = this.#core
+    const { brokers } = metadata.image.cluster
+    const expectsBrokers =
+      quorum.voters.some(({ id }) => !brokers.has(id)) ||
+      brokers.size < config.bootstrapServers.length
+    const highest = withReplicaDefaults(metadata.settings, Infinity).get(key)
+    return expectsBrokers && this.#settings().get(key) < highest
+  }
+}
